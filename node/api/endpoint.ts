@@ -15,6 +15,7 @@ import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts
 import type { Expectation, ExpectationOptions } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
+import type { MetricSelector, Threshold } from '../stats/threshold-syntax.ts';
 import type { ImpairedLink } from './impaired-link.ts';
 import type { DerivedFiles } from './user-code.ts';
 
@@ -34,6 +35,16 @@ export interface CommandLine {
   readonly args: readonly { readonly path: readonly PropertyKey[]; readonly text: string }[];
   /** How to pass a secret instead. */
   readonly hint: string;
+}
+
+/** A test whose load an external program schedules. Each node runs one shard of it, called a segment. */
+export interface OwnTest {
+  /** The highest number of concurrent users. The plan has an endpoint for each of them, from the start. */
+  readonly users: number;
+  readonly durationMs: number;
+  readonly gracefulStopMs: number;
+  /** They apply to this group, in addition to those of the scenario. */
+  readonly thresholds: readonly Threshold[];
 }
 
 export interface EndpointType<Options = unknown> {
@@ -95,6 +106,8 @@ export interface EndpointType<Options = unknown> {
    * endpoint runs with its options unchanged and is asked to leave after that time.
    */
   readonly once?: (options: Options, stayMs: number) => OncePlan<Options>;
+  /** For a type that brings its own load. Its groups have no `load:`, and cannot be scaled. */
+  readonly ownTest?: (options: Options) => OwnTest;
   /** Returns whether the group's factory has a `setup` or a `teardown`. Neither is called otherwise. */
   readonly hasSetupOrTeardown?: (options: Options) => boolean;
   /**
@@ -160,6 +173,8 @@ export interface GroupContext<Options> {
    * `teardown`, but not during `prepare`. Undefined if there is no result.
    */
   readonly setupData?: () => unknown;
+  /** What the run's thresholds select, as written. A type that limits its tag values must keep these. */
+  readonly selectors?: readonly MetricSelector[] | undefined;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */
@@ -178,6 +193,10 @@ export interface EndpointFactory {
   readonly setup?: (context: EndpointContext) => Promise<unknown>;
   /** Runs like `setup`, after the meetings' teardown and possibly on another node. It is skipped if `setup` did not succeed. */
   readonly teardown?: (context: EndpointContext) => Promise<void>;
+  /** With `ownTest`: prepares a segment of this worker. The load starts when all have resolved, and a rejection fails the run. */
+  readonly prepareSegment?: (partition: EndpointPartition) => Promise<void>;
+  /** With `ownTest`: returns the number of active users, which is reported instead of the number of endpoints. */
+  readonly activeUsers?: () => number;
   /** Updates the recorder with values that are counted elsewhere, such as socket bytes. Called before every delta. */
   readonly flush?: () => void;
   /**
@@ -220,6 +239,8 @@ export interface EndpointPartition {
   readonly stripes: number;
   /** Maximum number of concurrent endpoints planned for the stripe. */
   readonly endpointsMax: number;
+  /** The stripe starts in the middle of the run, because its node or worker was lost. */
+  readonly isResumed?: boolean;
 }
 
 export interface SessionIterations {

@@ -35,7 +35,7 @@ export function forEachSession(
   visit: SessionVisitor,
 ): void {
   assert(partition.stripe >= 0 && partition.stripe < partition.stripes, 'the stripe index is out of range');
-  const commands = scaleCommandsFor(group.name, scales);
+  const commands = group.isSegmented ? [] : scaleCommandsFor(group.name, scales);
   if (group.load.unit === 'rate') return forEachArrivalSession(scenario, group, commands, partition, visit);
   const segments = scaledSegments(group.load.segments, commands);
   if (group.stay === null) forEachActivation(segments, partition, sessionCounter(partition, visit));

@@ -35,6 +35,8 @@ export interface Shard {
   readonly stopMs: number;
   /** endpoints: whether its endpoints need meeting entries before they can start. */
   readonly needsMeetings: boolean;
+  /** endpoints: its worker must prepare it before the load starts. */
+  readonly isSegment?: true;
   /** Labels that a node must have, such as { region: 'eu' }. Empty means any node. */
   readonly constraints: Readonly<Record<string, string>>;
 }

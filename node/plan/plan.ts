@@ -221,7 +221,8 @@ function shardCounts(
     scenario.shardMeetings ?? Math.max(1, Math.min(MEETINGS_PER_SHARD, Math.ceil(meetingCount / SMALL_GROUP_SHARDS)));
   const meetings = Math.ceil(meetingCount / meetingsPerShard);
   const desiredCounts = groups.map(({ group, activeMax }) => {
-    const size = scenario.shardEndpoints ?? shardSizeFor(activeMax, endpointCostOf(group, activeMax, costs));
+    const defaultSize = group.isSegmented ? activeMax : shardSizeFor(activeMax, endpointCostOf(group, activeMax, costs));
+    const size = scenario.shardEndpoints ?? defaultSize;
     return Math.max(1, Math.ceil(activeMax / size));
   });
   const total = desiredCounts.reduce((sum, count) => sum + count, meetings);
@@ -306,6 +307,7 @@ function stripesOf(
       startMs: times.starts[0] ?? 0,
       stopMs: times.stops.at(-1) ?? 0,
       needsMeetings: areMeetingsProvisioned && group.meetings !== null,
+      ...(group.isSegmented && { isSegment: true }),
       constraints: group.constraints,
     };
   });

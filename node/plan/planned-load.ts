@@ -15,7 +15,7 @@ import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 export function plannedActive(scenario: ValidScenario, groupName: string, atMs: number, scales: readonly ScaleCommand[] = []): number {
   const group = scenario.groups.find(({ name }) => name === groupName);
   if (group === undefined || atMs < 0) return 0;
-  const commands = scaleCommandsFor(group.name, scales);
+  const commands = group.isSegmented ? [] : scaleCommandsFor(group.name, scales);
   if (group.load.unit === 'endpoints' && group.pause === null)
     return wantedSlots(levelAt(scaledSegments(group.load.segments, commands), atMs));
   const { starts, stops } = timelineOf(scenario, group, commands);

@@ -78,6 +78,8 @@ export interface ValidGroup {
   /** How slots are assigned to meetings. Null if the group's endpoints join no meeting. */
   readonly meetings: 'round-robin' | 'fill' | null;
   readonly load: ValidLoad;
+  /** An external program schedules the load, in one shard per node (`ownTest` in api/endpoint.ts). */
+  readonly isSegmented?: true;
   /** Session duration. Null means as long as the curve keeps the slot active. */
   readonly stay: DurationDistribution | null;
   /** Pause between two sessions of one slot. */

@@ -29,7 +29,7 @@ interface GroupSharding {
 export function shardForNodes<T extends Planned>(planned: T, nodes: number): T {
   const { scenario, plan } = planned;
   if (scenario.shardEndpoints !== null) return planned;
-  const shardings = groupShardings(planned, nodes * SHARDS_PER_NODE);
+  const shardings = groupShardings(planned, nodes);
   // When SHARDS_MAX is too small for all groups, each pool first gets a shard for every node, because any pool may hold
   // nearly all nodes. The remainder goes to the groups with the most expensive shards.
   const byPriority = (a: GroupSharding, b: GroupSharding): number =>
@@ -45,7 +45,7 @@ export function shardForNodes<T extends Planned>(planned: T, nodes: number): T {
   return { ...planned, plan: withStripes(scenario, plan, counts) };
 }
 
-function groupShardings({ scenario, plan }: Planned, desiredStripes: number): GroupSharding[] {
+function groupShardings({ scenario, plan }: Planned, nodes: number): GroupSharding[] {
   const shardsByGroup = Map.groupBy(plan.shards, ({ groupIndex }) => groupIndex);
   const pools = new Map<string, GroupSharding['pool']>();
   return scenario.groups.map((group) => {
@@ -54,6 +54,8 @@ function groupShardings({ scenario, plan }: Planned, desiredStripes: number): Gr
     const pool = pools.get(key) ?? { shards: 0 };
     pools.set(key, pool);
     pool.shards += shards.length;
+    // Each segment is a process, and is not moved to another node.
+    const desiredStripes = group.isSegmented ? nodes : nodes * SHARDS_PER_NODE;
     const stripesMax = shards.length >= desiredStripes ? shards.length : Math.min(desiredStripes, activeMaxOf(scenario, group));
     return { stripes: shards.length, stripesMax, millicores: shards.reduce((sum, shard) => sum + shard.costMillicores, 0), pool };
   });

@@ -3,7 +3,7 @@
 // assignable.
 
 import type { ZodType } from 'zod';
-import type { CommandLine, ValidationEnvironment } from '../api/endpoint.ts';
+import type { CommandLine, OwnTest, ValidationEnvironment } from '../api/endpoint.ts';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, type Problem, type Result } from '../base/errors.ts';
 import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
@@ -27,6 +27,8 @@ export interface EndpointKind {
   metricsOf?(options: any): readonly MetricDeclaration[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   tagValues?(options: any): Readonly<Record<string, readonly string[]>>;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  ownTest?(options: any): OwnTest;
   readonly names?: readonly string[];
   readonly clientFaults?: readonly ClientFaultKind[];
   readonly iterates?: boolean;

@@ -25,6 +25,9 @@ export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRe
     // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema, not a promise.
     return { if: { properties: { type: { const: type } } }, then: { properties: { behavior } } };
   });
+  groups.required = (groups.required as string[]).filter((key) => key !== 'load');
+  groups.if = { properties: { type: { enum: byType.flatMap(({ type, ownTest }) => (ownTest ? [type] : [])) } } };
+  groups.else = { required: ['load'] };
   const properties = groups.properties as Json;
   properties.type = { ...(properties.type as Json), examples: byType.map(({ type }) => type) };
   return { ...jsonSchema, title: 'quilt-swarm scenario', $defs: definitions };

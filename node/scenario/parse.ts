@@ -37,6 +37,7 @@ import {
 } from './validate/groups.ts';
 import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
+import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
@@ -170,7 +171,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
-  const thresholds = checkThresholds(state, state.tree.thresholds, metrics);
+  const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
+  checkOwnTotal(groups, total ?? {}, state.findings);
   const run = checkRun(
     withTotal(groups, total ?? {}, state.findings),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0 },
@@ -243,7 +245,9 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
     const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, context);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
-    const group = checkValue<RawGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name], path);
+    const written = typeof raw.behaviour === 'object' ? rest : mappingOf(rawSection)[name];
+    const whole = kind?.ownTest ? withOwnLoad(mappingOf(written), kind, behavior?.options, path, state.findings) : written;
+    const group = checkValue<RawGroup>(state, groupSchema, whole, path);
     const tags = { ...context.tags, ...group?.tags };
     if (kind !== null)
       groupMetrics.push({

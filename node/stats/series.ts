@@ -8,6 +8,9 @@ import type { SeriesData, Tags } from './stats-types.ts';
 /** The tags that samples get once a worker or the aggregate has reached its series limit. */
 export const OVERFLOW_TAGS: Tags = { overflow: 'true' };
 
+/** A gauge with this tag is one value that several sources set. The latest reading counts, instead of the sum. */
+export const SOURCE_TAG = 'k6_segment';
+
 /** Sorts the tag names, and uses separators that cannot occur in a metric or tag name (U+001F, U+001E). */
 export function seriesKey(metric: string, tags: Tags): string {
   let key = metric;

@@ -38,6 +38,8 @@ export interface Threshold extends MetricSelector, ThresholdExpression {
   readonly abortOnFail: boolean;
   /** abortOnFail is not evaluated until this long after T0. */
   readonly delayAbortEvalMs: number;
+  /** It comes from a k6 script, and follows k6's rules where they differ (results/summary/threshold-eval.ts). */
+  readonly isK6?: true;
 }
 
 /** The aggregations allowed for each metric kind. */

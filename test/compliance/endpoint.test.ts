@@ -10,8 +10,8 @@ import { samples } from './endpoint-samples.ts';
 
 const types = await loadEndpointTypes();
 
-/** Its suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it. */
-const TESTED_ELSEWHERE = ['browser'];
+/** Its suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it. k6 has test/long/k6. */
+const TESTED_ELSEWHERE = ['browser', 'k6'];
 
 it('has a sample for every endpoint type', () => {
   expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual(TESTED_ELSEWHERE);

@@ -139,6 +139,8 @@ const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
   ['.csv', csv],
   ['.xml', '<scenario/>'],
+  // What k6 reports about a script.
+  ['.tar.json', JSON.stringify({ vusMax: 1, durationMs: 1000, gracefulStopMs: 0, metrics: [], thresholds: [] })],
   ['', rootCertificates[0] ?? ''],
 ];
 const files = {

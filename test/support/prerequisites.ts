@@ -19,6 +19,7 @@ export type SystemProgram =
   | 'git'
   | 'ip'
   | 'janus'
+  | 'k6'
   | 'kamailio'
   | 'linphone-daemon'
   | 'mkfs.ext4'

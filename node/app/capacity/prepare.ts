@@ -103,6 +103,11 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   if (!scenarioFile.ok) return scenarioFile;
   const { scenario, types, variables } = scenarioFile.value;
   const { groups } = scenario;
+  const fixed = groups.find(({ isSegmented }) => isSegmented);
+  if (fixed !== undefined) {
+    const message = `a search cannot change the load of group ${fixed.name}, because its script sets it`;
+    return fail({ code: 'QUILT_SIZE', message, hint: 'ramp the load up in the script, with a threshold that has abortOnFail' });
+  }
   const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
   const unit = isWhole ? 'endpoints' : 'rate';
   const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];

@@ -29,6 +29,8 @@ export interface DoctorCheck {
   cost: string;
   /** One or more package names, separated by spaces. */
   debianPackage?: string;
+  /** A conda-forge package with a program of the same name, for one that Debian lacks. */
+  condaPackage?: string;
   /** Hint for a component that no package provides. */
   remedy?: string;
   /** Checked and installed only with --for-tests. Such a package may start a service, which ordinary users do not want. */
@@ -41,6 +43,7 @@ export interface DoctorFinding extends ProbeResult {
   isRequired: boolean;
   cost: string;
   debianPackage?: string;
+  condaPackage?: string;
   remedy?: string;
 }
 
@@ -250,6 +253,15 @@ export const doctorChecks: readonly DoctorCheck[] = [
     cost: 'the console page tests use the slower chromium, or are skipped if that is missing too',
     debianPackage: 'chromium-headless-shell',
     probe: () => probeProgram('chromium-headless-shell', '--version'),
+  },
+  {
+    name: 'k6',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that run k6 scripts are skipped',
+    condaPackage: 'k6',
+    remedy: 'install k6, or install micromamba and run quilt-swarm doctor --for-tests --install',
+    probe: () => probeProgram('k6', '--version'),
   },
   {
     name: 'prometheus',

@@ -21,6 +21,7 @@ const SUPPORTED_FLAGS = [
   '--variable',
   '--variable-file',
   '--env-file',
+  '--target',
   '--for',
   '--only',
   '--max-run-time',

@@ -13,6 +13,7 @@ import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-fl
 import { type Extras, openExtras, withOption } from './extras.ts';
 import { aliased } from './flag-aliases.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
+import { targetOption } from './scenario-argument.ts';
 import { envFileOption, variableFileOption, variableOption } from './variable-sources.ts';
 
 /** `Value` is the type that Commander parses the flag into. It exists only at the type level. */
@@ -29,6 +30,7 @@ export const runFlags = () => ({
   variable: flag<StringRecord>(variableOption()),
   variableFile: flag<StringRecord | undefined>(variableFileOption()),
   envFile: flag<readonly string[] | undefined>(envFileOption()),
+  target: flag<readonly string[] | undefined>(targetOption()),
   users: flag<number | undefined>(usersOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),

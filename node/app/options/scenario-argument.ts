@@ -3,7 +3,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { nearest } from '../../base/suggest.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
@@ -17,6 +17,11 @@ export function scenarioArgument(text: string): string {
     throw new InvalidArgumentError('A URL cannot contain spaces. Put only the URL in quotes, not the flags.');
   return HOST.test(text) && !existsSync(text) ? `http://${text}` : text;
 }
+
+export const targetOption = (): Option =>
+  new Option('--target <url>', 'with a script in place of a scenario, an address that it may send load to; repeatable').argParser(
+    (text, previous: readonly string[] = []) => [...previous, text],
+  );
 
 const isService = (word: string): boolean => isAddress(word) || isAddress(scenarioArgument(word));
 

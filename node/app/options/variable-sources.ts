@@ -109,3 +109,13 @@ export async function readVariables(flags: VariableFlags, scenarioText: string):
   }
   return ok({ ...variables, ...flags.variable });
 }
+
+/** Returns the names that the flags set, for a generated scenario. `readVariables` reports the files that cannot be read. */
+export async function givenVariableNames(flags: VariableFlags): Promise<string[]> {
+  const names = Object.keys({ ...flags.variable, ...flags.variableFile });
+  for (const path of flags.envFile ?? []) {
+    const text = await readText(flags, '--env-file', path);
+    if (text.ok) names.push(...Object.keys(parseEnv(text.value)));
+  }
+  return [...new Set(names)].sort();
+}

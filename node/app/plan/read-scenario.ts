@@ -21,6 +21,7 @@ import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { encodingGuessNote } from '../../scenario/data/read-table.ts';
 import { type Builder, derivedFilesOf } from '../../scenario/derived-files.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
+import { isK6Script } from '../../scenario/import/other-tools.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
@@ -29,7 +30,8 @@ import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { compileModule } from '../compile/compile-module.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
-import { readVariables, type VariableFlags } from '../options/variable-sources.ts';
+import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
+import { isScriptPath, k6Scenario, TARGET_WITHOUT_SCRIPT, withoutGeneratedPosition } from './script-scenario.ts';
 
 function isInputFile(path: string): boolean {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
@@ -134,7 +136,7 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
  */
 export async function readScenarioFile(
   path: string,
-  flags: VariableFlags,
+  flags: VariableFlags & { readonly target?: readonly string[] | undefined },
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
@@ -142,6 +144,7 @@ export async function readScenarioFile(
     const hint = `in a scenario file, set subscribe: { only: ${total.only} } in the behavior of a webrtc group`;
     return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a whep:// or wheps:// URL', hint });
   }
+  if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
   if (isAddress(path)) {
     const { text, variables: additional } = quickRun(path, total);
     const given = await readVariables(flags, text);
@@ -152,7 +155,7 @@ export async function readScenarioFile(
       ? ok({ ...read.value, text, variables: allVariables, name: GENERATED_SCENARIO_NAME })
       : fail(...addressProblems(path, read.problems));
   }
-  const bytes = await readFileOrPipe(path, SCENARIO_FILE_BYTES_MAX);
+  const bytes = await readFileOrPipe(path, isScriptPath(path) ? BUNDLE_BYTES_MAX : SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) {
     const formatProblem = existsSync(path) ? await otherToolProblem(path, '') : null;
     if (formatProblem !== null) return fail(formatProblem);
@@ -162,20 +165,26 @@ export async function readScenarioFile(
   const decoded = decodeText(bytes.value);
   if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
   const { guess } = decoded.value;
-  const text = writeTotal(decoded.value.text, total);
+  const isScript = isScriptPath(path) && isK6Script(decoded.value.text);
+  const written = isScript
+    ? k6Scenario({ path, targets: flags.target ?? [], variables: await givenVariableNames(flags) })
+    : ok(decoded.value.text);
+  if (!written.ok) return written;
+  const located = (problems: readonly Problem[]): readonly Problem[] => (isScript ? problems.map(withoutGeneratedPosition) : problems);
+  const text = writeTotal(written.value, total);
   const given = await readVariables(flags, text);
   if (!given.ok) return given;
   const variables = given.value;
   const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
   if (!read.ok) {
-    const formatProblem = await otherToolProblem(path, decoded.value.text);
-    return formatProblem === null ? read : fail(formatProblem);
+    const formatProblem = isScript ? null : await otherToolProblem(path, decoded.value.text);
+    return formatProblem === null ? fail(...located(read.problems)) : fail(formatProblem);
   }
   const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
-  for (const note of notes) err(renderNote(note));
+  for (const note of located(notes)) err(renderNote(note));
   const { scenario } = read.value;
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
   return problems.length > 0
-    ? fail(...redactProblems(problems, scenario.secrets.values))
+    ? fail(...redactProblems(located(problems), scenario.secrets.values))
     : ok({ ...read.value, text, variables, name: basename(path) });
 }

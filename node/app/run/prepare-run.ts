@@ -36,6 +36,7 @@ type StringRecord = Readonly<Record<string, string>>;
 /** The flags that modify the scenario. */
 export interface ScenarioFlags extends VariableFlags {
   readonly tag: StringRecord;
+  readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
   readonly rate?: number | undefined;
   readonly for?: number | undefined;

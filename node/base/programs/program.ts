@@ -16,6 +16,8 @@ export interface ProgramInit {
   readonly command: readonly string[];
   /** Variables added to the inherited environment. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** Matches the names of the variables that the program inherits. By default, it inherits all. */
+  readonly inherited?: RegExp;
   /** Working directory. */
   readonly folder: string;
   /** File for the program's stderr, created on the first output. */
@@ -99,10 +101,13 @@ export function withholdFromPrograms(secrets: Parameters<typeof variablesHolding
   for (const name of variablesHolding(secrets)) delete process.env[name];
 }
 
+export const inheritedVariables = (names = /./): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(process.env).filter(([name]) => names.test(name)));
+
 export function startProgram(init: ProgramInit): Program {
   const [file = '', ...args] = argvOf(init);
   const added = Object.entries(init.environment ?? {}).filter((variable) => !isLoaderVariable(variable));
-  const env = { ...process.env, ...Object.fromEntries(added) };
+  const env = { ...inheritedVariables(init.inherited), ...Object.fromEntries(added) };
   const child: Child = spawn(file, args, { cwd: init.folder, env, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
   runningChildren.add(child);

@@ -7,6 +7,7 @@
 // Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
 
 import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { childEnvironment, isCi } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
@@ -18,6 +19,8 @@ import { aliased } from '../../app/options/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 
 const INSTALL_MINUTES_MAX = 5;
+const CONDA_FOLDER = '/usr/local/lib/quilt-swarm-tests';
+const PROGRAM_FOLDER = '/usr/local/bin';
 
 function aptGet(...args: string[]): boolean {
   // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
@@ -51,6 +54,23 @@ function install(missing: readonly DoctorFinding[], isSingleUseMachine: boolean)
   if (!areKnownToApt(packages)) aptGet('update');
   const installArgs = ['--no-install-recommends', ...(isSingleUseMachine ? SKIP_MAN_PAGES_ARGS : [])];
   if (!aptGet('install', ...installArgs, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
+}
+
+/** Installs each package into its own folder, and links its program into the PATH. */
+function installFromCondaForge(missing: readonly DoctorFinding[]): void {
+  for (const name of missing.flatMap(({ condaPackage }) => condaPackage ?? [])) {
+    if (findExecutable('micromamba') === undefined || process.getuid?.() !== 0) {
+      err(`doctor: cannot install here (needs root and micromamba): ${name}`);
+      continue;
+    }
+    const prefix = join(CONDA_FOLDER, name);
+    const args = ['create', '-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge', name];
+    err(`doctor: micromamba ${args.join(' ')}`);
+    const run = (program: string, words: readonly string[]): boolean =>
+      spawnSync(program, words, { stdio: ['ignore', 2, 2], timeout: INSTALL_MINUTES_MAX * 60_000 }).status === 0;
+    if (!run('micromamba', args) || !run('ln', ['-s', join(prefix, 'bin', name), join(PROGRAM_FOLDER, name)]))
+      err(`doctor: could not install ${name} from conda-forge`);
+  }
 }
 
 function stateOf({ isOk, isRequired }: DoctorFinding): string {
@@ -115,6 +135,7 @@ async function doctor(options: Options): Promise<void> {
       findings.filter(({ isOk }) => !isOk),
       forTests && isCi(),
     );
+    installFromCondaForge(findings.filter(({ isOk }) => !isOk));
     findings = await runDoctorChecks(forTests);
   }
   const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);
@@ -130,7 +151,7 @@ async function doctor(options: Options): Promise<void> {
 export function command(): Command {
   const cli = new Command('doctor')
     .description('check this machine for missing programs and limits, and show which features they affect')
-    .option('--install', 'install missing Debian packages (requires root and apt-get)')
+    .option('--install', 'install missing Debian packages (requires root and apt-get), and with --for-tests k6 (micromamba)')
     .option('--for-tests', 'also check the programs that the test suite of quilt-swarm needs')
     .option(
       '--cloud <name>',

@@ -13,7 +13,7 @@ import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
-import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
 import { planFaults, readHosts, scoutOption, withLocation } from '../../app/plan/fault-plan.ts';
@@ -116,6 +116,7 @@ export function command(): Command {
     .addOption(viewersOption())
     .addOption(rateOption())
     .addOption(lengthOption())
+    .addOption(targetOption())
     .addOption(withOption())
     .addOption(scoutOption())
     .option('--json', 'print the full plan as JSON, including shards')

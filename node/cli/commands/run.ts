@@ -244,9 +244,10 @@ export function command(argv: readonly string[] = []): Command {
   const cli = new Command('run')
     .description('run a load test on this machine')
     .addArgument(
-      new PathArgument('<scenario>', 'scenario file (create one with quilt-swarm new), or a target URL (http, ws, sip or h323)').argParser(
-        scenarioArgument,
-      ),
+      new PathArgument(
+        '<scenario>',
+        'scenario file (create one with quilt-swarm new), a script, or a target URL (http, ws, sip or h323)',
+      ).argParser(scenarioArgument),
     )
     .addOption(nodesOption())
     .addOption(workersOption())

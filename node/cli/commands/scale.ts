@@ -52,6 +52,13 @@ async function scale(group: string, amount: Amount, targetArgument: string | und
     if (!runId.ok) return runId;
     const groupProblem = unknownGroupProblem(status, group);
     if (groupProblem !== null) return fail(groupProblem);
+    const fixed = status.groups?.find(({ name, type }) => type === 'k6' && (group === name || group === '*'));
+    if (fixed !== undefined)
+      return fail({
+        code: 'QUILT_SCALE',
+        message: `the k6 script of group ${fixed.name} sets its load`,
+        hint: 'scale other groups by name',
+      });
     if (status.phase !== 'running' || status.sinceT0Ms === null) {
       return fail({
         code: 'QUILT_NOT_RUNNING',

@@ -7,6 +7,7 @@ import { err, out, write } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { targetOption } from '../../app/options/scenario-argument.ts';
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
@@ -58,6 +59,7 @@ export function command(): Command {
     .addOption(variableOption())
     .addOption(variableFileOption())
     .addOption(envFileOption())
+    .addOption(targetOption())
     .addOption(withOption())
     .addOption(scoutOption())
     .option('--json', 'print the problems as JSON')

@@ -6,9 +6,9 @@ import { highestNumber, holesUpTo } from '../../base/number-set.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { createHistogram, type Histogram, mergeHistograms } from '../../stats/histogram.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { METRIC, TEST_ABORTED } from '../../stats/metrics/builtin-metrics.ts';
 import { mayHideSamples } from '../../stats/overflow.ts';
-import { matchesTags } from '../../stats/series.ts';
+import { matchesTags, SOURCE_TAG } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 import { hasLostPart } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
@@ -54,18 +54,26 @@ export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly Seri
       let value = 0;
       let min = Number.POSITIVE_INFINITY;
       let max = Number.NEGATIVE_INFINITY;
+      let latestMs = Number.NEGATIVE_INFINITY;
       for (const totals of allTotals) {
         if (totals.kind !== 'gauge') continue;
         min = Math.min(min, totals.min);
         max = Math.max(max, totals.max);
         // A gauge value expires with its node, except for the cost, which has already been incurred.
         const fromMs = totals.metric === METRIC.cost ? Number.NEGATIVE_INFINITY : aggregate.newestStartMs - LEVEL_STALE_MS;
-        for (const reading of totals.byNode.values()) if (reading.startMs >= fromMs) value += reading.last;
+        for (const { startMs, last } of totals.byNode.values()) {
+          if (totals.tags[SOURCE_TAG] === undefined) value += startMs >= fromMs ? last : 0;
+          else if (startMs > latestMs) [value, latestMs] = [last, startMs];
+        }
       }
       return { kind: 'gauge', value, min, max };
     }
   }
 }
+
+/** Returns the reason that a script gave for aborting the run, if one did. */
+export const abortReasonOf = ({ errors }: Aggregate): string | undefined =>
+  errors.values().find(({ side, cause }) => side === 'generator' && cause === TEST_ABORTED)?.example;
 
 /** Returns the groups that a selector matches: one, all, or none if it has other tags. */
 function groupsOf(aggregate: Aggregate, tags: Tags): string[] {

@@ -5,7 +5,7 @@
 import type { NodeId } from '../../core/messages.ts';
 import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
-import { gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
+import { abortReasonOf, gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
 import { incidentEvents } from '../aggregate/incidents.ts';
 import { outagesOf } from '../aggregate/outages.ts';
 import { spendingOf } from '../aggregate/spending.ts';
@@ -325,6 +325,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     end: facts.end,
     endMessage: facts.endMessage,
     endCause: facts.endCause,
+    abortReason: abortReasonOf(aggregate),
     stopCondition: facts.stopCondition,
     madeAloneBy: facts.madeAloneBy,
     piecedFrom: facts.piecedFrom,

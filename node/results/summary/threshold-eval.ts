@@ -3,11 +3,12 @@
 //
 // A trend, rate or gauge without samples fails at the end, because a run that measured nothing proves nothing (k6
 // treats an empty trend as 0 and lets `p(95)<200` pass). A counter without samples is 0. Missing samples never abort a
-// run in progress.
+// run in progress. The thresholds of a k6 script follow k6 instead, so that they give the verdict that its users know.
 
 import { unreachable } from '../../base/assert.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
-import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { effectiveLimit } from '../../stats/percent-limit.ts';
@@ -72,6 +73,33 @@ export function observedValue(selected: SelectedValues | null, aggregation: Aggr
   }
 }
 
+/** k6 interpolates linearly between the two nearest samples. */
+function interpolatedPercentile(histogram: Histogram, percentile: number): number {
+  const position = (percentile / 100) * (histogram.count - 1);
+  const valueAt = (index: number): number => valueAtPercentile(histogram, ((index + 0.5) / histogram.count) * 100);
+  const below = valueAt(Math.floor(position));
+  return below + (valueAt(Math.ceil(position)) - below) * (position % 1);
+}
+
+/** Returns how long k6 ran, with its graceful stop and without any idle time after it. Undefined until all segments have ended. */
+function k6DurationMs(aggregate: Aggregate, { tags: { group } }: Threshold): number | undefined {
+  const select = (metric: string): SelectedValues | null => selectMetric(aggregate, metric, group === undefined ? {} : { group });
+  const countOf = (metric: string): number => observedValue(select(metric), { name: 'count' }, 0) ?? 0;
+  if (countOf(METRIC.finished) + countOf(METRIC.failed) < countOf(METRIC.started)) return undefined;
+  return observedValue(select(SEGMENT_DURATION), { name: 'max' }, 0) ?? undefined;
+}
+
+/** k6 reads every limit as written. Without samples, it skips a rate and takes anything else as 0. */
+function withK6Rules(result: ThresholdResult, threshold: Threshold, selected: SelectedValues | null, isRate: boolean): ThresholdResult {
+  const { aggregation, operator, limit } = threshold;
+  const percentile = aggregation.name === 'p' ? aggregation.percentile : aggregation.name === 'med' ? 50 : null;
+  const isInterpolated = percentile !== null && selected?.kind === 'trend' && result.observed !== null;
+  const observed = isInterpolated ? interpolatedPercentile(selected.histogram, percentile) : result.observed;
+  const isMet = (observed === null && isRate) || satisfiesThreshold(operator, observed ?? 0, limit);
+  if (observed !== null) return { ...result, observed, limit, state: isMet ? 'pass' : 'fail' };
+  return isMet ? { ...result, limit, state: 'pass', why: 'no samples, which k6 accepts' } : { ...result, limit };
+}
+
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: ThresholdContext): ThresholdResult {
   const declared = metricsNamed(threshold.metric, context.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
   const { operator } = threshold;
@@ -96,7 +124,10 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
       : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
   // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
-  const result = resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), context);
+  const k6Ms = threshold.isK6 && context.warmUpMs === undefined ? k6DurationMs(aggregate, threshold) : undefined;
+  const selected = found ?? (isZero ? ({ kind: 'counter', sum: 0 } as const) : null);
+  const plain = resultOf(threshold, declared, selected, { ...context, elapsedMs: k6Ms ?? context.elapsedMs });
+  const result = threshold.isK6 ? withK6Rules(plain, threshold, found, declared?.kind === 'rate') : plain;
   if (result.state === 'fail' || !mayLackSamples(aggregate, recordedNames(metric, context.metrics), tags)) return result;
   return { ...result, observed: null, state: 'no-samples', why: 'unknown, because samples lost their tags to a cardinality limit' };
 }

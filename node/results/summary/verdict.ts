@@ -61,6 +61,8 @@ export interface VerdictFacts {
   readonly end: EndReason;
   readonly endMessage: string;
   readonly endCause?: VerdictReason['cause'];
+  /** A script aborted the run. The load may have ended before the coordinator learned of it. */
+  readonly abortReason?: string | undefined;
   readonly stopCondition?: StopBreach | undefined;
   readonly madeAloneBy?: string | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
@@ -339,10 +341,10 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   },
   {
     code: 'aborted-by-scenario',
-    when: endedBy('aborted-by-scenario'),
+    when: (facts) => facts.end === 'aborted-by-scenario' || facts.abortReason !== undefined,
     level: 'fail',
     exit: 'abortedByScenario',
-    message: withEndMessage('the scenario aborted the run'),
+    message: (facts) => withEndMessage('the scenario aborted the run')({ ...facts, endMessage: facts.abortReason ?? facts.endMessage }),
   },
   textRow('stop-condition', 'thresholdFailed', ({ stopCondition }) => (stopCondition === undefined ? '' : stopBreachText(stopCondition))),
   {

@@ -12,6 +12,7 @@ import type { MissingWindows } from '../../core/events.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../../results/aggregate/aggregate.ts';
+import { abortReasonOf } from '../../results/aggregate/aggregate-query.ts';
 import {
   type LabelSelector,
   type LocationLatency,
@@ -44,7 +45,7 @@ import { storeSummary } from './store-summary.ts';
 
 export interface AbortRequest {
   readonly type: 'abort-wanted';
-  readonly reason: 'cost-limit' | 'aborted-by-threshold';
+  readonly reason: 'cost-limit' | 'aborted-by-threshold' | 'aborted-by-scenario';
   readonly message: string;
 }
 
@@ -351,6 +352,8 @@ export class Collector {
       return onAbortWanted({ type: 'abort-wanted', reason: 'cost-limit', message });
     }
     if (state.chain.phase !== 'running') return;
+    const abortReason = abortReasonOf(this.#aggregate);
+    if (abortReason !== undefined) return onAbortWanted({ type: 'abort-wanted', reason: 'aborted-by-scenario', message: abortReason });
     const { thresholds } = run.scenario;
     const facts = this.#thresholdContext(run);
     if (facts.elapsedMs < EVALUATE_FROM_MS) return;

@@ -78,6 +78,8 @@ class Pool implements WorkerPool {
   readonly #preparing: (readonly Claim[])[] = [];
   /** When each worker last sent a message. */
   readonly #lastMessageMs = new Map<WorkerSlot, number>();
+  /** The worker of each claimed segment, and how far it has prepared it. */
+  readonly #segments = new Map<ClaimId, { readonly slot: WorkerSlot; readonly shard: Shard; stage: 'new' | 'requested' | 'prepared' }>();
   #faults: TimedClientFault[] = [];
   /** By fault ID: the sum of the workers' counts, and the workers that have yet to report. */
   readonly #faultHits = new Map<string, { endpoints: number; readonly awaited: Set<WorkerSlot> }>();
@@ -118,6 +120,11 @@ class Pool implements WorkerPool {
     // A shard cannot be split, so more workers do not help one that is too large for any.
     const cappedConnections = connections.map((count) => Math.min(count, connectionsMax));
     this.#startUpTo(Math.min(workersToHold(cappedConnections, connectionsMax), claims.length));
+    for (const claim of claims) {
+      const shard = shardOf(claim.shard);
+      const slot = this.#slots[this.#segments.size % this.#slots.length];
+      if (shard.isSegment && slot !== undefined) this.#segments.set(claimIdOf(claim), { slot, shard, stage: 'new' });
+    }
     this.#preparing.push(claims);
     this.#emitPrepared();
   }
@@ -144,7 +151,7 @@ class Pool implements WorkerPool {
   load({ claim, t0Ms, fromMs, restartRatePerS }: Extract<StartEffect, { what: 'load' }>): void {
     const id = claimIdOf(claim);
     const shard = this.#init.shardOf(claim.shard);
-    const slot = this.#slotWithCapacity(shard);
+    const slot = this.#segments.get(id)?.slot ?? this.#slotWithCapacity(shard);
     // The core's rate is for the whole node, and each worker limits its own restarts.
     const rate = restartRatePerS / this.#slots.length;
     const message = { type: 'load', id, shard, t0Ms, fromMs, restartRatePerS: rate, scales: [...this.#scales] } as const;
@@ -248,7 +255,13 @@ class Pool implements WorkerPool {
   }
 
   #emitPrepared(): void {
-    if (this.#problem === null && !this.#slots.every((slot) => slot.isReady())) return;
+    for (const [id, segment] of this.#segments) {
+      if (segment.stage !== 'new' || !segment.slot.isReady()) continue;
+      segment.stage = 'requested';
+      segment.slot.send({ type: 'prepare-segment', id, shard: segment.shard });
+    }
+    const isReady = this.#slots.every((slot) => slot.isReady()) && this.#segments.values().every(({ stage }) => stage === 'prepared');
+    if (this.#problem === null && !isReady) return;
     for (const claims of this.#preparing.splice(0)) this.#init.emit({ type: 'prepared', claims, problem: this.#problem });
   }
 
@@ -260,6 +273,12 @@ class Pool implements WorkerPool {
       case 'setup-failed':
         this.#problem ??= message.message;
         return this.#emitPrepared();
+      case 'segment-prepared': {
+        const segment = this.#segments.get(message.id);
+        if (segment !== undefined) segment.stage = 'prepared';
+        this.#problem ??= message.message ?? null;
+        return this.#emitPrepared();
+      }
       case 'provisioned':
       case 'provision-failed':
       case 'torn-down':
@@ -305,6 +324,7 @@ class Pool implements WorkerPool {
       const running = slot.loads.get(id);
       if (running === undefined) continue;
       slot.loads.delete(id);
+      this.#segments.delete(id);
       claims.push(running.claim);
     }
     if (claims.length > 0) this.#init.emit({ type: 'load-stopped', claims, finished, ...(isComplete && { isComplete }) });
@@ -316,6 +336,7 @@ class Pool implements WorkerPool {
     const hasUnreportedLoad = slot.loads.size > 0 && slot.lastLoad.every(({ active }) => active === 0);
     const lost = hasUnreportedLoad ? [{ group: '', active: 1 }] : slot.lastLoad;
     onDeath(slot.index, description, lost);
+    for (const [id, segment] of this.#segments) if (segment.slot === slot && !slot.loads.has(id)) segment.stage = 'new';
     const stopping = [...slot.loads].filter(([, load]) => load.isStopping).map(([id]) => id);
     this.#onStopped(slot, stopping, false);
     for (const [id, task] of slot.tasks) {

@@ -102,16 +102,22 @@ function loadOf(
   const load: GroupLoad[] = [];
   const levels: Series[] = [];
   const allChanges: Change[] = [];
+  let hasOwnUsers = false;
   // Otherwise load that another node continues would be counted on both nodes within the same second.
   const isHandedOver = ended.some((claim) => claim.isStopping());
   const addLevel = (metric: string, tags: Tags, last: number, peak: number): void => {
     levels.push({ metric, tags, data: { kind: 'gauge', last, min: last, max: isHandedOver ? last : peak } });
   };
-  groups.forEach(({ name, load: counts }, groupIndex) => {
+  groups.forEach(({ name, load: counts, parts }, groupIndex) => {
     const belongsToGroup = ({ shard }: ClaimLoad): boolean => shard.groupIndex === groupIndex;
     const groupClaims = claims.filter(belongsToGroup);
-    const { active, activePeak, started, finished, failed } = counts;
-    Object.assign(counts, { activePeak: active, started: 0, finished: 0, failed: 0 });
+    const users = parts[0]?.factory.activeUsers?.();
+    const { active, activePeak, started, finished, failed } = {
+      ...counts,
+      ...(users !== undefined && { active: users, activePeak: users }),
+    };
+    hasOwnUsers ||= users !== undefined;
+    Object.assign(counts, { activePeak: counts.active, started: 0, finished: 0, failed: 0 });
     if (groupClaims.length === 0 && activePeak + started + finished + failed === 0) return;
     const changes: Change[] = [];
     const owned = groupClaims.reduce((sum, claim) => sum + claim.owned(nowMs, (atMs, by) => changes.push({ atMs, by })), 0);
@@ -125,7 +131,8 @@ function loadOf(
   if (totals === undefined || load.length === 0) return { load, levels };
   const owned = load.reduce((sum, group) => sum + group.owned, 0);
   addLevel(METRIC.planned, {}, owned, peakBefore(owned, allChanges));
-  addLevel(METRIC.active, {}, totals.active, totals.activePeak);
+  const active = load.reduce((sum, group) => sum + group.active, 0);
+  addLevel(METRIC.active, {}, active, hasOwnUsers ? active : totals.activePeak);
   totals.activePeak = totals.active;
   return { load, levels };
 }

@@ -80,6 +80,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly workerLevels: LevelCounts;
   readonly admitTarget: TargetAllowlist;
   readonly runId?: string | undefined;
+  readonly selectors?: GroupContext<unknown>['selectors'];
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Called for every error that is attributed to the generator. */
@@ -150,6 +151,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     admitTarget,
     health,
     runId: init.runId,
+    selectors: init.selectors,
     workFolder,
     scenarioFolder,
   };

@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { LeaveReason } from '../../api/endpoint.ts';
+import type { EndpointPartition, LeaveReason } from '../../api/endpoint.ts';
 import { createRedactor } from '../../base/redactor.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
@@ -103,6 +103,9 @@ class WorkerHostImpl implements WorkerHost {
           this.#init.send({ type: 'setup-failed', message: String((error as Error).message ?? error) }),
         );
         break;
+      case 'prepare-segment':
+        void this.#prepareSegment(message.id, message.shard);
+        break;
       case 'load':
         this.#load(message);
         break;
@@ -159,7 +162,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   #redacted(message: FromWorker): FromWorker {
-    return 'message' in message ? { ...message, message: this.#redactor.text(message.message) } : message;
+    return 'message' in message && message.message !== undefined ? { ...message, message: this.#redactor.text(message.message) } : message;
   }
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
@@ -203,6 +206,16 @@ class WorkerHostImpl implements WorkerHost {
     this.#init.send({ type: 'ready' });
   }
 
+  async #prepareSegment(id: ClaimId, shard: Shard): Promise<void> {
+    const group = this.#ready?.groups[shard.groupIndex];
+    try {
+      await group?.parts[0]?.factory.prepareSegment?.(partitionOf(shard));
+      this.#init.send({ type: 'segment-prepared', id });
+    } catch (error) {
+      this.#init.send({ type: 'segment-prepared', id, message: `group ${group?.name}: ${(error as Error).message}` });
+    }
+  }
+
   #load(message: LoadMessage): void {
     const ready = this.#ready;
     const group = ready?.groups[message.shard.groupIndex];
@@ -237,8 +250,8 @@ class WorkerHostImpl implements WorkerHost {
     return {
       group,
       timers: this.#timers,
-      partition: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
       iterations: group.iterations.startShard(shard, fromMs),
+      partition: { ...partitionOf(shard), ...(fromMs > 0 && { isResumed: true }) },
       seed: scenario.seed,
       runStartMs: t0Ms,
       impairmentsOf: clientFaults.impairmentsOf,
@@ -308,6 +321,8 @@ class WorkerHostImpl implements WorkerHost {
     for (const { load } of this.#claims.values()) load.meetingsKnown(known);
   }
 }
+
+const partitionOf = ({ stripe, stripes, activeMax }: Shard): EndpointPartition => ({ stripe, stripes, endpointsMax: activeMax });
 
 const isReduced = ({ scenario }: ReadyState, { groupIndex }: Shard, scales: readonly ScaleCommand[]): boolean =>
   (scaleCommandsFor(scenario.groups[groupIndex]?.name ?? '', scales).at(-1)?.factor ?? 1) < 1;

@@ -37,6 +37,8 @@ export type ToWorker =
       /** A time at which the node closes a window. Deltas are sent just before, so that samples land in the right second. */
       readonly windowDueAtMs?: number;
     }
+  /** Answered with 'segment-prepared'. */
+  | { readonly type: 'prepare-segment'; readonly id: ClaimId; readonly shard: Shard }
   | { readonly type: 'provision'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly number[] }
   | { readonly type: 'teardown'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly MeetingFacts[] }
   /** New meeting facts this worker's shards may need. */
@@ -63,6 +65,8 @@ export type ToWorker =
 export type FromWorker =
   | { readonly type: 'ready' }
   | { readonly type: 'setup-failed'; readonly message: string }
+  /** `message` is the reason for a failure. */
+  | { readonly type: 'segment-prepared'; readonly id: ClaimId; readonly message?: string }
   | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
   | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string; readonly incomplete?: readonly number[] }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }

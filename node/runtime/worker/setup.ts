@@ -84,6 +84,7 @@ export async function setUpWorker(
           workerLevels,
           admitTarget,
           runId,
+          selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),
           workFolder,
           scenarioFolder,
           onGeneratorError,

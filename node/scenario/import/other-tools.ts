@@ -9,8 +9,13 @@ const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a 
 const GUIDE_HINT = `docs/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
 const STARTER_HINT = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
 
+const K6_IMPORT = /\b(from|import|require\()\s*['"](k6|k6\/[\w/-]+|https:\/\/jslib\.k6\.io\/[^'"]+)['"]/;
+const K6_HINT = `quilt-swarm run SCRIPT.js --target URL runs it unchanged with your own k6; to use it without k6, ${GUIDE_HINT}`;
+
+export const isK6Script = (text: string): boolean => K6_IMPORT.test(text);
+
 const OTHER_TOOLS: readonly (readonly [about: string, signature: RegExp, hint: string])[] = [
-  ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, GUIDE_HINT],
+  ['a k6 script', K6_IMPORT, K6_HINT],
   ['a JMeter test plan', /<jmeterTestPlan\b/, STARTER_HINT],
   ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/, STARTER_HINT],
   ['a Locust file', /^\s*(from\s+locust\b|import\s+locust\b)/m, GUIDE_HINT],

@@ -166,6 +166,7 @@ export function checkGroup(
     perMeeting: raw.perMeeting ?? 0,
     meetings,
     load,
+    ...(behavior.kind.ownTest && { isSegmented: true }),
     stay,
     pause,
     constraints: raw.constraints,

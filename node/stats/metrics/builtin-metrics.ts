@@ -36,6 +36,10 @@ export const isLoadLevel = (series: Series): series is Series & { readonly data:
 
 /** The error cause for a request that was still pending when its endpoint left (see node/protocols/http/http-session.ts). */
 export const UNANSWERED = 'unanswered';
+/** How long each execution segment of a k6 script ran. k6 computes the rate of a counter over that time. */
+export const SEGMENT_DURATION = 'k6_segment_duration';
+/** A generator error with this cause aborts the run, with its example as the reason. */
+export const TEST_ABORTED = 'test-aborted';
 
 /**
  * These metrics have the `group` tag (errors also `side` and `cause`), but no tags from the scenario, because their

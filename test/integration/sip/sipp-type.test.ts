@@ -10,7 +10,7 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { findFreePort } from '../../../node/endpoints/sipp/ports.ts';
+import { findFreePort } from '../../../node/base/programs/free-port.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 

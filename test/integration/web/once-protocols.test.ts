@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { findFreePort } from '../../../node/endpoints/sipp/ports.ts';
+import { findFreePort } from '../../../node/base/programs/free-port.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { needs } from '../../support/prerequisites.ts';

@@ -28,8 +28,10 @@ it.each([
   });
 });
 
-it('a k6 script is pointed to the migration guide', () => {
-  expect(foreignFileProblem({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^docs\/migrating\.md/);
+it('a k6 script is pointed to the command that runs it', () => {
+  expect(foreignFileProblem({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(
+    /quilt-swarm run SCRIPT\.js --target URL/,
+  );
 });
 
 it('an invalid scenario is not mistaken for another format that it mentions', () => {

@@ -1,6 +1,5 @@
-// Finds free ports for a SIPp process. By default SIPp binds 5060, which a local target may need, and the first free
-// control port from 8888 up, which the supervisor could not know. If another process takes the port before SIPp opens
-// it, SIPp fails with an error message.
+// Finds a free port for an external program. Its default may be taken, or be one that the supervisor could not know. If
+// another process takes the port before the program opens it, the program fails with an error message.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';

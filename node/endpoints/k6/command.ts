@@ -1,0 +1,35 @@
+// Decides which k6 runs, and with which environment. k6 gets few inherited variables, so that it sees the same ones on every
+// machine, none of the operator's secrets, and no configuration that would add outputs.
+
+import { existsSync } from 'node:fs';
+import type { K6Options } from './options.ts';
+
+/** Where `--with k6=FOLDER` puts the program. */
+export const SENT_K6 = 'extras/k6/k6';
+
+/** Prefers the k6 that was sent over the one on the PATH. */
+export const k6Program = (sentPath: string): string => (existsSync(sentPath) ? sentPath : 'k6');
+
+export const INHERITED_VARIABLES = /^(PATH|TMPDIR|TZ|SSL_CERT_(FILE|DIR)|GO(GC|MAXPROCS|MEMLIMIT))$/;
+
+export const k6Environment = ({ environment }: Pick<K6Options, 'environment'>): Record<string, string> => ({
+  // k6 reads its configuration file from the home folder.
+  HOME: '/nonexistent',
+  ...environment,
+  K6_NO_USAGE_REPORT: 'true',
+  // Both stop k6 from downloading a build with extensions. The first is the name before k6 1.2.
+  K6_BINARY_PROVISIONING: 'false',
+  K6_AUTO_EXTENSION_RESOLUTION: 'false',
+  K6_WEB_DASHBOARD: 'false',
+});
+
+export const LOG_FLAGS = ['--quiet', '--no-color', '--log-format=json', '--log-output=stderr'];
+
+/** k6 2 replaces --no-summary. */
+export const noSummaryFlag = (version: string): string => (Number.parseInt(version, 10) >= 2 ? '--summary-mode=disabled' : '--no-summary');
+
+/** Returns the flags for one of `count` equal execution segments. */
+export function segmentFlags(index: number, count: number): string[] {
+  const sequence = Array.from({ length: count + 1 }, (_, at) => `${at}/${count}`);
+  return [`--execution-segment=${sequence[index]}:${sequence[index + 1]}`, `--execution-segment-sequence=${sequence}`];
+}

@@ -1,0 +1,49 @@
+// Interprets the lines that k6 logs with --log-format=json: exceptions with their positions, and for `run --once`, console
+// output and the exchanges of --http-debug.
+
+import { fileURLToPath } from 'node:url';
+import type { SourcePosition } from '../../api/user-code.ts';
+import type { TraceEvent, TraceHeader } from '../../base/trace.ts';
+
+export interface LogEntry {
+  readonly level: string;
+  readonly msg: string;
+  /** `stacktrace`, `console` or `http-debug`. */
+  readonly source?: string;
+  readonly error?: string;
+}
+
+/** A line that is not JSON, such as a panic of the Go runtime, counts as an error. */
+export function parseLogLine(line: string): LogEntry {
+  try {
+    const entry = JSON.parse(line);
+    if (typeof entry?.msg === 'string') return entry;
+  } catch {
+    // The line is returned as text.
+  }
+  return { level: 'error', msg: line };
+}
+
+/** Returns the innermost position in a local file. `file` is its absolute path on the operator's machine. */
+export function positionOf(message: string): SourcePosition | null {
+  const match = /(file:\/\/\/[^\s()]+?)(?::|: Line )(\d+):(\d+)/.exec(message);
+  return match && { file: fileURLToPath(match[1]!), line: Number(match[2]), column: Number(match[3]) };
+}
+
+export const firstLineOf = (message: string): string => message.replace(/\n[\s\S]*/, '').replace(/^GoError: /, '');
+
+/** Returns an exception as `test.js:7:11: Error: text`. */
+export function describeException(message: string): string {
+  const position = positionOf(message);
+  const text = firstLineOf(message).replace(/ at \S+ \(file:.*| at file:.*/, '');
+  return position === null ? text : `${position.file.replace(/.*\//, '')}:${position.line}:${position.column}: ${text}`;
+}
+
+export function traceEventOf({ source, msg }: LogEntry): TraceEvent | null {
+  if (source === 'console') return { kind: 'state', protocol: 'k6', text: msg };
+  const [, kind, head = '', body = ''] = (source === 'http-debug' && /^(Request|Response):\n(.*?)\r?\n\r?\n(.*?)\n?$/s.exec(msg)) || [];
+  if (kind === undefined) return null;
+  const [summary = '', ...lines] = head.split(/\r?\n/);
+  const headers = lines.map((line): TraceHeader => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1).trim()]);
+  return { kind: 'message', protocol: 'http', direction: kind === 'Request' ? 'sent' : 'received', summary, headers, body };
+}

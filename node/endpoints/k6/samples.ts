@@ -1,0 +1,177 @@
+// Records k6's samples in the worker's metrics, and derives errors from them. A series keeps the tags that its metric
+// declares, each with a limited number of values. A value that a threshold selects is always kept.
+
+import type { GroupContext } from '../../api/endpoint.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { hostPortOf } from '../../base/host-port.ts';
+import type { NetworkCause } from '../../base/network-cause.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
+import type { MetricDeclaration, Series, Tags } from '../../stats/stats-types.ts';
+import { causeOfRequest, TARGET_REFUSED } from './causes.ts';
+import { customMetric, isK6Metric, metricNameOf, metricsOf, tagNameOf } from './metrics.ts';
+import type { K6Options } from './options.ts';
+import type { RecordSample, SampleHandlers } from './sample-lines.ts';
+
+export interface SampleEvents {
+  readonly onError: (cause: NetworkCause, example: string, fields?: ErrorFields) => void;
+  readonly onResponse: (isExpected: boolean) => void;
+}
+
+export type SampleGroup = Pick<GroupContext<Pick<K6Options, 'test'>>, 'options' | 'recorder' | 'admitTarget' | 'selectors' | 'trace'>;
+
+/** Per tag and segment. A request name makes three series, and a worker holds 2,000. */
+export const TAG_VALUES_MAX = 100;
+const TAG_LENGTH_MAX = 200;
+/** One sample can stand for all remaining iterations. The metric has their exact number. */
+const DROPPED_ERRORS_MAX = 10_000;
+const WEB_URL = /^(https?|wss?):\/\//i;
+
+const generatorCause = (cause: string): NetworkCause => ({ side: 'generator', cause });
+const withoutQuery = (name: string): string => (WEB_URL.test(name) ? name.replace(/[?#].*/s, '') : name);
+
+export class SampleRecorder implements SampleHandlers {
+  /** Whether the script has produced any sample. k6 reports its virtual users in any case. */
+  hasSamples = false;
+  readonly #group: SampleGroup;
+  readonly #events: SampleEvents;
+  readonly #source: string;
+  readonly #metrics: Map<string, MetricDeclaration>;
+  readonly #values = new Map<string, Set<string>>();
+  /** The script's gauges that were set since the last delta. */
+  readonly #gauges = new Map<string, Series>();
+  /** This segment's part of the gauges that all segments add up to. */
+  readonly #levels = new Map<string, number>();
+
+  constructor(group: SampleGroup, segment: number, events: SampleEvents) {
+    this.#group = group;
+    this.#events = events;
+    this.#source = String(segment);
+    this.#metrics = new Map(metricsOf(group.options).map((metric) => [metric.name, metric]));
+  }
+
+  readonly onMetric: SampleHandlers['onMetric'] = (name, kind, contains) => {
+    if (this.#metrics.get(metricNameOf(name))?.kind !== kind) this.#metrics.set(metricNameOf(name), customMetric(name, kind, contains));
+  };
+
+  readonly onUnreadable: SampleHandlers['onUnreadable'] = (line) =>
+    this.#events.onError(generatorCause('simulator-garbage'), `k6 wrote a line that is not a sample: ${line}`);
+
+  readonly resolve: SampleHandlers['resolve'] = (name, k6Tags) => {
+    const metric = this.#metrics.get(metricNameOf(name));
+    if (metric === undefined) return () => this.onUnreadable(`the metric ${name} was not described`);
+    this.hasSamples ||= name !== 'vus' && name !== 'vus_max';
+    if (name === 'http_reqs' || name === 'ws_sessions') this.#admit(k6Tags.url);
+    const tags = this.#keptTags(metric, k6Tags);
+    const record = this.#recorderOf(metric, tags);
+    const observe = this.#observerOf(name, k6Tags, tags);
+    if (observe === null) return record;
+    return (value) => {
+      record(value);
+      observe(value);
+    };
+  };
+
+  takeGauges(groupTags: Tags): Series[] {
+    const series = [...this.#gauges.values()].map((gauge) => ({ ...gauge, tags: { ...groupTags, ...gauge.tags } }));
+    this.#gauges.clear();
+    return series;
+  }
+
+  /** k6 replaces the URL of a named request with its name, which cannot be checked. */
+  #admit(url = ''): void {
+    try {
+      if (WEB_URL.test(url) && hostPortOf(url) !== null) this.#group.admitTarget(url);
+    } catch (error) {
+      this.#events.onError(generatorCause(TARGET_REFUSED), (error as Error).message);
+    }
+  }
+
+  #keptTags(metric: MetricDeclaration, k6Tags: Tags): Tags {
+    const kept: Record<string, string> = {};
+    for (const [k6Tag, raw] of Object.entries(k6Tags)) {
+      const tag = tagNameOf(k6Tag);
+      if (!metric.tags?.includes(tag)) continue;
+      const isSelected = this.#group.selectors?.some(({ tags }) => tags[tag] === raw) === true;
+      const value = isSelected ? raw : withoutQuery(raw).slice(0, TAG_LENGTH_MAX);
+      if (value === '' && !isSelected) continue;
+      const values = this.#values.get(tag) ?? new Set();
+      if (isSelected || values.size < TAG_VALUES_MAX) this.#values.set(tag, values.add(value));
+      // A shortened value must not match a threshold that the original does not.
+      const isMistaken = value !== raw && this.#group.selectors?.some(({ tags }) => tags[tag] === value) === true;
+      Object.assign(kept, values.has(value) ? { [tag]: isMistaken ? `${value}?...` : value } : OVERFLOW_TAGS);
+    }
+    return kept;
+  }
+
+  #recorderOf({ name, kind }: MetricDeclaration, tags: Tags): RecordSample {
+    const { recorder } = this.#group;
+    switch (kind) {
+      case 'trend': {
+        const trend = recorder.trend(name, tags);
+        return (value) => trend.record(value);
+      }
+      case 'counter': {
+        const counter = recorder.counter(name, tags);
+        return (value) => counter.add(value);
+      }
+      case 'rate': {
+        const rate = recorder.rate(name, tags);
+        return (value) => rate.add(value !== 0);
+      }
+      case 'gauge':
+        return isK6Metric(name) ? this.#levelRecorder(name, tags) : this.#gaugeRecorder(name, { ...tags, [SOURCE_TAG]: this.#source });
+    }
+  }
+
+  #levelRecorder(name: string, tags: Tags): RecordSample {
+    const gauge = this.#group.recorder.gauge(name, tags);
+    return (value) => {
+      gauge.add(value - (this.#levels.get(name) ?? 0));
+      this.#levels.set(name, value);
+    };
+  }
+
+  /** The recorder would repeat the value every second, which hides when it was set. */
+  #gaugeRecorder(metric: string, tags: Tags): RecordSample {
+    const key = seriesKey(metric, tags);
+    return (last) => {
+      const earlier = this.#gauges.get(key)?.data;
+      const { min, max } = earlier?.kind === 'gauge' ? earlier : { min: last, max: last };
+      this.#gauges.set(key, { metric, tags, data: { kind: 'gauge', last, min: Math.min(min, last), max: Math.max(max, last) } });
+    };
+  }
+
+  #observerOf(name: string, k6Tags: Tags, tags: Tags): RecordSample | null {
+    const { onError, onResponse } = this.#events;
+    if (name === 'http_req_failed') return this.#responseObserver(k6Tags, tags);
+    // Without a response callback, k6 does not judge responses.
+    if (name === 'http_reqs' && k6Tags.expected_response === undefined) return () => onResponse(k6Tags.status !== '0');
+    if (name === 'dropped_iterations') {
+      const example = `scenario ${k6Tags.scenario} had no free virtual user, or reached its maxDuration`;
+      return (count) => {
+        for (let dropped = 0; dropped < Math.min(count, DROPPED_ERRORS_MAX); dropped++)
+          onError(generatorCause('dropped-iterations'), example);
+      };
+    }
+    if (name !== METRIC.checks) return null;
+    return (value) => {
+      this.#group.trace?.({ kind: 'check', name: k6Tags.check ?? '', passed: value !== 0, source: 'result', found: String(value !== 0) });
+      if (value === 0) onError({ side: 'target', cause: `check-failed:${tags.check ?? 'other'}` }, `check failed: ${k6Tags.check}`);
+    };
+  }
+
+  #responseObserver(k6Tags: Tags, { name }: Tags): RecordSample {
+    const { onError, onResponse } = this.#events;
+    return (failed) => {
+      if (failed === 0) return onResponse(true);
+      const { url = '', error, status } = k6Tags;
+      const cause = causeOfRequest(k6Tags);
+      const request = name ?? withoutQuery(url);
+      const address = WEB_URL.test(url) ? hostPortOf(url) : null;
+      const example = error === undefined ? `${request} answered ${status}` : `${request}: ${error}`;
+      onError(cause, example, { ...(name !== undefined && { request: name }), ...(address !== null && { address }) });
+      if (cause.side === 'target') onResponse(false);
+    };
+  }
+}

@@ -1,0 +1,164 @@
+// Runs one shard as one execution segment of k6. The shard's endpoints stand for the virtual users that k6 allocates: the
+// first one resumes k6 and reports for the segment, and all of them stay until k6 has ended.
+
+import type { EndpointContext, EndpointPartition, GroupContext } from '../../api/endpoint.ts';
+import type { TimerEntry } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import type { NetworkCause } from '../../base/network-cause.ts';
+import type { ProgramEnd } from '../../base/programs/program.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
+import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { Series } from '../../stats/stats-types.ts';
+import { causeOfMessage, TARGET_REFUSED } from './causes.ts';
+import { segmentFlags } from './command.ts';
+import { describeException, firstLineOf } from './log.ts';
+import type { K6Options } from './options.ts';
+import { K6Process } from './process.ts';
+import { SampleRecorder } from './samples.ts';
+
+/** k6's exit codes after `test.abort()` and `test.fail()`. */
+const ABORT_CODES: readonly (number | null)[] = [108, 110];
+/** The drain at the planned end can arrive before the endpoint's own timer, because the nodes' clocks differ. */
+const PLANNED_END_MS = 1000;
+/** Fraction of the grace period after which k6 is killed. */
+const GRACE_FRACTION = 0.9;
+/** How often k6 is asked for its active virtual users. It starts them just after it is resumed. */
+const POLL_MS = { first: 20, later: 500 } as const;
+
+export class Segment {
+  activeVus = 0;
+  readonly #group: GroupContext<K6Options>;
+  readonly #partition: EndpointPartition;
+  readonly #samples: SampleRecorder;
+  readonly #k6: K6Process;
+  readonly #resumed = Promise.withResolvers<void>();
+  #first: EndpointContext | null = null;
+  #finished: Promise<void> = Promise.resolve();
+  #responses: Expectation | null = null;
+  #pollTimer: TimerEntry | null = null;
+  #killTimer: TimerEntry | null = null;
+  #hadVus = false;
+  #isStopping = false;
+  #hasEnded = false;
+
+  constructor(group: GroupContext<K6Options>, partition: EndpointPartition) {
+    const { stripe, stripes } = partition;
+    this.#group = group;
+    this.#partition = partition;
+    this.#samples = new SampleRecorder(group, stripe, { onError: this.#onError, onResponse: this.#onResponse });
+    const flags = segmentFlags(stripe, stripes);
+    this.#k6 = new K6Process({ group, name: String(stripe), flags, samples: this.#samples, onException: this.#onException });
+  }
+
+  get paused(): Promise<void> {
+    return this.#k6.paused;
+  }
+
+  takeSeries(): Series[] {
+    return this.#samples.takeGauges(this.#first?.tags ?? {});
+  }
+
+  /** Resolves when the endpoint is finished. */
+  attend(context: EndpointContext): Promise<void> {
+    if (this.#first === null) {
+      this.#first = context;
+      this.#finished = this.#run(context);
+    }
+    void this.#resumed.promise.then(context.joined);
+    return this.#finished;
+  }
+
+  /** At the planned end, k6 finishes its iterations by itself. Before that, it interrupts them, as it does after Ctrl-C. */
+  leave({ leaving, stopAtMs, graceMs }: EndpointContext): void {
+    const { clock } = this.#group;
+    if (this.#hasEnded || this.#killTimer !== null) return;
+    this.#killTimer = clock.at(clock.nowMs() + (leaving === 'now' ? 0 : graceMs * GRACE_FRACTION), () => {
+      if (!this.#isStopping) this.#first?.reportGeneratorError('overstayed', 'k6 was still running after its graceful stop');
+      this.#isStopping = true;
+      this.#k6.kill();
+    });
+    if (leaving === 'now') this.#isStopping = true;
+    else if (clock.nowMs() < stopAtMs - PLANNED_END_MS) this.#stop();
+  }
+
+  async close(): Promise<void> {
+    this.#isStopping = true;
+    this.#k6.kill();
+    await this.#k6.ended;
+  }
+
+  async #run(context: EndpointContext): Promise<void> {
+    const { clock, recorder } = this.#group;
+    let resumedMs = Number.NaN;
+    try {
+      await this.#k6.paused;
+      await this.#k6.sendSetupData();
+      resumedMs = clock.nowMs();
+      if (!this.#isStopping) await this.#k6.setStatus({ paused: false });
+      this.#resumed.resolve();
+      this.#poll(POLL_MS.first);
+    } catch (error) {
+      // A segment without work can end before it responds. Any other end is reported below.
+      await Promise.race([this.#k6.ended, clock.until(clock.nowMs() + PLANNED_END_MS)]);
+      this.#k6.lastError ||= (error as Error).message;
+      this.#k6.kill();
+    }
+    const end = await this.#k6.ended;
+    if (!Number.isNaN(resumedMs)) recorder.trend(SEGMENT_DURATION).record(clock.nowMs() - resumedMs);
+    this.#hasEnded = true;
+    this.activeVus = 0;
+    for (const timer of [this.#pollTimer, this.#killTimer]) if (timer !== null) clock.cancel(timer);
+    this.#reportEnd(context, end);
+    this.#responses?.close();
+  }
+
+  #reportEnd(context: EndpointContext, end: ProgramEnd): void {
+    if (ABORT_CODES.includes(end.code)) return context.reportGeneratorError(TEST_ABORTED, this.#k6.lastError);
+    if (this.#isStopping) return;
+    const { stripe, stripes } = this.#partition;
+    const name = `segment ${stripe + 1} of ${stripes}`;
+    if (end.code !== 0) return context.reportGeneratorError('simulator-crashed', `${name}: ${this.#k6.describeEnd(end)}`);
+    // k6 records nothing about an interrupted request, and thresholds without samples pass.
+    if (!this.#hadVus || this.#samples.hasSamples) return;
+    context.fail(UNANSWERED, `${name} ended before any request or iteration was complete`);
+    this.#onResponse(false);
+  }
+
+  #stop(): void {
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    this.#k6.setStatus({ stopped: true }).catch(() => this.#k6.kill());
+  }
+
+  #poll(inMs: number): void {
+    const { clock } = this.#group;
+    this.#pollTimer = clock.at(clock.nowMs() + inMs, async () => {
+      const { vus = this.activeVus } = await this.#k6.call('GET', 'status').catch(() => ({ vus: undefined }));
+      if (this.#hasEnded) return;
+      this.activeVus = Number(vus);
+      this.#hadVus ||= this.activeVus > 0;
+      this.#poll(POLL_MS.later);
+    });
+  }
+
+  readonly #onError = ({ side, cause }: NetworkCause, example: string, fields?: ErrorFields): void => {
+    if (side === 'target') this.#first?.fail(cause, example, fields);
+    else this.#first?.reportGeneratorError(cause, example);
+    if (cause === TARGET_REFUSED) this.#stop();
+  };
+
+  /** Samples do not say which virtual user they belong to, so the segment has one stream of responses. */
+  readonly #onResponse = (isExpected: boolean): void => {
+    this.#responses ??= this.#first?.expect('response') ?? null;
+    this.#responses?.attempt(isExpected);
+  };
+
+  /** `fail()` is the script's judgment of a response, and k6's socket clients throw network errors. */
+  readonly #onException = (message: string): void => {
+    const network = /^(Uncaught \(in promise\) )?GoError: /.test(message) ? causeOfMessage(firstLineOf(message)) : null;
+    const isJudgment = message.includes('(*K6).Fail');
+    const cause = network ?? (isJudgment ? { side: 'target', cause: 'script-failed' } : { side: 'generator', cause: 'script-error' });
+    this.#onError(cause, describeException(message));
+    if (network?.side === 'target') this.#onResponse(false);
+  };
+}
