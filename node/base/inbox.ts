@@ -9,6 +9,10 @@ export class Inbox<Item> {
   readonly #entries: { readonly item: Item; readonly bytes: number }[] = [];
   #bytes = 0;
 
+  get items(): Item[] {
+    return this.#entries.map(({ item }) => item);
+  }
+
   /** The newest item is kept whatever its size. */
   add(item: Item, bytes: number): void {
     this.#entries.push({ item, bytes });

@@ -8,6 +8,7 @@ import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
+import { requestNameOf } from '../../protocols/http/compile-request.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
@@ -16,6 +17,7 @@ import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
+import { listSocketSteps } from '../../protocols/websocket/options.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import { optionsSchema, type WebsocketOptions } from './options.ts';
@@ -87,6 +89,15 @@ export const endpointType: EndpointType<WebsocketOptions> = {
   check,
   targets: targetsOf,
   metrics: websocketMetrics,
+  tagValues: ({ steps, before, after }): Record<string, string[]> =>
+    steps === undefined
+      ? {}
+      : {
+          name: [
+            ...listSocketSteps(steps).flatMap(({ step }) => step.name ?? []),
+            ...[...before, ...after].map((call) => requestNameOf(call)),
+          ],
+        },
   names: MESSAGE_NAMES,
   costMillicores: (options) => MILLICORES_IDLE + sendingMillicores(options),
   uplinkBps: sendingBps,

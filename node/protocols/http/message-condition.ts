@@ -14,9 +14,10 @@ export function compileCondition({ json, equals, not, contains, startsWith }: Me
   const compile = (expected: Scalar): Comparison => compileComparison(path === null ? String(expected) : expected);
   const matchesEquals = equals === undefined ? null : compile(equals);
   const matchesNot = not === undefined ? null : compile(not);
+  const isAtStart = compileSearch(startsWith, (text, part) => text.startsWith(part));
+  const isContained = compileSearch(contains, (text, part) => text.includes(part));
   return (message, values, captured) => {
-    if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
-    if (contains !== undefined && !message.text.includes(contains)) return false;
+    if (isAtStart?.(message.text, values, captured) === false || isContained?.(message.text, values, captured) === false) return false;
     const found = path === null ? message.text : getAtJsonPath(message.json(), path);
     if (found === undefined) return false;
     return (matchesEquals?.(found, values, captured) ?? true) && !matchesNot?.(found, values, captured);
@@ -25,6 +26,15 @@ export function compileCondition({ json, equals, not, contains, startsWith }: Me
 
 type Scalar = string | number | boolean;
 type Comparison = (found: unknown, values: TemplateValues, captured: TemplateValues) => boolean;
+
+function compileSearch(source: string | undefined, finds: (text: string, part: string) => boolean): Comparison | null {
+  if (source === undefined) return null;
+  const template = compileTemplate(source);
+  return (text, values, captured) => {
+    const part = template.constant ?? template.render(values, captured);
+    return part !== undefined && finds(text as string, part);
+  };
+}
 
 function compileComparison(expected: Scalar): Comparison {
   if (typeof expected !== 'string') return (found) => found === expected;

@@ -3,13 +3,22 @@
 // message.padding. The two numeric ones are unquoted in JSON.
 
 import { type JsonPath, parseJsonPath } from '../../base/json-path.ts';
+import { compileItemList, type ItemList } from '../../plan/for-each.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import type { MessageCondition } from '../../plan/stream-schema.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../plan/template.ts';
 import { urlEscape } from '../../plan/template-filters.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from '../http/checks.ts';
 import { compileCondition, type MessageMatcher } from '../http/message-condition.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
-import type { MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import {
+  listSocketSteps,
+  type MessagePayload,
+  type SocketStepOptions,
+  type WebSocketConnectionOptions,
+  type WebSocketSessionOptions,
+} from './options.ts';
 import { withProtocol } from './protocols.ts';
 
 export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
@@ -18,7 +27,7 @@ const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
 const PAUSE_INTERVALS = { even: 1, poisson: 7 } as const;
 
 const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
-  conditions.some((condition) => [condition?.equals, condition?.not].some((expected) => String(expected ?? '').includes('${')));
+  conditions.some((condition) => Object.values(condition ?? {}).some((expected) => String(expected ?? '').includes('${')));
 
 /** An outgoing message. */
 export interface CompiledMessage {
@@ -35,6 +44,23 @@ export interface CompiledReply {
   readonly message: CompiledMessage | null;
   readonly captures: readonly (readonly [string, JsonPath])[];
   readonly after: ThinkTime | null;
+  /** The message holds the arguments of a Socket.IO acknowledgment. */
+  readonly ack: boolean;
+}
+
+export interface SocketStep {
+  readonly name: string | undefined;
+  readonly message: CompiledMessage | null;
+  readonly until: MessageMatcher | null;
+  readonly ack: boolean;
+  readonly timeoutMs: number;
+  readonly checks: readonly ResponseCheck[];
+  readonly captures: readonly ResponseCapture[];
+  readonly think: ThinkTime | undefined;
+  /** Null if the step is not repeated. */
+  readonly repeat: number | null;
+  readonly list: ItemList | null;
+  readonly steps: readonly SocketStep[];
 }
 
 export interface CompiledWebsocket {
@@ -46,6 +72,7 @@ export interface CompiledWebsocket {
   readonly helloAfterJoin: readonly CompiledMessage[];
   readonly goodbye: readonly CompiledMessage[];
   readonly replies: readonly CompiledReply[];
+  readonly steps: readonly SocketStep[];
   /** Prefix that precedes the JSON in messages. */
   readonly jsonAfter: string;
   /** True if conditions refer to the endpoint's values, which are otherwise not created. */
@@ -69,9 +96,11 @@ export interface CompiledWebsocket {
   readonly delivery: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
 }
 
+const STEP_TIMEOUT_MS = 10_000;
+
 const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
 
-export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions): CompiledWebsocket {
+export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions, recorder?: Recorder): CompiledWebsocket {
   const options = withProtocol(configured);
   const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonAfter = '', replies = [] } = options;
   const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonAfter);
@@ -81,16 +110,22 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
     subprotocols,
     jsonAfter,
     needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
-    needsIds: send !== undefined || [...configured.hello, ...replies, ...configured.goodbye].some(hasMessageNames),
+    needsIds:
+      send !== undefined ||
+      [...configured.hello, ...replies, ...configured.goodbye, ...listSocketSteps(options.steps).map(({ step }) => step)].some(
+        hasMessageNames,
+      ),
     disconnectMessage: options.disconnectMessage,
-    replies: replies.map(({ when, after = null, captures = {}, ...payload }) => ({
+    replies: replies.map(({ when, after = null, captures = {}, ack = false, ...payload }) => ({
       after,
+      ack,
       when: compileCondition(when),
-      message: Object.keys(payload).length === 0 ? null : compilePayload(payload),
+      message: Object.keys(payload).length === 0 ? null : compileMessage(payload, ack ? '' : jsonAfter),
       captures: Object.entries(captures).map(
         ([name, source]) => [`captured.${name}`, pathOf(typeof source === 'string' ? source : source.json)] as const,
       ),
     })),
+    steps: (options.steps ?? []).map((step) => compileStep(step, jsonAfter, recorder)),
     hello: options.hello.map(compilePayload),
     helloAfterJoin: options.helloAfterJoin.map(compilePayload),
     goodbye: options.goodbye.map(compilePayload),
@@ -115,6 +150,34 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
             id: delivery.id === undefined ? null : pathOf(delivery.id),
             sentAt: pathOf(delivery.sentAt),
           },
+  };
+}
+
+function compileStep(step: SocketStepOptions, jsonAfter: string, recorder: Recorder | undefined): SocketStep {
+  const {
+    name,
+    until,
+    ack = false,
+    timeout = STEP_TIMEOUT_MS,
+    checks = [],
+    captures = {},
+    think,
+    repeat = null,
+    forEach,
+    steps = [],
+  } = step;
+  return {
+    name,
+    message: step.json === undefined && (step.text ?? step.base64) === undefined ? null : compileMessage(step, jsonAfter),
+    until: until === undefined ? null : compileCondition(until),
+    ack,
+    timeoutMs: timeout,
+    checks: checks.map((check) => compileCheck(check, recorder)),
+    captures: Object.entries(captures).map(([captureName, capture]) => compileCapture(captureName, capture)),
+    think,
+    repeat: repeat === 'until leave' ? Number.POSITIVE_INFINITY : repeat,
+    list: forEach === undefined ? null : compileItemList(forEach, step.as),
+    steps: steps.map((inner) => compileStep(inner, jsonAfter, recorder)),
   };
 }
 

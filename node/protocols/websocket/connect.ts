@@ -28,8 +28,9 @@ export const clientKindFor = ({
   send,
   compression,
   proxy,
-}: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'proxy'>): WebSocketClientKind =>
-  send === undefined && compression !== true && proxy === undefined ? 'thin' : 'ws';
+  steps,
+}: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'proxy' | 'steps'>): WebSocketClientKind =>
+  send === undefined && compression !== true && proxy === undefined ? (steps === undefined ? 'thin' : 'prompt') : 'ws';
 
 interface SharedState {
   readonly plain: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;

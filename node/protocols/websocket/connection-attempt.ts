@@ -47,10 +47,10 @@ export interface ConnectionAttemptOwner {
 export const CLOSE_GRACE_FRACTION = 0.5;
 
 /** A handshake that has been pending this long when the endpoint leaves counts as unanswered. */
-const HANDSHAKE_OVERDUE_MS = 2_000;
+export const HANDSHAKE_OVERDUE_MS = 2_000;
 
 /** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
-const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+export const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
 export class ConnectionAttempt implements WebSocketListener {
@@ -134,7 +134,7 @@ export class ConnectionAttempt implements WebSocketListener {
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
     if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
-    this.#session = new WebSocketSession(this.#group, this.#init, this.#connection as WebSocketConnection, atMs);
+    this.#session = new WebSocketSession(this.#group, this.#init, this.#connection as WebSocketConnection, atMs, this);
     if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
     this.#session.begin();
   }
@@ -177,6 +177,12 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#end('lost');
   }
 
+  /** The error has been counted. Later steps would depend on the one that failed, so the endpoint starts again or ends. */
+  onStepFailed(): void {
+    this.#connection?.close(this.#group.options.closeCode);
+    this.#end('lost');
+  }
+
   #checkJoinTimeout(): void {
     if (this.#session?.isJoined) return;
     this.isRejected = true;
@@ -197,7 +203,7 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#setTimer(null);
     if (this.#silence !== null) this.#group.clock.cancel(this.#silence.timer);
     this.#connection?.destroy();
-    this.#session?.close(end === 'left');
+    this.#session?.close(end === 'left', end === 'over');
     this.#owner.onAttemptEnd(end);
   }
 

@@ -64,6 +64,9 @@ export interface WebSocketClose {
   readonly isOutOfMemory?: true;
 }
 
+/** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
+export const BUFFERED_BYTES_MAX = 1024 * 1024;
+
 export interface WebSocketConnection {
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;

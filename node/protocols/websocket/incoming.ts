@@ -12,26 +12,50 @@ export interface IncomingWebSocketMessage {
 /** Longer messages are not cached, because comparing them costs as much as decoding them. */
 const CACHED_BYTES_MAX = 16_384;
 
+const RECORD_SEPARATOR = '\x1e';
+const RECORD_END = new RegExp(`\\r?\\n|(?<=${RECORD_SEPARATOR})`);
+
 export class MessageReader {
   readonly #jsonAfter: string;
   readonly #bytes = Buffer.allocUnsafeSlow(CACHED_BYTES_MAX);
   #length = -1;
-  #last: IncomingWebSocketMessage | null = null;
+  #last: readonly IncomingWebSocketMessage[] | null = null;
 
   /** Some protocols put numbers before the JSON, for the packet type and the acknowledgment ID. */
   constructor(jsonAfter: string) {
     this.#jsonAfter = jsonAfter;
   }
 
-  read(data: Buffer): IncomingWebSocketMessage {
+  /** Returns several messages if the data holds several JSON records. */
+  read(data: Buffer): readonly IncomingWebSocketMessage[] {
     const { length } = data;
     if (this.#last !== null && length === this.#length && data.compare(this.#bytes, 0, length) === 0) return this.#last;
-    const message = createIncomingMessage(data.toString('utf8'), this.#jsonAfter);
+    const text = data.toString('utf8');
+    const messages = (splitJsonRecords(text) ?? [text]).map((record) => createIncomingMessage(record, this.#jsonAfter));
     this.#length = length <= CACHED_BYTES_MAX ? length : -1;
-    this.#last = this.#length < 0 ? null : message;
+    this.#last = this.#length < 0 ? null : messages;
     if (this.#length >= 0) data.copy(this.#bytes);
-    return message;
+    return messages;
   }
+}
+
+/**
+ * Splits JSON objects or arrays that share a WebSocket message, one per line (as in Centrifugo) or each followed by a
+ * record separator (as in SignalR). Returns null for any other text.
+ */
+export function splitJsonRecords(text: string): string[] | null {
+  if (!text.includes('\n') && !text.includes(RECORD_SEPARATOR)) return null;
+  const records = text.split(RECORD_END).filter((record) => record !== '');
+  return records.length > 1 && records.every((record) => typeof parseRecord(record) === 'object') ? records : null;
+}
+
+export const parseRecord = (text: string): unknown => parseJson(text.endsWith(RECORD_SEPARATOR) ? text.slice(0, -1) : text);
+
+/** An acknowledgment ID or another packet type can stand between the start of the message and its JSON. */
+function parseAfter(text: string, prefix: string): unknown {
+  if (prefix === '') return parseRecord(text);
+  const value = text.startsWith(prefix) ? parseJson(text.slice(prefix.length)) : undefined;
+  return value === undefined ? parseJson(text.slice(text.search(/[[{]/))) : value;
 }
 
 function createIncomingMessage(text: string, jsonAfter: string): IncomingWebSocketMessage {
@@ -40,8 +64,7 @@ function createIncomingMessage(text: string, jsonAfter: string): IncomingWebSock
   return {
     text,
     json() {
-      if (!isParsed)
-        value = parseJson(jsonAfter === '' ? text : text.slice(text.startsWith(jsonAfter) ? jsonAfter.length : text.search(/[[{]/)));
+      if (!isParsed) value = parseAfter(text, jsonAfter);
       isParsed = true;
       return value;
     },

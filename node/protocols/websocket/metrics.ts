@@ -2,7 +2,9 @@
 // times are measured from the scheduled start: the session's start or the end of the reconnect wait for a connection,
 // and the slot in the send schedule for a message.
 
+import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import { RecentMaxLatency } from '../http/recent-max-latency.ts';
 
 export const websocketMetrics = [
   {
@@ -15,7 +17,14 @@ export const websocketMetrics = [
   { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
   { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
-  { name: 'ws_msgs_sent', kind: 'counter', unit: 'count', help: 'messages sent' },
+  {
+    name: 'ws_msgs_sent',
+    kind: 'counter',
+    unit: 'count',
+    help: 'messages sent',
+    tags: ['source'],
+    tagValues: { source: ['step', 'script'] },
+  },
   {
     name: 'ws_msgs_skipped',
     kind: 'counter',
@@ -23,12 +32,28 @@ export const websocketMetrics = [
     help: 'messages skipped because they were too late, the target was not reading, or a round trip had no connection',
   },
   { name: 'ws_msgs_received', kind: 'counter', unit: 'count', help: 'messages received' },
+  { name: 'ws_msgs_dropped', kind: 'counter', unit: 'count', help: 'received messages that left the full queue before any wait took them' },
+  {
+    name: 'ws_step_duration',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled start of a named wait to its matching message or its timeout',
+    tags: ['name'],
+    requests: { by: 'name', failed: 'ws_step_failed' },
+  },
+  {
+    name: 'ws_step_failed',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of named waits that got no matching message, or one that failed a content check or a capture',
+    tags: ['name'],
+  },
   {
     name: 'ws_rtt',
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
-    requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
+    requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered', except: 'source' },
   },
   { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of scheduled messages that got a response in time' },
   {
@@ -71,12 +96,25 @@ type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
 type Rate = ReturnType<Recorder['rate']>;
 
+export interface StepSeries {
+  readonly duration: Trend;
+  readonly failed: Rate;
+  readonly longest: RecentMaxLatency;
+}
+
+/** A script chooses its names. The steps with further ones share a series. */
+const STEP_NAMES_MAX = 500;
+
 export interface WebsocketSeries {
+  readonly step: (name: string) => StepSeries;
+  readonly dropped: Counter;
   readonly connecting: Trend;
   readonly connectFailed: Rate;
   readonly sessions: Counter;
   readonly sessionDuration: Trend;
   readonly sent: Counter;
+  /** Steps and scripts have their own rows in the table of requests, so their messages are tagged. */
+  readonly sentBy: (source: 'step' | 'script') => Counter;
   readonly skipped: Counter;
   readonly received: Counter;
   readonly rtt: Trend;
@@ -93,12 +131,30 @@ export interface WebsocketSeries {
 
 export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
   const errors = new Map<string, Counter>();
+  const sentBy: Record<string, Counter> = {};
+  const steps = new Map<string | null, StepSeries>();
   return {
+    step(name) {
+      const key = steps.has(name) || steps.size < STEP_NAMES_MAX ? name : null;
+      let step = steps.get(key);
+      if (step === undefined) {
+        const tags = key === null ? UNSORTED_TAGS : { name };
+        step = {
+          duration: recorder.trend('ws_step_duration', tags),
+          failed: recorder.rate('ws_step_failed', tags),
+          longest: new RecentMaxLatency(),
+        };
+        steps.set(key, step);
+      }
+      return step;
+    },
+    dropped: recorder.counter('ws_msgs_dropped'),
     connecting: recorder.trend('ws_connecting'),
     connectFailed: recorder.rate('ws_connect_failed'),
     sessions: recorder.counter('ws_sessions'),
     sessionDuration: recorder.trend('ws_session_duration'),
     sent: recorder.counter('ws_msgs_sent'),
+    sentBy: (source) => (sentBy[source] ??= recorder.counter('ws_msgs_sent', { source })),
     skipped: recorder.counter('ws_msgs_skipped'),
     received: recorder.counter('ws_msgs_received'),
     rtt: recorder.trend('ws_rtt'),

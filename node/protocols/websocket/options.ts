@@ -4,7 +4,8 @@
 // ${message.sentAtMs} (the scheduled send time, in milliseconds from T0) and ${message.padding}.
 
 import { z } from 'zod';
-import { linkFields } from '../../plan/http-call-schema.ts';
+import { forEachFields } from '../../plan/for-each.ts';
+import { captureSchema, checkSchema, linkFields } from '../../plan/http-call-schema.ts';
 import {
   durationSchema,
   headersSchema,
@@ -33,6 +34,7 @@ const replySchema = z
   .strictObject({
     ...payloadFields,
     when: messageConditionSchema.describe('Replies to every message that matches this condition.'),
+    ack: z.literal(true).optional().describe('Sends `json`, a list of arguments, as the acknowledgment of the Socket.IO event.'),
     after: thinkSchema.optional().describe('Delay before the reply is sent.'),
     captures: z
       .record(nameSchema, z.union([jsonPathSchema, z.strictObject({ json: jsonPathSchema, secret: secretSchema })]))
@@ -42,6 +44,70 @@ const replySchema = z
   .refine((reply) => countPayloads(reply) === 1 || (countPayloads(reply) === 0 && reply.captures !== undefined), {
     message: 'a reply needs one of json, text or base64, or captures',
   });
+
+const stepFields = {
+  name: z
+    .string()
+    .min(1)
+    .max(80)
+    .optional()
+    .describe('Row in the table of requests, and value of the `name` tag. Required for a step that waits.'),
+  ...payloadFields,
+  until: messageConditionSchema.optional().describe('Waits for a message that matches this condition.'),
+  ack: z.literal(true).optional().describe('Waits for the acknowledgment of the Socket.IO event.'),
+  timeout: durationSchema.optional().describe('Limit of the wait. Default: 10s.'),
+  checks: z
+    .array(checkSchema.refine((check) => !('status' in check || 'header' in check), 'a message has no status and no headers'))
+    .max(50)
+    .optional(),
+  captures: z
+    .record(
+      nameSchema,
+      captureSchema.refine((capture) => typeof capture === 'string' || !('header' in capture), 'a message has no headers'),
+    )
+    .optional()
+    .describe('Values to capture from the matching message.'),
+  think: thinkSchema.optional().describe('Think time after this step, and after each of its rounds.'),
+  repeat: z
+    .union([z.int().min(1), z.literal('until leave')])
+    .optional()
+    .describe('Number of rounds.'),
+  ...forEachFields,
+};
+
+export interface SocketStepOptions extends z.output<z.ZodObject<typeof stepFields>> {
+  readonly steps?: readonly SocketStepOptions[] | undefined;
+}
+
+const isPaced = (step: SocketStepOptions): boolean =>
+  (step.until ?? step.ack ?? step.think) !== undefined || step.steps?.some(isPaced) === true;
+
+function validateStep(step: SocketStepOptions, context: z.RefinementCtx): void {
+  const refuse = (message: string, ...path: string[]): void => context.addIssue({ code: 'custom', message, path });
+  const payloads = countPayloads(step);
+  const waits = (step.until ?? step.ack) !== undefined;
+  if (payloads > 1) refuse(PAYLOAD_ERROR.message);
+  if (step.steps !== undefined && (payloads > 0 || waits)) refuse('a block of steps cannot also send or wait: move that into the block');
+  if (payloads === 0 && !waits && (step.steps ?? step.think) === undefined)
+    refuse('a step needs json, text, base64, until, steps or think');
+  if (step.ack && step.until !== undefined) refuse('a step waits either for ack or for until: put until in the next step', 'until');
+  if (step.ack && !Array.isArray(step.json) && step.text === undefined)
+    refuse('needs an event to send, such as json: [join, lobby]', 'ack');
+  if (waits && step.name === undefined) refuse('a step that waits needs a name, for its row in the report');
+  for (const key of ['timeout', 'checks', 'captures'] as const)
+    if (!waits && step[key] !== undefined) refuse('applies only to a step that waits: add until or ack', key);
+  if (step.as !== undefined && step.forEach === undefined) refuse('requires forEach in the same step', 'as');
+  if (step.repeat === 'until leave' && !isPaced(step)) refuse('would send without any pause: add think, until or ack', 'repeat');
+}
+
+const stepsSchema: z.ZodType<readonly SocketStepOptions[]> = z.lazy(() => z.array(stepSchema).min(1).max(200));
+const stepSchema = z
+  .strictObject({ ...stepFields, steps: stepsSchema.optional().describe('A block of steps that `repeat` and `forEach` apply to.') })
+  .superRefine(validateStep);
+
+/** Returns the steps at any depth, each with its key. */
+export const listSocketSteps = (steps: readonly SocketStepOptions[] = [], key = 'steps'): { step: SocketStepOptions; key: string }[] =>
+  steps.flatMap((step, index) => [{ step, key: `${key}[${index}]` }, ...listSocketSteps(step.steps, `${key}[${index}].steps`)]);
 
 export const connectionFields = {
   url: z.string().min(1).describe('A ws:// or wss:// URL. May contain ${...}.'),
@@ -87,6 +153,9 @@ export const sessionFields = {
   jsonAfter: z.string().min(1).max(100).optional().describe('Prefix that precedes the JSON in messages, such as 42 in Socket.IO.'),
   replies: z.array(replySchema).max(50).optional().describe('Automatic replies to matching incoming messages.'),
   joinTimeout: durationSchema.default(10_000),
+  steps: stepsSchema
+    .optional()
+    .describe('Steps that run in order after the endpoint has joined. Each sends, waits for a message, or both.'),
   send: z
     .strictObject({
       rate: z

@@ -15,7 +15,7 @@ type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
 };
 
 /** Engine.IO requires its version and the transport in the query. */
-function socketIoUrl(url: string): string {
+export function socketIoUrl(url: string): string {
   if (/[?&]EIO=/.test(url)) return url;
   const [base = '', query] = url.split('?');
   const path = /\/\/[^/]+\/[^/]/.test(base) ? base : `${base.replace(/\/$/, '')}/socket.io/`;

@@ -5,6 +5,7 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Credentials } from '../http/login.ts';
+import { ResponseAccount } from '../http/response-account.ts';
 import {
   ConnectionAttempt,
   type ConnectionAttemptEnd,
@@ -50,6 +51,8 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
   slot = NO_SLOT;
   /** Null if the endpoint expects nothing but the connection. */
   readonly account: SocketAccount | null;
+  /** Null without `steps`. */
+  readonly stepAccount: ResponseAccount | null;
 
   constructor(group: SocketGroup, init: ReconnectingSocketInit) {
     this.#group = group;
@@ -57,6 +60,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     this.#cookies = init.cookies;
     const { roundTrip, delivery, ping } = group.options;
     this.account = (roundTrip ?? delivery ?? ping) === undefined ? null : new SocketAccount(group, init.context);
+    this.stepAccount = group.compiled.steps.length === 0 ? null : new ResponseAccount(init.context);
   }
 
   get hasBegun(): boolean {
@@ -94,6 +98,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
 
   #end(isDisconnected: boolean): void {
     this.account?.end(!isDisconnected, this.#group.clock.nowMs());
+    if (!isDisconnected && this.#init.context.leaving === null) this.stepAccount?.suspend();
     this.#init.onOver(isDisconnected);
   }
 
@@ -126,6 +131,7 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
       this.stopListening();
       return this.#end(false);
     }
+    this.stepAccount?.set(false);
     this.account?.disconnected(this.#group.clock.nowMs());
     if (this.#group.reconnect?.resets === true && this.#attempt?.hasOpened) this.#consecutiveFailures = 0;
     this.#retry();

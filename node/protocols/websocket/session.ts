@@ -4,6 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
@@ -11,14 +12,17 @@ import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
+import type { ResponseAccount } from '../http/response-account.ts';
+import { ackFor } from './codec/socket-io.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
-import type { WebSocketConnection } from './connection.ts';
+import { BUFFERED_BYTES_MAX, type WebSocketConnection } from './connection.ts';
 import type { DeliveryTracker } from './delivery-tracker.ts';
 import { GapDetector, type MessageIdParser } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
 import { LATE_MS, type SocketAccount, type SocketAccountContext } from './socket-account.ts';
+import { SocketSteps } from './steps.ts';
 
 /** State shared by all sessions of a group. */
 export interface WebSocketSessionGroup {
@@ -50,11 +54,9 @@ export interface WebSocketSessionInit {
   /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
   readonly idPrefix: string | null;
   /** The endpoint's slot in the delivery tracker and its account, which persist across reconnections. */
-  readonly listener: { slot: number; readonly account: SocketAccount | null };
+  readonly listener: { slot: number; readonly account: SocketAccount | null; readonly stepAccount: ResponseAccount | null };
 }
 
-/** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
-const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** A ping carries its scheduled time, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
 const STAMP_BYTES = 8;
 /** Maximum messages awaiting a response. Beyond it, the oldest count as unanswered. */
@@ -66,10 +68,17 @@ export const NO_SLOT = -1;
 const NO_VALUES: TemplateValues = {};
 const NONE_PENDING: ReadonlyMap<number, number> = new Map();
 
+interface SessionOwner {
+  onStepFailed(): void;
+}
+
 export class WebSocketSession {
   readonly #group: WebSocketSessionGroup;
   readonly #init: WebSocketSessionInit;
   readonly #connection: WebSocketConnection;
+  readonly #owner: SessionOwner;
+  /** Null without `steps`. */
+  readonly #steps: SocketSteps | null;
   /** Sent messages that await a response. Created on first use. */
   #pending: Map<number, number> | null = null;
   /** Messages up to this sequence number have been answered or counted as overdue. */
@@ -94,12 +103,21 @@ export class WebSocketSession {
   #lastResponseMs = Number.NEGATIVE_INFINITY;
 
   /** The connection opened at `openMs`. */
-  constructor(group: WebSocketSessionGroup, init: WebSocketSessionInit, connection: WebSocketConnection, openMs: number) {
+  constructor(
+    group: WebSocketSessionGroup,
+    init: WebSocketSessionInit,
+    connection: WebSocketConnection,
+    openMs: number,
+    owner: SessionOwner,
+  ) {
+    const { stepAccount } = init.listener;
+    this.#owner = owner;
     this.#group = group;
     this.#init = init;
     this.#connection = connection;
     this.#captured = init.captured;
     this.#openMs = openMs;
+    this.#steps = stepAccount === null ? null : new SocketSteps(group, init.context, this, stepAccount);
   }
 
   get isOpen(): boolean {
@@ -117,15 +135,27 @@ export class WebSocketSession {
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
   }
 
+  get captured(): TemplateValues {
+    return this.#captured;
+  }
+
+  /** Sets or removes a captured value. */
+  capture(key: string, value: string | undefined): void {
+    const { [key]: _, ...others } = this.#captured;
+    this.#captured = value === undefined ? others : { ...others, [key]: value };
+    if (value !== undefined) this.#init.context.noteValue?.(key, value);
+  }
+
   get isJoined(): boolean {
     return this.#isJoined;
   }
 
   /**
    * Ends the session and counts the pending messages as unanswered. If the endpoint left voluntarily, only overdue
-   * messages count, because the others may have just been sent.
+   * messages count, because the others may have just been sent. `isOver`: the target ended the session as expected.
    */
-  close(hasLeft: boolean): void {
+  close(hasLeft: boolean, isOver: boolean): void {
+    this.#steps?.end(hasLeft || isOver);
     const { series, clock, compiled, options } = this.#group;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
@@ -177,14 +207,19 @@ export class WebSocketSession {
 
   send(message: CompiledMessage): void {
     const text = this.#renderUnscheduled(message, this.#group.clock.nowMs());
-    if (text !== undefined) this.#transmit(text, message.isBinary);
+    if (text !== undefined) this.transmit(text, message.isBinary);
   }
 
   /** Renders an unscheduled message: a hello, reply or goodbye. */
   #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
-    if (!message.isNumbered) return this.#render(message, this.#captured);
-    const sequence = this.#unscheduledCount++;
-    return this.#render(message, this.#messageValuesOf(`a${sequence}`, sequence, dueMs));
+    return this.render(message, this.valuesFor(message, dueMs));
+  }
+
+  /** Returns the values for an unscheduled message, besides those of the context. */
+  valuesFor(message: CompiledMessage | null, dueMs: number, items?: TemplateValues): TemplateValues {
+    const sequence = message?.isNumbered === true ? this.#unscheduledCount++ : null;
+    const values = sequence === null ? this.#captured : this.#messageValuesOf(`a${sequence}`, sequence, dueMs);
+    return items === undefined ? values : { ...values, ...items };
   }
 
   #messageValuesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
@@ -199,7 +234,7 @@ export class WebSocketSession {
   }
 
   /** Reports an error and returns undefined if a variable has no value. */
-  #render({ template }: CompiledMessage, messageValues: TemplateValues): string | undefined {
+  render({ template }: CompiledMessage, messageValues: TemplateValues): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, messageValues);
@@ -207,11 +242,11 @@ export class WebSocketSession {
     return text;
   }
 
-  #transmit(text: string, isBinary: boolean): void {
+  transmit(text: string, isBinary: boolean, sent = this.#group.series.sent): void {
     const { series } = this.#group;
     const data = isBinary ? Buffer.from(text, 'base64') : text;
     this.#connection.send(data);
-    series.sent.add(1);
+    sent.add(1);
     series.dataSent.add(Buffer.byteLength(data));
   }
 
@@ -227,6 +262,7 @@ export class WebSocketSession {
     this.#init.context.session?.('up');
     for (const message of compiled.helloAfterJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
+    void this.#steps?.run().then((isComplete) => isComplete || !this.isOpen || this.#owner.onStepFailed());
   }
 
   async #sendLoop(send: NonNullable<CompiledWebsocket['send']>): Promise<void> {
@@ -245,22 +281,23 @@ export class WebSocketSession {
   #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
     const { clock, options, series, compiled } = this.#group;
     const isLate = clock.nowMs() - dueMs > (options.send?.behindMax ?? 0);
-    const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
-    if (isLate || isBlocked) {
-      series.skipped.add(1);
-      if (isBlocked) this.#fail('send-blocked', 'the target is not reading the sent data');
-      return;
-    }
+    if (this.reportIfBlocked() || isLate) return series.skipped.add(1);
     const sequence = this.#sequence++;
     const messageValues = this.#messageValuesOf(String(sequence), sequence, dueMs);
-    let text = this.#render(send.message, messageValues);
+    let text = this.render(send.message, messageValues);
     if (text !== undefined && send.size > 0) {
       messageValues['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
-      text = this.#render(send.message, messageValues);
+      text = this.render(send.message, messageValues);
     }
     if (text === undefined) return;
     if (compiled.roundTrip !== null) this.#expectResponse(sequence, dueMs);
-    this.#transmit(text, send.message.isBinary);
+    this.transmit(text, send.message.isBinary);
+  }
+
+  reportIfBlocked(): boolean {
+    const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
+    if (isBlocked) this.fail('send-blocked', 'the target is not reading the sent data');
+    return isBlocked;
   }
 
   #expectResponse(sequence: number, dueMs: number): void {
@@ -281,7 +318,7 @@ export class WebSocketSession {
   #pingAt(dueMs: number, periodMs: number): void {
     this.#nextPing = this.#group.clock.at(dueMs, () => {
       if (!this.isOpen) return;
-      if (!Number.isNaN(this.#pingDueMs)) this.#fail('no-pong', `no pong within ${periodMs} ms`);
+      if (!Number.isNaN(this.#pingDueMs)) this.fail('no-pong', `no pong within ${periodMs} ms`);
       this.#pingDueMs = dueMs;
       this.#init.listener.account?.pinged(dueMs);
       const stamp = Buffer.allocUnsafe(STAMP_BYTES);
@@ -303,13 +340,20 @@ export class WebSocketSession {
 
   receive(data: Buffer, atMs: number): void {
     const { series, compiled, reader } = this.#group;
-    const { context } = this.#init;
     series.received.add(1);
     series.dataReceived.add(data.length);
     const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
     const isWaiting = joinedWhen !== null && !this.#isJoined;
-    if (roundTrip === null && delivery === null && failWhen === null && replies.length === 0 && !isWaiting) return;
-    const message = reader.read(data);
+    if (roundTrip === null && delivery === null && failWhen === null && replies.length === 0 && !isWaiting && this.#steps === null) return;
+    for (const message of reader.read(data)) this.#onMessage(message, atMs);
+  }
+
+  #onMessage(message: IncomingWebSocketMessage, atMs: number): void {
+    const { compiled } = this.#group;
+    const { context } = this.#init;
+    const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
+    const isWaiting = joinedWhen !== null && !this.#isJoined;
+    this.#steps?.receive(message, atMs);
     const values = compiled.needsValues ? context.values : NO_VALUES;
     if (replies.length > 0) this.#reply(message, values);
     if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join();
@@ -317,7 +361,7 @@ export class WebSocketSession {
       this.#beforeJoin = this.#isJoined
         ? null
         : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
-    if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
+    if (failWhen?.(message, values, this.#captured)) this.fail('message', this.#excerpt(message.text));
     if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip, atMs);
     if (delivery?.when(message, values, this.#captured)) this.#onDelivery(message, atMs);
   }
@@ -336,7 +380,7 @@ export class WebSocketSession {
   #reply(message: IncomingWebSocketMessage, values: TemplateValues): void {
     const { compiled, clock } = this.#group;
     const { context } = this.#init;
-    for (const { when, message: reply, captures, after } of compiled.replies) {
+    for (const { when, message: reply, captures, after, ack } of compiled.replies) {
       if (!when(message, values, this.#captured)) continue;
       if (captures.length > 0) {
         this.#traceCaptures(captures, message);
@@ -348,10 +392,11 @@ export class WebSocketSession {
       }
       if (reply === null) continue;
       const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
-      const text = this.#renderUnscheduled(reply, dueMs);
+      const rendered = this.#renderUnscheduled(reply, dueMs);
+      const text = ack && rendered !== undefined ? ackFor(message.text, rendered) : rendered;
       if (text === undefined) continue;
       const send = (): void => {
-        if (this.#connection.isOpen) this.#transmit(text, reply.isBinary);
+        if (this.#connection.isOpen) this.transmit(text, reply.isBinary);
       };
       if (after === null) send();
       else clock.until(dueMs, context.signal).then((outcome) => outcome === 'due' && send());
@@ -399,7 +444,7 @@ export class WebSocketSession {
   }
 
   #failUnanswered(cause: string, example: string): void {
-    if (!this.#hasWrongIdPath) this.#fail(cause, example);
+    if (!this.#hasWrongIdPath) this.fail(cause, example);
   }
 
   /** Returns the sequence number if the ID belongs to a message of this session. */
@@ -433,12 +478,12 @@ export class WebSocketSession {
   #reportMissingTimestamp({ text }: IncomingWebSocketMessage): void {
     if (this.#hasReportedMissingTimestamp) return;
     this.#hasReportedMissingTimestamp = true;
-    this.#fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
+    this.fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
   }
 
-  #fail(cause: string, example: string): void {
+  fail(cause: string, example: string, fields?: ErrorFields): void {
     this.#group.series.error(cause);
-    this.#init.context.fail(cause, example);
+    this.#init.context.fail(cause, example, fields);
   }
 }
 

@@ -29,7 +29,7 @@ export function createSocketGroup(
   options: ReconnectingSocketOptions,
   { recorder, clock, link, admitTarget, trace }: SocketGroupInit,
 ): SocketGroup {
-  const compiled = compileWebsocket(options);
+  const compiled = compileWebsocket(options, recorder);
   const series = createWebsocketSeries(recorder);
   const { send, roundTrip } = options;
   return {

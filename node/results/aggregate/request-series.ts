@@ -6,6 +6,8 @@ export interface RequestSeries {
   readonly latency: string;
   /** A counter or rate that also counts requests without a response. */
   readonly attempts?: string;
+  /** In a group that records this metric, `attempts` includes requests of another kind, so only outcomes count. */
+  readonly sharedWith?: string;
   /** A counter of failures, or a rate whose true samples are failures. */
   readonly failed?: string;
   /** A rate whose false samples are failures. */
@@ -20,7 +22,8 @@ export const REQUEST_SERIES: readonly RequestSeries[] = [
   withFailureRate('hls_req_duration', 'hls_req_failed'),
   { latency: 'hls_http_req_duration' },
   withFailureRate('ws_connecting', 'ws_connect_failed'),
-  { latency: 'ws_rtt', attempts: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
+  { latency: 'ws_rtt', attempts: 'ws_msgs_sent', passed: 'ws_rtt_answered', sharedWith: 'ws_step_failed' },
+  withFailureRate('ws_step_duration', 'ws_step_failed'),
   { latency: 'ws_delivery', attempts: 'ws_delivery_ratio', passed: 'ws_delivery_ratio' },
   { latency: 'ws_http_req_duration' },
   withFailureRate('webrtc_req_duration', 'webrtc_req_failed'),

@@ -18,6 +18,9 @@ const QUALITY: readonly (readonly [name: RegExp, label: string, statistic: Stati
   [/^hls_first_frame$/, 'startup p95', 'p95'],
   [/^hls_latency$/, 'live latency p95', 'p95'],
   [/^hls_bitrate$/, 'bitrate avg', 'avg'],
+  [/^http_stream_first_event$/, 'first event p95', 'p95'],
+  [/^http_stream_gap$/, 'event gap p95', 'p95'],
+  [/^http_stream_event_rate$/, 'events/s avg', 'avg'],
   [/^ws_delivery_ratio$/, 'messages delivered', 'rate'],
   [/^ws_audience$/, 'audience reached', 'rate'],
 ];

@@ -21,7 +21,7 @@ const VERDICT_BANNERS = {
 } as const;
 const MISSING_EXPANDED_MAX = 5;
 /** Metrics that are recorded throughout a session. Join metrics are excluded because they end with the ramp-up. */
-const RESPONSE_METRICS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt)$/;
+const RESPONSE_METRICS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt|ws_step_duration)$/;
 
 export function missingList(missing: readonly MissingData[]): HtmlContent {
   const items = missing.map(({ text, fromMs, toMs }) => [

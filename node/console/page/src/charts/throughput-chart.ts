@@ -18,7 +18,7 @@ function addSeries(sum: Throughput, history: TimelineStore, series: RequestSerie
     metric === undefined ? null : history.column(metricKey(metric, group, name));
   const outcome = series.failed ?? series.passed;
   const responses = column(series.latency, 'perS');
-  const attempts = column(series.attempts, 'perS');
+  const attempts = column(column(series.sharedWith, 'perS') === null ? series.attempts : outcome, 'perS');
   const outcomes = column(outcome, 'perS');
   const fraction = column(outcome, 'share');
   if (responses === null && attempts === null && outcomes === null) return;

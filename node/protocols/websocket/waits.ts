@@ -1,0 +1,168 @@
+// The waits of one endpoint for messages on one connection, which the steps of a scenario and the sockets of a script
+// share. A named wait is timed from its scheduled start (P8) and has a row in the table of requests. A wait that gets
+// no message is recorded with the time that it lasted.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { Inbox } from '../../base/inbox.ts';
+import type { Redactor } from '../../base/redactor.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
+import type { ResponseAccount } from '../http/response-account.ts';
+import type { StepSeries, WebsocketSeries } from './metrics.ts';
+import { LATE_MS } from './socket-account.ts';
+
+export interface MessageWaitsInit {
+  readonly clock: Clock;
+  readonly series: WebsocketSeries;
+  readonly responses: ResponseAccount;
+  readonly redactor: Redactor | undefined;
+  /** Counts an error of the target. */
+  readonly fail: (cause: string, example: string, fields: ErrorFields) => void;
+}
+
+export interface Wait<Message> {
+  /** Without a name, the wait is not timed. */
+  readonly name: string | undefined;
+  readonly dueMs: number;
+  readonly timeoutMs: number;
+  /** A reply is owed promptly, and cannot be among the messages that arrived earlier. */
+  readonly isReply: boolean;
+  /** An exception rejects the wait. */
+  readonly matches: (message: Message) => boolean;
+  /** Whether the matching message is a success. By default, it is. */
+  readonly judge?: (message: Message, waitedMs: number) => boolean;
+}
+
+/** The error of a `timeout` has been counted. That of `closed` is counted by the connection. */
+export type WaitResult<Message> =
+  | { readonly end: 'matched'; readonly message: Message; readonly atMs: number }
+  | { readonly end: 'timeout'; readonly example: string }
+  | { readonly end: 'closed' | 'left' };
+
+interface PendingWait<Message> {
+  readonly wait: Wait<Message>;
+  readonly step: StepSeries | null;
+  readonly receivedBefore: number;
+  readonly resolve: (result: WaitResult<Message>) => void;
+  readonly reject: (error: unknown) => void;
+  timer: TimerEntry | null;
+}
+
+export class MessageWaits<Message extends { readonly text: string }> {
+  /** The messages that no wait has taken. */
+  readonly inbox = new Inbox<Message>();
+  readonly #init: MessageWaitsInit;
+  readonly #pending = new Set<PendingWait<Message>>();
+  #received = 0;
+  #last: Message | null = null;
+  #isClosed = false;
+
+  constructor(init: MessageWaitsInit) {
+    this.#init = init;
+  }
+
+  /** Gives a message to the oldest wait that it matches. Returns false if there is none. */
+  offer(message: Message, atMs: number): boolean {
+    this.#received++;
+    this.#last = this.#pending.size === 0 ? null : message;
+    for (const pending of this.#pending) {
+      try {
+        if (!pending.wait.matches(message)) continue;
+      } catch (error) {
+        this.#remove(pending);
+        pending.reject(error);
+        continue;
+      }
+      this.#succeed(pending, message, atMs);
+      return true;
+    }
+    return false;
+  }
+
+  /** Keeps a message for a later wait. */
+  keep(message: Message, bytes: number): void {
+    const { dropped } = this.inbox;
+    this.inbox.add(message, bytes);
+    if (this.inbox.dropped > dropped) this.#init.series.dropped.add(this.inbox.dropped - dropped);
+  }
+
+  wait(wait: Wait<Message>): Promise<WaitResult<Message>> {
+    const { clock, series, responses } = this.#init;
+    const { name, dueMs, timeoutMs, isReply } = wait;
+    return new Promise((resolve, reject) => {
+      const early = isReply ? undefined : this.inbox.take(wait.matches);
+      const step = name === undefined ? null : series.step(name);
+      const pending: PendingWait<Message> = { wait, step, receivedBefore: this.#received, resolve, reject, timer: null };
+      const overdueMs = isReply ? Math.min(timeoutMs, step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS) : timeoutMs;
+      responses.begin(overdueMs);
+      if (early !== undefined) return this.#succeed(pending, early, clock.nowMs());
+      if (this.#isClosed) return this.#giveUp(pending, { end: 'closed' });
+      this.#pending.add(pending);
+      pending.timer = clock.at(dueMs + overdueMs, () => {
+        if (overdueMs < timeoutMs) responses.set(false);
+        pending.timer = clock.at(dueMs + timeoutMs, () => {
+          const example = this.#report(pending, 'timeout', `within ${timeoutMs} ms`);
+          this.#giveUp(pending, { end: 'timeout', example });
+        });
+      });
+    });
+  }
+
+  /** The connection is lost, so the pending waits fail. Later ones can still take the messages that have arrived. */
+  close(): void {
+    this.#isClosed = true;
+    for (const pending of this.#pending) this.#giveUp(pending, { end: 'closed' });
+  }
+
+  /** The endpoint no longer waits. Only an overdue reply fails, because the others may have just been requested. */
+  interrupt(): void {
+    const nowMs = this.#init.clock.nowMs();
+    for (const pending of this.#pending) {
+      const waitedMs = nowMs - pending.wait.dueMs;
+      if (pending.wait.isReply && waitedMs > (pending.step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
+        this.#report(pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
+        this.#giveUp(pending, { end: 'left' });
+      } else {
+        this.#remove(pending);
+        pending.resolve({ end: 'left' });
+      }
+    }
+  }
+
+  #succeed(pending: PendingWait<Message>, message: Message, atMs: number): void {
+    // The kernel can have received the message before the wait was due.
+    const waitedMs = Math.max(0, atMs - pending.wait.dueMs);
+    pending.step?.longest.record(waitedMs, atMs);
+    this.#record(pending, waitedMs, pending.wait.judge?.(message, waitedMs) ?? true);
+    pending.resolve({ end: 'matched', message, atMs });
+  }
+
+  #giveUp(pending: PendingWait<Message>, result: WaitResult<Message>): void {
+    this.#record(pending, this.#init.clock.nowMs() - pending.wait.dueMs, false);
+    pending.resolve(result);
+  }
+
+  #record(pending: PendingWait<Message>, waitedMs: number, isOk: boolean): void {
+    this.#remove(pending);
+    pending.step?.duration.record(waitedMs);
+    pending.step?.failed.add(!isOk);
+    this.#init.responses.attempt(isOk, pending.step);
+  }
+
+  #remove(pending: PendingWait<Message>): void {
+    this.#pending.delete(pending);
+    if (pending.timer !== null) this.#init.clock.cancel(pending.timer);
+  }
+
+  /** Counts the error of a wait, with what arrived instead, and returns its example. */
+  #report({ wait: { name, isReply }, receivedBefore }: PendingWait<Message>, cause: string, waited: string): string {
+    const count = this.#received - receivedBefore;
+    const last = excerpt(this.#last?.text.slice(0, EXCERPT_SOURCE_BYTES) ?? '', [], this.#init.redactor);
+    const instead = count === 0 ? 'no message arrived' : `${count === 1 ? 'the only message was' : `the last of ${count} was`}: ${last}`;
+    const dropped = isReply || this.inbox.dropped === 0 ? '' : `${this.inbox.dropped} unread messages were dropped; `;
+    const example = `${name === undefined ? '' : `${name}: `}no matching message ${waited}; ${dropped}${instead}`;
+    this.#init.fail(cause, example, name === undefined ? {} : { request: name });
+    return example;
+  }
+}

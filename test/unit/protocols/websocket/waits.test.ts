@@ -1,0 +1,69 @@
+// Tests the timing of waits for messages on a manual clock.
+
+import { expect, it } from 'vitest';
+import { INBOX_LIMITS } from '../../../../node/base/inbox.ts';
+import type { ResponseAccount } from '../../../../node/protocols/http/response-account.ts';
+import { createWebsocketSeries } from '../../../../node/protocols/websocket/metrics.ts';
+import { MessageWaits } from '../../../../node/protocols/websocket/waits.ts';
+import type { Recorder } from '../../../../node/stats/stats-types.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
+
+/** The time is 100, and every wait was due at 0. */
+function createWaits() {
+  const clock = new ManualClock(100);
+  const log: string[] = [];
+  const note = (label: string) => (value: unknown) => void log.push(`${label} ${value}`);
+  const seriesOf = (metric: string) => ({ record: note(metric), add: note(metric) });
+  const waits = new MessageWaits<{ text: string }>({
+    clock,
+    series: createWebsocketSeries({ trend: seriesOf, rate: seriesOf, counter: seriesOf } as unknown as Recorder),
+    responses: { begin() {}, set: note('delivered'), attempt: note('delivered') } as unknown as ResponseAccount,
+    redactor: undefined,
+    fail: (cause, example) => note(cause)(example),
+  });
+  const wait = (text: string, isReply = true) =>
+    waits.wait({ name: 'ask', dueMs: 0, timeoutMs: 10_000, isReply, matches: (message) => message.text === text });
+  return { clock, log, waits, wait };
+}
+
+it('times a reply from its scheduled start, and never takes an earlier message for it', async () => {
+  const { log, waits, wait } = createWaits();
+  waits.keep({ text: 'a' }, 1);
+  const result = wait('a');
+  expect([waits.offer({ text: 'b' }, 120), waits.offer({ text: 'a' }, 130)]).toEqual([false, true]);
+  expect(await result).toMatchObject({ end: 'matched', atMs: 130 });
+  expect(log).toEqual(['ws_step_duration 130', 'ws_step_failed false', 'delivered true']);
+});
+
+it('counts a reply as undelivered when it is overdue, and as failed at its timeout', async () => {
+  const { clock, log, waits, wait } = createWaits();
+  void wait('a');
+  waits.offer({ text: 'busy' }, 100);
+  await clock.advance(1900);
+  expect(log.splice(0)).toEqual(['delivered false']);
+  await clock.advance(8000);
+  const error = 'timeout ask: no matching message within 10000 ms; the only message was: busy';
+  expect(log).toEqual([error, 'ws_step_duration 10000', 'ws_step_failed true', 'delivered false']);
+});
+
+it.each([
+  [1000, true, false],
+  [3000, true, true],
+  [3000, false, false],
+])('judges a wait that is interrupted after %d ms (reply: %s) as failed: %s', async (waitMs, isReply, isFailed) => {
+  const { clock, log, waits, wait } = createWaits();
+  const result = wait('a', isReply);
+  await clock.advance(waitMs);
+  waits.interrupt();
+  expect([await result, log.includes('ws_step_failed true')]).toEqual([{ end: 'left' }, isFailed]);
+});
+
+it('drops and counts the oldest unread messages, and keeps the others after a close', async () => {
+  const { log, waits, wait } = createWaits();
+  for (let number = 0; number <= INBOX_LIMITS.count; number++) waits.keep({ text: String(number) }, 1);
+  expect(log).toEqual(['ws_msgs_dropped 1']);
+  waits.close();
+  expect([(await wait('0', false)).end, (await wait('1', false)).end]).toEqual(['closed', 'matched']);
+  waits.keep({ text: 'large' }, INBOX_LIMITS.bytes);
+  expect(waits.inbox.items).toEqual([{ text: 'large' }]);
+});
