@@ -3,8 +3,10 @@
 // be loaded wherever the package is installed.
 
 import type { ClientOptions, ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+import type { Socket, SocketOptions } from './sockets/types.ts';
 
 export type * from './sessions/types.ts';
+export type * from './sockets/types.ts';
 
 /** Milliseconds, or a number with its unit such as `'500ms'` or `'1m30s'`. */
 export type Duration = number | string;
@@ -124,6 +126,8 @@ export interface User<State extends object = Record<string, any>> {
   fetch(url: string | URL, options?: RequestOptions): Promise<Response>;
   /** Resolves when the headers have arrived. Rejects with a `TargetError` unless the status is an expected one. */
   stream(url: string | URL, options?: StreamOptions): Promise<StreamedResponse>;
+  /** Resolves when the socket is open. Rejects with a `TargetError` if the target does not accept it. */
+  websocket(url: string | URL, options?: SocketOptions): Promise<Socket>;
   /** Times an operation of any other client. A rejection or a timeout is a failure of the target, and becomes a `TargetError`. */
   measure<Result>(name: string, options: MeasureOptions, operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<Result>;
   /** Starts a call with one of the declared `clients`. `params` are the values of `${params.NAME}` in its options. */

@@ -4,6 +4,8 @@
 import type { ScriptSession } from './session.ts';
 import { startPhoneCall, startPlayer, startWebrtcCall } from './sessions/calls.ts';
 import type { ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+import { openSocket } from './sockets/open.ts';
+import type { Socket, SocketOptions } from './sockets/types.ts';
 
 export class ScriptUser {
   readonly #session: ScriptSession;
@@ -21,6 +23,10 @@ export class ScriptUser {
   }
 
   // Sockets
+
+  websocket(url: string | URL, options?: SocketOptions): Promise<Socket> {
+    return openSocket(this.#session, url, options);
+  }
 
   // Calls and players
 

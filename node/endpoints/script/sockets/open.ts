@@ -1,0 +1,76 @@
+// Implements `user.websocket`: checks the arguments and the target allowlist, and opens a socket with the user's cookies.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { withCookies } from '../../../protocols/http/cookies.ts';
+import { ResponseAccount } from '../../../protocols/http/response-account.ts';
+import { loadConnectionSettings } from '../../../protocols/http/transport/connection-settings.ts';
+import { connectorFor } from '../../../protocols/websocket/connect.ts';
+import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
+import { createWebsocketSeries, websocketMetrics } from '../../../protocols/websocket/metrics.ts';
+import { socketIoUrl } from '../../../protocols/websocket/protocols.ts';
+import type { ScriptGroup } from '../group.ts';
+import { durationMs, type Resource, type ScriptSession } from '../session.ts';
+import { ScriptSocket, type UserSockets } from './socket.ts';
+import type { Socket, SocketOptions } from './types.ts';
+
+/** The metrics of the `websocket` type that a script's sockets record. */
+export const socketMetrics = websocketMetrics.filter(({ name }) =>
+  /^ws_(connect|session|step|errors|msgs_(sent|received|dropped))/.test(name),
+);
+
+const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
+/** More are a sign that each iteration opens a socket and none closes it. */
+const OPEN_SOCKETS_MAX = 100;
+
+const createSocketService = ({ context: { recorder, options, scenarioFolder } }: ScriptGroup) => ({
+  series: createWebsocketSeries(recorder),
+  link: loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path))),
+  users: new WeakMap<ScriptSession, UserSockets>(),
+});
+
+function createUserSockets(session: ScriptSession): UserSockets {
+  const responses = new ResponseAccount(session.context);
+  // A script that has ended expects nothing more. That of a leaving user is judged as it stands.
+  const account: Resource = { close: () => session.context.leaving === null && responses.suspend() };
+  session.hold(account);
+  return { responses, count: 0 };
+}
+
+/** As in a browser, an http(s) URL means ws(s), and a path is relative to the base URL. */
+function socketUrlOf(address: string | URL, baseUrl = ''): string {
+  const text = String(address);
+  const url = URL.parse((text.startsWith('/') ? baseUrl.replace(/\/$/, '') + text : text).replace(/^http/i, 'ws'));
+  if (url !== null && /^wss?:$/.test(url.protocol)) return url.href;
+  throw new TypeError(`not a WebSocket URL: ${text}; use ws://host:port/path, or a path together with the option baseUrl`);
+}
+
+export async function openSocket(session: ScriptSession, address: string | URL, options: SocketOptions = {}): Promise<Socket> {
+  if (!session.isActive) return session.refuse();
+  const { clock, trace, admitTarget, options: behavior } = session.group.context;
+  const { series, link, users } = session.group.service(createSocketService);
+  const { socketIo = false, subprotocols = [], compression = false } = options;
+  const timeoutMs = durationMs(options.timeout ?? behavior.timeout);
+  const plainUrl = socketUrlOf(address, behavior.baseUrl);
+  const url = socketIo === false ? plainUrl : socketIoUrl(plainUrl);
+  admitTarget(url);
+  if (behavior.proxy !== undefined) admitTarget(behavior.proxy);
+  const user = users.get(session) ?? createUserSockets(session);
+  users.set(session, user);
+  if (user.count >= OPEN_SOCKETS_MAX)
+    throw new TypeError(`the user has ${user.count} open sockets; close each one, or keep it in user.state`);
+  const named = [...Object.entries(behavior.headers), ...Object.entries(options.headers ?? {})];
+  const fields = [...new Map(named.map(([name, value]) => [name.toLowerCase(), String(value)]))].flat();
+  const { cookies } = session;
+  const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, clock.nowMs());
+  const connect = connectorFor(compression || behavior.proxy !== undefined ? 'ws' : 'prompt', {
+    options: { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX, compression },
+    link,
+    subprotocols,
+    clock,
+    trace,
+  });
+  const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url });
+  await socket.open((listener) => connect({ url, headers }, listener));
+  return socket.facade;
+}

@@ -1,0 +1,351 @@
+// One WebSocket of a scripted user, from its handshake to its close. Failures of the target are counted here, once, and
+// reach the script as a TargetError. A mistake of the script is thrown as a TypeError.
+
+import { isUtf8 } from 'node:buffer';
+import type { TimerEntry } from '../../../base/clock.ts';
+import type { ErrorFields } from '../../../base/error-fields.ts';
+import { CONNECTION_CUT } from '../../../base/network-cause.ts';
+import type { CookieFields } from '../../../protocols/http/cookies.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../../../protocols/http/excerpt.ts';
+import type { ResponseAccount } from '../../../protocols/http/response-account.ts';
+import { formatPacket, PACKET, parsePacket, type SocketIoPacket } from '../../../protocols/websocket/codec/socket-io.ts';
+import { isCloseCode } from '../../../protocols/websocket/codec/websocket.ts';
+import {
+  BUFFERED_BYTES_MAX,
+  type ConnectFailure,
+  pendingText,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketListener,
+} from '../../../protocols/websocket/connection.ts';
+import { cookieUrlOf, HANDSHAKE_OVERDUE_MS } from '../../../protocols/websocket/connection-attempt.ts';
+import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
+import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
+import { MessageWaits } from '../../../protocols/websocket/waits.ts';
+import { UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
+import { durationMs, type Resource, type ScriptSession, userLeft } from '../session.ts';
+import { matcherOf, ScriptMessage } from './message.ts';
+import type { MessageData, MessageMatch, Socket, SocketMessage, SocketOptions, WaitOptions } from './types.ts';
+
+/** What the sockets of one user share. */
+export interface UserSockets {
+  readonly responses: ResponseAccount;
+  count: number;
+}
+
+export interface ScriptSocketInit {
+  readonly session: ScriptSession;
+  readonly series: WebsocketSeries;
+  readonly user: UserSockets;
+  readonly options: SocketOptions;
+  readonly timeoutMs: number;
+  readonly url: string;
+}
+
+/** How long the server's half of the closing handshake is awaited. */
+const CLOSE_MS_MAX = 2000;
+const ENGINE_IO = { ping: '2', pong: '3' } as const;
+
+type Matcher = (message: ScriptMessage) => boolean;
+
+export class ScriptSocket implements WebSocketListener, Resource {
+  readonly #init: ScriptSocketInit;
+  readonly #waits: MessageWaits<ScriptMessage>;
+  readonly #handlers = new Set<(message: ScriptMessage) => void>();
+  /** Null unless the socket speaks Socket.IO. */
+  readonly #namespace: string | null;
+  readonly #dueMs: number;
+  #connection!: WebSocketConnection;
+  #state: 'opening' | 'open' | 'closing' | 'closed' = 'opening';
+  #opening: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null = null;
+  #closed: PromiseWithResolvers<void> | null = null;
+  /** The limit of the Socket.IO handshake, of a leaving user's waits, or of the closing handshake. */
+  #timer: TimerEntry | null = null;
+  #openMs = Number.NaN;
+  #ackId = 0;
+  /** Why the target ended the connection. An accepted close is counted only if the script still needs the socket. */
+  #loss: { readonly cause: string; readonly example: string; isCounted: boolean } | null = null;
+
+  constructor(init: ScriptSocketInit) {
+    const { session, series, user, options } = init;
+    const { socketIo = false } = options;
+    this.#init = init;
+    this.#dueMs = session.dueMs();
+    const namespace = typeof socketIo === 'object' ? (socketIo.namespace ?? '').replace(/^\//, '') : '';
+    this.#namespace = socketIo === false ? null : namespace && `/${namespace}`;
+    const { clock } = session.group.context;
+    const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
+    this.#waits = new MessageWaits({ clock, series, responses: user.responses, redactor: session.context.redactor, fail });
+  }
+
+  /** The script's view, without the methods that the connection and the session call. */
+  get facade(): Socket {
+    const isOpen = (): boolean => this.#state === 'open';
+    return {
+      get isOpen() {
+        return isOpen();
+      },
+      send: (data) => this.#send(data),
+      next: async (match, options) => this.#wait(this.#matcherOf(match), options, null),
+      request: async (data, match, options) => this.#wait(this.#matcherOf(match), { name: 'message', ...options }, () => this.#send(data)),
+      on: (match, handler) => this.#on(this.#matcherOf(match), handler),
+      emit: (...event) => this.#sendPacket(PACKET.event, '', event),
+      emitWithAck: (...event) => this.#emitWithAck(event),
+      close: async (code = 1000) => {
+        if (!isCloseCode(code)) throw new TypeError(`${code} is not a close code; use 1000, or one from 3000 to 4999`);
+        await this.#close(code, this.#nowMs() + CLOSE_MS_MAX);
+      },
+    };
+  }
+
+  open(connect: (listener: WebSocketListener) => WebSocketConnection): Promise<void> {
+    const { session, user } = this.#init;
+    this.#connection = connect(this);
+    session.hold(this);
+    user.count++;
+    return new Promise((resolve, reject) => {
+      this.#opening = { resolve, reject };
+    });
+  }
+
+  onOpen(atMs: number, response: CookieFields): void {
+    const { session, series, options, timeoutMs, url } = this.#init;
+    if (response['set-cookie'] !== undefined) session.cookies?.store(cookieUrlOf(url), response, atMs);
+    this.#openMs = atMs;
+    series.sessions.add(1);
+    if (this.#namespace === null) return this.#join(atMs);
+    const auth = typeof options.socketIo === 'object' ? options.socketIo.auth : undefined;
+    this.#transmit(formatPacket({ type: PACKET.connect, namespace: this.#namespace, id: '', json: JSON.stringify(auth) ?? '' }));
+    const example = `no response to the Socket.IO handshake within ${timeoutMs} ms`;
+    this.#setTimer(this.#dueMs + timeoutMs, () => this.onRefused({ side: 'target', cause: 'join-timeout', example }));
+  }
+
+  #join(atMs: number): void {
+    const { session, series } = this.#init;
+    this.#setTimer(null);
+    this.#state = 'open';
+    series.connecting.record(Math.max(0, atMs - this.#dueMs));
+    series.connectFailed.add(false);
+    session.join();
+    session.context.session?.('up');
+    session.resume();
+    this.#opening?.resolve();
+    this.#opening = null;
+  }
+
+  onRefused({ side, cause, example, fields }: ConnectFailure): void {
+    const { session, series } = this.#init;
+    if (this.#state === 'opening') series.connectFailed.add(true);
+    this.#count(cause, example, fields, side);
+    this.#loss = { cause, example, isCounted: true };
+    if (side === 'target') session.context.session?.('lost');
+    this.#end();
+  }
+
+  onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
+    if (this.#state === 'closing') return this.#end();
+    const cause = isOutOfMemory ? 'memory-exhausted' : `closed-${code}`;
+    const isAccepted = this.#state === 'open' && this.#init.options.peerClose === 'ok' && (code === 1000 || code === 1001);
+    if (!isAccepted) return this.onRefused({ side: isOutOfMemory ? 'generator' : 'target', cause, example, ...(fields && { fields }) });
+    this.#loss = { cause, example, isCounted: false };
+    this.#reportOver();
+    this.#end();
+  }
+
+  onPong(): void {}
+
+  onMessage(data: Buffer, atMs: number): void {
+    const { series } = this.#init;
+    series.received.add(1);
+    series.dataReceived.add(data.length);
+    if (this.#state === 'closing') return;
+    const text = data.toString();
+    if (this.#namespace !== null) return this.#onPacket(text, atMs);
+    if (!isUtf8(data)) return this.#deliver(new ScriptMessage(text, new Uint8Array(data), null, this.#acknowledge), atMs);
+    for (const record of splitJsonRecords(text) ?? [text]) this.#deliver(new ScriptMessage(record, null, null, this.#acknowledge), atMs);
+  }
+
+  #onPacket(text: string, atMs: number): void {
+    if (text === ENGINE_IO.ping) return this.#transmit(ENGINE_IO.pong);
+    const packet = parsePacket(text);
+    if (packet === null || packet.namespace !== this.#namespace) return;
+    const message = new ScriptMessage(text, null, packet, this.#acknowledge);
+    if (packet.type === PACKET.event) this.#deliver(message, atMs);
+    else if (packet.type === PACKET.ack) this.#waits.offer(message, atMs);
+    else if (packet.type === PACKET.connect && this.#state === 'opening') this.#join(atMs);
+    else if (packet.type === PACKET.disconnect)
+      this.onClosed({ code: 1000, example: `the target ended the session (${text.slice(0, 100)})` });
+    else if (packet.type === PACKET.connectError) {
+      const reason = excerpt(packet.json.slice(0, EXCERPT_SOURCE_BYTES), [], this.#init.session.context.redactor);
+      this.onRefused({ side: 'target', cause: 'message', example: `Socket.IO refused the connection: ${reason}` });
+    }
+  }
+
+  #deliver(message: ScriptMessage, atMs: number): void {
+    for (const handler of this.#handlers) handler(message);
+    if (!this.#waits.offer(message, atMs)) this.#waits.keep(message, message.text.length);
+  }
+
+  /** Acknowledgments are only for `emitWithAck`. */
+  #matcherOf(match: MessageMatch | undefined): Matcher {
+    const matches = matcherOf(match);
+    return (message) => message.packet?.type !== PACKET.ack && matches(message);
+  }
+
+  #on(matches: Matcher, handler: (message: SocketMessage) => unknown): () => void {
+    if (typeof handler !== 'function') throw new TypeError('socket.on needs a match and a function, as in on({ type: "chat" }, handler)');
+    // The script's code runs outside the connection's call stack, which an exception must not unwind.
+    const listener = (message: ScriptMessage): void =>
+      void Promise.resolve().then(
+        () => this.#handlers.has(listener) && this.#init.session.isActive && matches(message) && handler(message),
+      );
+    this.#handlers.add(listener);
+    for (const message of this.#waits.inbox.items) listener(message);
+    return () => void this.#handlers.delete(listener);
+  }
+
+  async #wait(matches: Matcher, { name, timeout }: WaitOptions = {}, send: (() => void) | null): Promise<ScriptMessage> {
+    const { session } = this.#init;
+    if (!session.isActive) return session.refuse();
+    const timeoutMs = timeout === undefined ? this.#init.timeoutMs : durationMs(timeout);
+    const dueMs = session.dueMs();
+    if (this.#isClosedByScript) throw this.#closedError();
+    send?.();
+    const result = await this.#waits.wait({ name, dueMs, timeoutMs, matches, isReply: send !== null });
+    session.resume();
+    if (result.end === 'matched') return result.message;
+    if (result.end === 'timeout') throw session.failed('timeout', result.example);
+    throw result.end === 'left' ? userLeft() : this.#closedError();
+  }
+
+  async #emitWithAck<Value>(event: [string, ...unknown[]]): Promise<Value> {
+    const id = String(this.#ackId++);
+    const matches: Matcher = ({ packet }) => packet?.type === PACKET.ack && packet.id === id;
+    const ack = await this.#wait(matches, { name: String(event[0]) }, () => this.#sendPacket(PACKET.event, id, event));
+    return ack.json<Value[] | undefined>()?.[0] as Value;
+  }
+
+  readonly #acknowledge = (packet: SocketIoPacket | null, args: unknown[]): void => {
+    if (packet === null || (packet.id !== '' && this.#state === 'open')) this.#sendPacket(PACKET.ack, packet?.id ?? '', args);
+  };
+
+  #sendPacket(type: number, id: string, args: unknown[]): void {
+    if (this.#namespace === null) throw new TypeError('events and acknowledgments need a socket with the option socketIo');
+    if (args.some((arg) => typeof arg === 'function')) throw new TypeError('emit takes no callback; use await socket.emitWithAck(...)');
+    this.#send(formatPacket({ type, namespace: this.#namespace, id, json: JSON.stringify(args) }));
+  }
+
+  #send(data: MessageData): void {
+    const payload = payloadOf(data);
+    if (this.#state !== 'open') throw this.#closedError();
+    if (this.#connection.bufferedBytes <= BUFFERED_BYTES_MAX) return this.#transmit(payload);
+    const example = 'the target is not reading the sent data';
+    this.#count('send-blocked', example);
+    throw this.#init.session.failed('send-blocked', example);
+  }
+
+  #transmit(payload: string | Buffer): void {
+    const { series } = this.#init;
+    this.#connection.send(payload);
+    series.sentBy('script').add(1);
+    series.dataSent.add(Buffer.byteLength(payload));
+  }
+
+  get #isClosedByScript(): boolean {
+    return this.#state !== 'open' && this.#loss === null;
+  }
+
+  #closedError(): Error {
+    const { session } = this.#init;
+    const loss = this.#loss;
+    if (loss === null)
+      return session.isActive && this.#state !== 'opening' ? new TypeError('the script has closed this socket') : userLeft();
+    if (!loss.isCounted) this.#count(loss.cause, loss.example);
+    loss.isCounted = true;
+    return session.failed(loss.cause, loss.example);
+  }
+
+  leave(byMs: number): void {
+    if (this.#state === 'opening') return this.#abandonHandshake();
+    this.#waits.interrupt();
+    // The socket stays open for the script's `onLeave` functions.
+    if (this.#state === 'open') this.#setTimer(byMs, () => this.#close(1000, byMs));
+  }
+
+  #abandonHandshake(): void {
+    const waitedMs = this.#nowMs() - this.#dueMs;
+    const { pending } = this.#connection;
+    if (waitedMs < HANDSHAKE_OVERDUE_MS) return this.#end();
+    const example = `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`;
+    this.onRefused({ side: 'target', cause: UNANSWERED, example, fields: pending });
+  }
+
+  cut(): void {
+    if (this.#state === 'closing') this.#end();
+    else this.onRefused(CONNECTION_CUT);
+  }
+
+  close(byMs: number): Promise<void> | undefined {
+    return this.#close(1000, Math.min(byMs, this.#nowMs() + CLOSE_MS_MAX));
+  }
+
+  #close(code: number, byMs: number): Promise<void> | undefined {
+    if (this.#state === 'opening') this.#abandonHandshake();
+    if (this.#state !== 'open') return this.#closed?.promise;
+    this.#state = 'closing';
+    this.#closed = Promise.withResolvers();
+    this.#waits.interrupt();
+    this.#reportOver();
+    if (byMs <= this.#nowMs() || !this.#connection.isOpen) return void this.#end();
+    if (this.#namespace !== null) this.#transmit(formatPacket({ type: PACKET.disconnect, namespace: this.#namespace, id: '', json: '' }));
+    this.#connection.close(code);
+    this.#setTimer(byMs, () => this.#end());
+    return this.#closed.promise;
+  }
+
+  #reportOver(): void {
+    const { session, user } = this.#init;
+    if (user.count === 1) session.context.session?.('over');
+  }
+
+  #end(): void {
+    const { session, series, user } = this.#init;
+    if (this.#state === 'closed') return;
+    this.#opening?.reject(this.#closedError());
+    this.#state = 'closed';
+    this.#setTimer(null);
+    this.#connection.destroy();
+    if (!Number.isNaN(this.#openMs)) series.sessionDuration.record(this.#nowMs() - this.#openMs);
+    session.release(this);
+    user.count--;
+    this.#waits.close();
+    this.#closed?.resolve();
+  }
+
+  #count(cause: string, example: string, fields?: ErrorFields, side: ConnectFailure['side'] = 'target'): void {
+    const { session, series } = this.#init;
+    series.error(cause);
+    if (side === 'target') session.context.fail(cause, example, fields);
+    else session.context.reportGeneratorError(cause, example);
+  }
+
+  #setTimer(atMs: number | null, callback: () => void = () => {}): void {
+    const { clock } = this.#init.session.group.context;
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    this.#timer = atMs === null ? null : clock.at(atMs, callback);
+  }
+
+  #nowMs(): number {
+    return this.#init.session.group.context.clock.nowMs();
+  }
+}
+
+/** Bytes are copied, because the script may change them before they are sent. */
+function payloadOf(data: MessageData): string | Buffer {
+  if (typeof data === 'string') return data;
+  if (data instanceof ArrayBuffer) return Buffer.from(data.slice(0));
+  if (ArrayBuffer.isView(data)) return Buffer.from(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
+  const json: string | undefined = data instanceof Blob ? undefined : JSON.stringify(data);
+  if (json === undefined) throw new TypeError(`a message is a string, bytes or an object for JSON, not ${String(data)}`);
+  return json;
+}
