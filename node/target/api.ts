@@ -153,6 +153,35 @@ function addWebcastRoutes(scope: FastifyInstance, service: TargetService): void 
   );
 }
 
+const STREAM_QUERY = object(
+  {
+    events: { type: 'integer', minimum: 1, maximum: 10_000, default: 20 },
+    intervalMs: { type: 'integer', minimum: 1, maximum: 60_000, default: 50 },
+  },
+  [],
+);
+
+/** Server-sent events, as a language model sends its tokens. */
+function addStreamRoute(scope: FastifyInstance, { clock }: TargetService): void {
+  scope.get<{ Querystring: { events: number; intervalMs: number } }>(
+    '/api/stream',
+    { schema: { querystring: STREAM_QUERY } },
+    (request, reply) => {
+      const { events, intervalMs } = request.query;
+      const response = reply.hijack().raw;
+      let sent = 0;
+      response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-cache' }).flushHeaders();
+      const stop = clock.every(intervalMs, () => {
+        if (response.destroyed) return stop();
+        response.write(`event: token\nid: ${++sent}\ndata: {"text":"word ${sent}"}\n\n`);
+        if (sent < events) return;
+        stop();
+        response.end(`event: done\ndata: {"count":${sent}}\n\n`);
+      });
+    },
+  );
+}
+
 /** The index page, which links to the main routes. */
 function addIndexRoute(scope: FastifyInstance): void {
   scope.get('/', (request, reply) =>
@@ -173,5 +202,6 @@ export async function loadRoutes(scope: FastifyInstance, { service }: { service:
   addParticipantRoutes(scope, service);
   addLoginRoutes(scope, service);
   addWebcastRoutes(scope, service);
+  addStreamRoute(scope, service);
   scope.register(webrtcRoutes, { service });
 }

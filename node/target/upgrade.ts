@@ -1,12 +1,14 @@
 // Handles WebSocket upgrades (RFC 6455, section 4.2). ws://HOST/rooms/MEETING?token=TOKEN joins a room, or is rejected
 // with 404 (unknown meeting), 401 (missing or wrong token) or 400 (invalid handshake). ws://HOST/ is an open echo
-// service, ws://HOST/webcasts/ID is for viewers (webcast/), and ws://HOST/sfu/ROOM is for WebRTC (webrtc/). An upgrade
-// counts as load like any request, so it passes the same gate and gets the same injected faults.
+// service, ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM is for WebRTC (webrtc/), and
+// ws://HOST/socket.io/ is a card board (board.ts). An upgrade counts as load like any request, so it passes the same
+// gate and gets the same injected faults.
 
 import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { Board } from './board.ts';
 import { endRequest } from './counters.ts';
 import { findMeeting, participantOfToken } from './meetings.ts';
 import { joinRoom } from './rooms.ts';
@@ -16,15 +18,17 @@ import { webrtcOf } from './webrtc/routes.ts';
 
 const ROOMS = 'GET /rooms/:meetingId';
 const WEBCASTS = 'GET /webcasts/:webcastId';
+const BOARD = 'GET /socket.io/';
 const SFU = 'GET /sfu/:room';
 const routeOf = ({ url = '' }: IncomingMessage): string =>
-  url.startsWith('/webcasts/') ? WEBCASTS : url.startsWith('/sfu/') ? SFU : ROOMS;
+  url.startsWith('/webcasts/') ? WEBCASTS : url.startsWith('/sfu/') ? SFU : url.startsWith('/socket.io/') ? BOARD : ROOMS;
 
 /** A longer frame closes the connection immediately (close code 1009). Up to this size, a message over the limit gets an error reply. */
 const FRAME_BYTES_MAX = 2 * 1_048_576;
 
 interface PendingUpgrade {
   service: TargetService;
+  board: Board;
   request: IncomingMessage;
   socket: Duplex;
   head: Buffer;
@@ -116,6 +120,11 @@ function upgrade(sockets: WebSocketServer, pending: PendingUpgrade): void {
     return;
   }
   if (!socket.destroyed && routeOf(request) === WEBCASTS) return upgradeViewer(pending);
+  if (!socket.destroyed && routeOf(request) === BOARD)
+    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      endRequest(service.counters, BOARD, '101');
+      pending.board.enter(webSocket);
+    });
   if (routeOf(request) === SFU) return void upgradeSfu(sockets, pending);
   const admission = admissionOf(service, request.url ?? '/');
   if (socket.destroyed) {
@@ -185,14 +194,15 @@ function track(openSockets: Set<Duplex>, socket: Duplex): void {
 export function attachUpgradeHandler(service: TargetService, server: Server): UpgradeHandler {
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX });
   const openSockets = new Set<Duplex>();
+  const board = new Board(service);
   sockets.on('wsClientError', (_error, socket, request) => {
     const body = JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' });
-    respond({ service, request, socket, head: Buffer.alloc(0) }, 400, body);
+    respond({ service, board, request, socket, head: Buffer.alloc(0) }, 400, body);
   });
   server.on('upgrade', (request, socket, head) => {
     track(openSockets, socket);
     const decision = decideRequest(service);
-    const pending: PendingUpgrade = { service, request, socket, head };
+    const pending: PendingUpgrade = { service, board, request, socket, head };
     service.clock.after(decision.delayMs, () => applyDecision(sockets, pending, decision.retryAfterSeconds, decision.disposition));
   });
   return {
