@@ -15,6 +15,7 @@ import {
   userOfLoginToken,
 } from './meetings.ts';
 import { dismissParticipant, endMeeting, meetingUri, type TargetService } from './service.ts';
+import { addShopRoutes } from './shop.ts';
 import { gateHook } from './traffic.ts';
 import { viewerToken } from './webcast/tokens.ts';
 import { webrtcRoutes } from './webrtc/routes.ts';
@@ -201,6 +202,7 @@ export async function loadRoutes(scope: FastifyInstance, { service }: { service:
   addMeetingRoutes(scope, service);
   addParticipantRoutes(scope, service);
   addLoginRoutes(scope, service);
+  addShopRoutes(scope);
   addWebcastRoutes(scope, service);
   addStreamRoute(scope, service);
   scope.register(webrtcRoutes, { service });

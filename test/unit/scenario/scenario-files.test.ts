@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { planFaults, readHosts } from '../../../node/app/plan/fault-plan.ts';
+import { ok } from '../../../node/base/errors.ts';
 import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
@@ -21,7 +22,7 @@ const shipped = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .sort();
 /** Mocks a machine on which every program is installed. */
-const files = { ...NO_FILES, commandExists: () => true };
+const files = { ...NO_FILES, read: (path: string) => ok(readFileSync(folder + path)), commandExists: () => true };
 
 const planOf = (text: string, name: string) => {
   const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
