@@ -37,6 +37,7 @@ const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'claim',
   'release',
   'meeting',
+  'setup',
   'ready',
   'complete',
   'done',

@@ -31,6 +31,10 @@ export interface ChainView extends ChainPosition {
   readonly roster: ReadonlyMap<NodeId, RosterMember>;
   /** The members of the first roster. */
   readonly originals: ReadonlySet<NodeId>;
+  /** The node that runs the setup: the first load node of the first roster. It never changes, so the setup is never repeated. */
+  readonly setupNode: NodeId | null;
+  /** The node that runs the teardown: the load node that has been up for the longest. It changes only when that node is down. */
+  readonly teardownNode: NodeId | null;
   readonly committee: Committee;
   /** The decision that established the committee, and its position. Null while the founder is the only voter. */
   readonly committeeDecision: (ChainPosition & { readonly decision: DecisionRef }) | null;
@@ -61,6 +65,8 @@ export const emptyChain = (founder: NodeId): ChainView => ({
   decisions: [],
   roster: new Map(),
   originals: new Set(),
+  setupNode: null,
+  teardownNode: null,
   committee: firstCommittee(founder),
   committeeDecision: null,
   voters: new Set([founder]),
@@ -99,6 +105,7 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
   const roster = new Map<NodeId, RosterMember>();
   const silentMs = new Map<NodeId, number>();
   const votersEver = new Set([founder]);
+  const liveLoadNodes = new Set<NodeId>();
   const derived = { ...emptyChain(founder), term, length: decisions.length, decisions, roster, silentMs, votersEver };
   for (const [index, entry] of decisions.entries()) {
     switch (entry.kind) {
@@ -112,10 +119,15 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
         for (const member of entry.body.add) {
           roster.set(member.node, member);
           silentMs.delete(member.node);
+          if (member.role === 'load') liveLoadNodes.add(member.node);
         }
+        derived.setupNode ??= [...liveLoadNodes][0] ?? null;
         break;
       case 'down':
-        for (const removed of entry.body.nodes) silentMs.set(removed.node, removed.silentMs);
+        for (const removed of entry.body.nodes) {
+          silentMs.set(removed.node, removed.silentMs);
+          liveLoadNodes.delete(removed.node);
+        }
         break;
       case 'committee':
         derived.committee = entry.body;
@@ -134,7 +146,8 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
     }
     derived.tip = refOf(entry);
   }
-  return { ...derived, voters: membersOf(derived.committee), down: new Set(silentMs.keys()) };
+  const [teardownNode = null] = liveLoadNodes;
+  return { ...derived, teardownNode, voters: membersOf(derived.committee), down: new Set(silentMs.keys()) };
 }
 
 /** Returns the effective chain under this coordinator, or null while part of it is missing. */

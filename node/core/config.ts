@@ -141,4 +141,6 @@ export const CORE_LIMITS = {
   /** Five voters survive the loss of two. Each further voter costs every node a connection. */
   votersMax: 5,
   meetingFactsPerEntryMax: 64,
+  /** Characters of the setup's result in one entry, which must stay below ENTRY_BYTES_MAX. */
+  setupPartLengthMax: 256 * 1024,
 } as const;

@@ -6,9 +6,9 @@ import { append, appendHello } from './append.ts';
 import { needsReplacement } from './committee.ts';
 import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
-import { provisionedMeetings } from './meetings.ts';
 import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned-shards.ts';
+import { provisionedMeetings } from './provisioning.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
 
 const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>
@@ -31,7 +31,7 @@ export function drain(state: NodeState, effects: Effects): void {
     graceMs,
     `draining: ${chain.endReason}`,
   );
-  if (isBusy(state)) return;
+  if (isBusy(state) || owner.setup !== 'idle') return;
   const { facts, torndown } = provisionedMeetings(state);
   let isAwaitingTeardown = false;
   for (const shard of owner.owned.values()) {

@@ -4,7 +4,7 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
-import type { MeetingFacts, Plan, ScaleCommand } from '../plan/plan-types.ts';
+import type { Hook, MeetingFacts, Plan, ScaleCommand } from '../plan/plan-types.ts';
 import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedCommand, WindowFrame } from './messages.ts';
 
 /** Summary of the windows in this node's replica (core/delivery/replica.ts). The windows themselves never pass through the core. */
@@ -28,6 +28,8 @@ export type NodeEvent =
   /** Response to 'load-plan': the scenario bundle was fetched, verified and expanded. */
   | { readonly type: 'plan-loaded'; readonly nowMs: number; readonly plan: Plan }
   | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
+  /** Response to 'run-hook'. `data` is the encrypted result of a setup, which the core does not interpret. */
+  | { readonly type: 'hook-finished'; readonly nowMs: number; readonly hook: Hook; readonly data: string; readonly problem: string | null }
   /** Responses to 'provision'. */
   | { readonly type: 'meetings-provisioned'; readonly nowMs: number; readonly claim: Claim; readonly facts: readonly MeetingFacts[] }
   | {
@@ -87,6 +89,12 @@ export type StartEffect =
   | { readonly what: 'load-plan'; readonly manifest: Manifest; readonly from: readonly NodeId[] }
   /** Start workers for these claims. Responds with 'prepared'. */
   | { readonly what: 'prepare'; readonly claims: readonly Claim[] }
+  /** Run the scenario's setup or teardown in a worker. Responds with 'hook-finished'. */
+  | { readonly what: 'run-hook'; readonly hook: Hook }
+  /** The run is ending, so make the running setup finish with what it has. */
+  | { readonly what: 'stop-setup' }
+  /** Give the setup's result to all workers. It precedes every effect that needs it. */
+  | { readonly what: 'share-setup'; readonly data: string }
   /**
    * Provision these meetings of a meeting shard, which have no facts yet. Responds with 'meetings-provisioned' (in
    * chunks if large) or 'provision-failed'.

@@ -10,15 +10,13 @@ import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
 import { hasCoordinatorContact } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
+import { drainMsMax, teardownWaitMs } from './provisioning.ts';
 import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
 export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
 
 /** Returns how long a node waits for the run to be sealed before it exits anyway: the longest possible drain plus the grace period. */
-function hardLimitMs(state: NodeState): number {
-  const { flushMs, graceMs, stopMs } = state.config.timing;
-  return (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs + graceMs;
-}
+const hardLimitMs = (state: NodeState): number => drainMsMax(state) + teardownWaitMs(state) + state.config.timing.graceMs;
 
 /**
  * Extends deadlines after this process was suspended (laptop sleep, live migration), so that the pause does not count

@@ -38,8 +38,10 @@ export interface LogFacts {
   readonly releases: Set<string>;
   /** Completed claims, in the same form. */
   readonly completions: Set<string>;
-  /** All `meeting` entries, in any order. The chain determines which authors count (meetings.ts). */
+  /** All `meeting` entries, in any order. The chain determines which authors count (provisioning.ts). */
   readonly meetings: EntryOf<'meeting'>[];
+  /** All `setup` entries, likewise. */
+  readonly setups: EntryOf<'setup'>[];
   /** Readiness by author and decision key: a problem, or null if ready. */
   readonly ready: Map<NodeId, Map<string, EntryBodies['ready']['problem']>>;
   readonly done: Map<NodeId, EntryBodies['done']>;
@@ -70,6 +72,7 @@ export const createLogFacts = (): LogFacts => ({
   releases: new Set(),
   completions: new Set(),
   meetings: [],
+  setups: [],
   ready: new Map(),
   done: new Map(),
   commands: [],
@@ -192,6 +195,9 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       return;
     case 'meeting':
       facts.meetings.push(entry);
+      return;
+    case 'setup':
+      facts.setups.push(entry);
       return;
     case 'ready': {
       const byDecision = facts.ready.get(entry.author) ?? new Map<string, EntryBodies['ready']['problem']>();

@@ -16,9 +16,9 @@ import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingBlocker } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
-import { provisionedMeetings } from './meetings.ts';
 import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
+import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
 import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
@@ -159,6 +159,8 @@ function readinessObstacle(state: NodeState): { reason: EndReason; message: stri
   if (plan === null || assignment === null) return 'waiting';
   if (assignment.unplaceable.length > 0)
     return { reason: 'unplaceable', message: describeUnplaceable(state, plan, assignment.unplaceable) };
+  const message = setupProblem(state);
+  if (message !== null) return { reason: 'setup-failed', message };
   const tip = lastOwnershipDecision(state);
   if (tip === null) return 'waiting';
   let waiting = state.startBlocker !== null || provisionedMeetings(state).facts.size < plan.meetingCount;
@@ -198,13 +200,11 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
     const blockerSuffix = state.startBlocker === null ? '' : `: ${state.startBlocker}`;
-    endRun(
-      state,
-      effects,
-      leader,
-      'setup-failed',
-      `the nodes were not ready within ${Math.round(manifest.setupMsMax / 1000)} s${blockerSuffix}`,
-    );
+    const limit = `within ${Math.round(manifest.setupMsMax / 1000)} s`;
+    const message = isSetUp(state)
+      ? `the nodes were not ready ${limit}${blockerSuffix}`
+      : `the setup did not finish ${limit} (setupTimeout)`;
+    endRun(state, effects, leader, 'setup-failed', message);
   }
 }
 
@@ -250,6 +250,11 @@ function advanceRunning(state: NodeState, effects: Effects, leader: LeaderState)
   } else if (isLoadComplete(state, plan)) endRun(state, effects, leader, 'completed', 'every endpoint has finished');
 }
 
+const awaitsTeardown = (state: NodeState): boolean =>
+  isTeardownDue(state) &&
+  state.chain.teardownNode !== null &&
+  state.nowMs - state.drainingSinceMs <= drainMsMax(state) + teardownWaitMs(state);
+
 function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState): void {
   const reason = state.chain.endReason ?? 'completed';
   // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
@@ -260,7 +265,7 @@ function advanceDraining(state: NodeState, effects: Effects, leader: LeaderState
   }
   if (leader.evaluation === 'no') {
     const missing = finalMissingWindows(state, leader);
-    if (missing === null) return;
+    if (missing === null || awaitsTeardown(state)) return;
     leader.evaluation = 'requested';
     effects.start.push({ what: 'evaluate', reason, message: state.chain.endMessage, missing });
   }

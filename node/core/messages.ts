@@ -136,6 +136,8 @@ export interface Claim {
  */
 export const RELEASED_SHARDS = -1;
 
+export const SETUP_STAGES = ['started', 'part', 'finished', 'torn-down'] as const;
+
 /** Entry bodies by kind. */
 export interface EntryBodies {
   /** The first entry of every author. Repeated when its addresses or capabilities change, or when it returns after `down`. */
@@ -196,6 +198,11 @@ export interface EntryBodies {
     /** Meetings that the target created, but whose response lacks what is needed to use or remove them. */
     readonly incomplete?: readonly number[];
   };
+  /**
+   * Progress of the run's setup and teardown. The result of the setup is the `data` of the author's `part` entries, in
+   * order, which `finished` completes. A setup that failed has a result too, with what its teardown needs.
+   */
+  readonly setup: { readonly stage: (typeof SETUP_STAGES)[number]; readonly data: string; readonly problem: string | null };
   /** All of the author's claims under `decision` can start, unless `problem` is set. */
   readonly ready: { readonly decision: DecisionRef; readonly problem: { readonly reason: EndReason; readonly message: string } | null };
   /** Every endpoint of these claims has done all its work before the planned end of the run. */
@@ -239,6 +246,7 @@ export const ENTRY_KINDS = [
   'accept',
   'returned',
   'complete',
+  'setup',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {

@@ -26,6 +26,7 @@ import { createLog, ingest } from './log.ts';
 import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultReport } from './messages.ts';
 import { createOwnerState, expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
+import { onHookFinished } from './provisioning.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
@@ -84,6 +85,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     supersededMs: new Map(),
     windows: createWindowsState(),
     meetings: null,
+    setup: null,
     leave: 'no',
     departure: null,
     exitAtMs: Number.POSITIVE_INFINITY,
@@ -240,6 +242,8 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'windows-confirmed':
       state.windows.confirmed = { by: event.by, upTo: event.upTo };
       return;
+    case 'hook-finished':
+      return onHookFinished(state, effects, event);
     case 'prepared':
     case 'meetings-provisioned':
     case 'provision-failed':

@@ -26,6 +26,9 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
   lastWindowAfter: 0,
   doneWritten: false,
   teardownFailures: 0,
+  setup: 'idle',
+  isTearingDown: false,
+  sharedSetupId: null,
   isLeaseExpired: false,
 });
 

@@ -11,9 +11,9 @@ import { drain, leaveSwarm, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
-import { provisionedMeetings } from './meetings.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
+import { isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
 
 /** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */
@@ -62,7 +62,7 @@ const unprovisionedMeetings = (state: NodeState, plan: Plan, claim: Claim): numb
   meetingsOf(plan, claim).filter((meeting) => !provisionedMeetings(state).facts.has(meeting));
 
 function provision(state: NodeState, effects: Effects, plan: Plan): void {
-  if (plan.meetingCount === 0) return;
+  if (plan.meetingCount === 0 || !isSetUp(state)) return;
   for (const shard of state.owner.owned.values()) {
     if (shard.stage !== 'ready' || shard.provisioning || plan.shards[shard.claim.shard]?.kind !== 'meetings') continue;
     const meetings = unprovisionedMeetings(state, plan, shard.claim);
@@ -85,7 +85,7 @@ function announceReady(state: NodeState, effects: Effects): void {
   const problem = state.planFailed ?? owner.problem;
   if (problem !== null) return writeReady(state, effects, tip, problem);
   // Without a lease this node could not start at T0.
-  if (plan === null || state.assignment === null || owner.isLeaseExpired) return;
+  if (plan === null || state.assignment === null || owner.isLeaseExpired || !isSetUp(state)) return;
   for (const shard of owner.owned.values()) {
     if (shard.stage === 'claimed' || unprovisionedMeetings(state, plan, shard.claim).length > 0) return;
   }
@@ -101,7 +101,7 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const { owner, chain, clock } = state;
   // A start decision that arrives while the coordinator is silent may be void under a successor that is being elected.
   if (hasCoordinatorContact(state)) owner.confirmedT0SwarmMs = chain.t0SwarmMs;
-  if (!mayStart(state) || chain.t0SwarmMs === null || owner.confirmedT0SwarmMs !== chain.t0SwarmMs) return;
+  if (!mayStart(state) || !isSetUp(state) || chain.t0SwarmMs === null || owner.confirmedT0SwarmMs !== chain.t0SwarmMs) return;
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
   const lateMs = state.nowMs - t0Ms;
   if (lateMs < -DISPATCH_LEAD_MS) return;
@@ -207,6 +207,7 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   if (phase !== 'claiming' && phase !== 'running' && phase !== 'draining') return;
   stopVoidStart(state, effects);
   reconcile(state, effects);
+  setupTick(state, effects);
   if (phase === 'draining') return drain(state, effects);
   if (state.owner.lastWindowAfter > 0) undoDrain(state, effects);
   if (state.plan === null) return;

@@ -14,7 +14,7 @@ import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
 
-/** meetings.ts: the provisioned and torn-down meetings. */
+/** provisioning.ts: the provisioned and torn-down meetings. */
 export interface Meetings {
   readonly facts: ReadonlyMap<number, { readonly facts: MeetingFacts; readonly lamport: number; readonly author: NodeId }>;
   readonly torndown: ReadonlySet<number>;
@@ -25,6 +25,14 @@ export interface Meetings {
 export interface MeetingsCache extends Meetings {
   readonly entries: number;
   readonly roster: NodeState['chain']['roster'];
+}
+
+/** provisioning.ts: the progress of the setup and teardown. A `problem` of null means success. */
+export interface SetupProgress {
+  readonly isStarted: boolean;
+  /** `id` is the hash of the entry that completed the result. */
+  readonly result: { readonly id: string; readonly data: string; readonly problem: string | null } | null;
+  readonly teardown: { readonly problem: string | null } | null;
 }
 
 /** change-events.ts: the shards that one decision moved, tracked until their new owners claim them. */
@@ -211,6 +219,11 @@ export interface OwnerState {
   lastWindowAfter: number;
   doneWritten: boolean;
   teardownFailures: number;
+  /** What this process has asked its workers to do. */
+  setup: 'idle' | 'running' | 'stopping';
+  isTearingDown: boolean;
+  /** The ID of the setup's result that the workers have. */
+  sharedSetupId: string | null;
   isLeaseExpired: boolean;
 }
 
@@ -287,8 +300,9 @@ export interface NodeState {
   /** coordinator-loss.ts: by term, when this node learned of a later one. */
   readonly supersededMs: Map<number, number>;
   readonly windows: WindowsState;
-  /** meetings.ts: the cached result. */
+  /** provisioning.ts: the cached result. */
   meetings: MeetingsCache | null;
+  setup: (SetupProgress & { readonly entries: number; readonly chain: ChainView }) | null;
   leave: 'no' | 'requested' | 'released' | 'now';
   /** Why this node was asked to leave, or null if no reason was given. */
   departure: Departure | null;

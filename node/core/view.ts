@@ -3,8 +3,8 @@
 
 import type { MeetingFacts, ShardId } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
-import { provisionedMeetings } from './meetings.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole, Phase } from './messages.ts';
+import { provisionedMeetings, setupProgress } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
@@ -107,6 +107,7 @@ export const meetingFactsOf = (state: NodeState): MeetingFacts[] =>
 export function viewDigest(state: NodeState): string {
   const { chain, coordinator, facts } = state;
   const meetings = provisionedMeetings(state);
+  const setup = setupProgress(state);
   return JSON.stringify([
     coordinator,
     state.chainComplete ? chain.decisions.map((entry) => entry.hash) : null,
@@ -119,6 +120,7 @@ export function viewDigest(state: NodeState): string {
     [...facts.releases].sort(),
     [...meetings.facts].map(([meeting, { author, lamport }]) => `${meeting}:${author}:${lamport}`).sort(),
     [...meetings.torndown].sort(),
+    state.chainComplete ? [setup.isStarted, setup.result, setup.teardown] : null,
     [...facts.done].map(([node, done]) => `${node}:${done.windowLast}`).sort(),
     [...facts.leaving].sort(),
     [...facts.byes].sort(),

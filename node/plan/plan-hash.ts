@@ -30,7 +30,8 @@ export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<P
 function hashedMeetings(meetings: ValidMeetings | null): object | null {
   if (meetings === null) return null;
   const { count, provision, teardown } = meetings;
-  return { count, provision: provision && hashedCall(provision), teardown: teardown && hashedCall(teardown) };
+  const hashedCalls = (calls: ValidMeetings['provision']): object | null => (calls !== null && 'url' in calls ? hashedCall(calls) : calls);
+  return { count, provision: hashedCalls(provision), teardown: hashedCalls(teardown) };
 }
 
 function hashedCall({ timeout: timeoutMs, rate: ratePerS, captures, save, ...rest }: MeetingCall): object {

@@ -56,6 +56,8 @@ export interface Plan {
   readonly gracefulStopMs: number;
   /** Swarm-wide limit per second on restarting reassigned endpoints. It equals the steepest ramp of the load profile. */
   readonly restartRatePerS: number;
+  /** Present if the scenario has a setup or a teardown. `teardownMsMax` is 0 without a teardown. */
+  readonly setup?: { readonly teardownMsMax: number };
 }
 
 /** One session of one endpoint slot, with its start and stop times in ms from T0. Produced per shard, ordered by startMs. */
@@ -86,6 +88,9 @@ export type NodeLossPolicy =
   | { readonly kind: 'reassign' }
   | { readonly kind: 'tolerate'; readonly percent: number }
   | { readonly kind: 'fail' };
+
+/** Work that runs once for the whole swarm. */
+export type Hook = 'setup' | 'teardown';
 
 export interface MeetingFacts {
   readonly meeting: number;

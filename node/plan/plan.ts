@@ -59,6 +59,7 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
   groups.forEach((sessions, index) => {
     shards.push(...stripesOf(sessions, shardCountsByKind.groups[index]!, shards.length, meetingCount > 0, costs));
   });
+  const hasTeardown = scenario.teardown !== undefined || scenario.groups.some((group) => group.hasSetupOrTeardown);
   const content = {
     meetingCount,
     endpointCount: allTimes.starts.length,
@@ -67,6 +68,7 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
     gracefulStopMs: Math.max(scenario.gracefulStopMs, ...scenario.groups.map((group) => group.gracefulStopMs)),
     restartRatePerS: Math.max(1, peakStartsPerSecond(allTimes.starts)),
     shards,
+    ...((hasTeardown || scenario.setup !== undefined) && { setup: { teardownMsMax: hasTeardown ? scenario.setupMsMax : 0 } }),
   };
   return { hash: hashOfPlan(scenario, content), ...content };
 }

@@ -104,6 +104,17 @@ export interface ValidGroup {
   readonly connections: HeldConnections | null;
   /** URLs or host:port addresses that the behavior sends load to. May contain templates. */
   readonly targets: readonly string[];
+  /** Omitted unless the group's type has a `setup` or a `teardown` for it. */
+  readonly hasSetupOrTeardown?: true;
+}
+
+/** The top-level `setup:` or `teardown:` list. */
+export interface HookCalls {
+  /** The options of an `http` endpoint that makes the calls once. */
+  readonly behavior: unknown;
+  readonly targets: readonly string[];
+  /** The names of the captured values. */
+  readonly captures: readonly string[];
 }
 
 /** One call to the provisioning API. Strings are templates over meeting.index, vars, targets and, for teardown, the captured meeting.x. */
@@ -116,9 +127,11 @@ export type MeetingCall = HttpCallOptions &
 
 export interface ValidMeetings {
   readonly count: number;
-  readonly provision: MeetingCall | null;
-  readonly teardown: MeetingCall | null;
+  readonly provision: MeetingCall | readonly MeetingCall[] | null;
+  readonly teardown: MeetingCall | readonly MeetingCall[] | null;
 }
+
+export const meetingCalls = (calls: ValidMeetings['provision'] | undefined): readonly MeetingCall[] => [calls ?? []].flat();
 
 export interface ValidPolicies {
   readonly onNodeLoss: NodeLossPolicy;
@@ -132,6 +145,8 @@ export interface ScenarioSecrets {
   readonly variables: readonly string[];
   /** Names of the secret captures of meeting provisioning. */
   readonly meeting: readonly string[];
+  /** Names of the secret captures of `setup:`. Omitted without that section. */
+  readonly setup?: readonly string[];
   /** By group, the secret values that differ between sessions, such as `data.password`, `meeting.pin` and `captured.token`. */
   readonly references: Readonly<Record<string, readonly string[]>>;
   /** The columns and captures among them that only a name such as `key` makes secret. Their ordinary values are not redacted. */
@@ -153,6 +168,9 @@ export interface ValidScenario {
   readonly targets: Readonly<Record<string, string>>;
   /** Omitted if the scenario has no `values` section. */
   readonly values?: Readonly<Record<string, NamedValueOptions>>;
+  /** Absent without these sections, so that the plan hash of such a scenario does not depend on the fields. */
+  readonly setup?: HookCalls;
+  readonly teardown?: HookCalls;
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
@@ -174,3 +192,9 @@ export interface ValidScenario {
   readonly notes: readonly Problem[];
   readonly secrets: ScenarioSecrets;
 }
+
+/** Returns the endpoint types that a worker needs for a scenario. */
+export const endpointTypesOf = ({ groups, setup, teardown }: ValidScenario): string[] => [
+  ...groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]),
+  ...(setup || teardown ? ['http'] : []),
+];

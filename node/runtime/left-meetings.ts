@@ -5,14 +5,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createRunValues } from '../api/value-source.ts';
 import { createRedactor } from '../base/redactor.ts';
-import { provisionedMeetings } from '../core/meetings.ts';
+import { provisionedMeetings, setupProgress } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
 import type { MeetingFacts } from '../plan/plan-types.ts';
+import { meetingCalls } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
 import { plural, truncatedList } from '../stats/units.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import type { LoadedRun } from './load-run.ts';
-import type { MeetingCipher } from './meeting-cipher.ts';
+import type { ValueCipher } from './value-cipher.ts';
 import { createTimers } from './worker/timers.ts';
 
 /** Time allowed for the seed's own teardown. */
@@ -22,7 +23,7 @@ const LISTED_MAX = 100;
 export interface LeftMeetingsInit {
   readonly state: NodeState;
   readonly clock: RuntimeClock;
-  readonly cipher: MeetingCipher;
+  readonly cipher: ValueCipher;
   readonly run: () => LoadedRun | null;
 }
 
@@ -44,22 +45,27 @@ export class LeftMeetings {
 
   /** Only for a node without which the run cannot continue. */
   async tearDown(): Promise<void> {
-    const { clock } = this.#init;
+    const { clock, cipher, state } = this.#init;
     const { signal } = this.#stopping;
     const run = this.#init.run();
     const meetings = run?.scenario.meetings?.teardown ? this.#provisioned() : [];
     if (run === null || meetings.length === 0 || signal.aborted) return;
     // Loaded lazily, because a node process otherwise sends no requests to the target.
-    const [{ createMeetingRegistry }, { createAdmission }] = await Promise.all([
+    const [{ createMeetingRegistry }, { createAdmission }, { SetupData }] = await Promise.all([
       import('./worker/meeting-registry.ts'),
       import('./worker/target-allowlist.ts'),
+      import('./worker/setup-data.ts'),
     ]);
     const done = Promise.withResolvers<readonly number[]>();
     const timers = createTimers({ nowMs: clock.nowMs, onFired: () => {}, onError: done.reject });
+    const redactor = createRedactor(run.scenario.secrets.values);
+    const setupData = new SetupData(redactor, run.scenario.secrets.setup);
+    setupData.learn(cipher.decryptText(setupProgress(state).result?.data ?? '') ?? '');
     const registry = createMeetingRegistry({
       scenario: run.scenario,
       runValues: createRunValues(run.scenario, clock.wallMs, run.manifest.runId),
-      redactor: createRedactor(run.scenario.secrets.values),
+      setupData,
+      redactor,
       clock: timers,
       admitTarget: createAdmission(run.manifest.targets),
       readFile: (path) => readFileSync(join(run.folder, path)),
@@ -99,7 +105,8 @@ export class LeftMeetings {
     const teardown = run?.scenario.meetings?.teardown;
     if (!run || !teardown) return '';
     const { secrets, meetings } = run.scenario;
-    const isShown = (name: string): boolean => namesIn(teardown.url).includes(`meeting.${name}`) && !secrets.meeting.includes(name);
+    const namesInUrls = meetingCalls(teardown).flatMap(({ url }) => namesIn(url));
+    const isShown = (name: string): boolean => namesInUrls.includes(`meeting.${name}`) && !secrets.meeting.includes(name);
     const incomplete = [...provisionedMeetings(this.#init.state).incomplete].map((meeting) => ({ meeting, values: {} }));
     const labels = [...this.#provisioned(), ...incomplete]
       .sort((one, other) => one.meeting - other.meeting)

@@ -8,13 +8,13 @@ import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
-import { provisionedMeetings } from '../core/meetings.ts';
 import type { Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
-import { meetingFactsOf, nodeName } from '../core/view.ts';
+import { nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
+import { endpointTypesOf } from '../plan/scenario-types.ts';
 import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
@@ -30,12 +30,12 @@ import { createInbound } from './inbound.ts';
 import { LeftMeetings, TEARDOWN_MS_MAX } from './left-meetings.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
 import { writeLocalReport } from './local-report.ts';
-import { createMeetingCipher, type MeetingCipher } from './meeting-cipher.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform-effects.ts';
+import { encryptedEvent, ProvisioningRelay } from './provisioning-relay.ts';
 import { bundlesFolderOf, removeBundles } from './remove-bundles.ts';
 import { encodeFilePart, parseFileRequest, ReportServer } from './run-files.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
@@ -48,6 +48,7 @@ import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-time-meter.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
+import { createValueCipher, type ValueCipher } from './value-cipher.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
 
 /** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
@@ -83,11 +84,11 @@ class RunningNode {
   readonly #notes: NoteList;
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
-  readonly #meetingsSent = new Set<number>();
-  readonly #meetingCipher: MeetingCipher;
+  readonly #cipher: ValueCipher;
   readonly #leftMeetings: LeftMeetings;
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
+  #relay: ProvisioningRelay | null = null;
   #run: LoadedRun | null = null;
   #pendingAdoption: Promise<void> = Promise.resolve();
   readonly #reportServer: ReportServer;
@@ -101,7 +102,7 @@ class RunningNode {
     this.#init = init;
     const { clock, store, mesh, codec, config } = init;
     this.#state = createNode(config, clock.nowMs(), init.restored);
-    this.#meetingCipher = createMeetingCipher(init.swarmKey);
+    this.#cipher = createValueCipher(init.swarmKey);
     this.#reportServer = new ReportServer(clock);
     this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
     const perform = createPerformer({
@@ -128,7 +129,7 @@ class RunningNode {
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
     this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
-    this.#leftMeetings = new LeftMeetings({ state: this.#state, clock, cipher: this.#meetingCipher, run });
+    this.#leftMeetings = new LeftMeetings({ state: this.#state, clock, cipher: this.#cipher, run });
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
     this.#health = createHealthMonitor(clock.nowMs(), {
@@ -242,14 +243,11 @@ class RunningNode {
       case 'prepare':
         return this.#pool?.prepare(start.claims);
       case 'provision':
-        return this.#pool?.provision(start.claim, start.meetings);
-      case 'teardown': {
-        const meetingFacts = provisionedMeetings(this.#state).facts;
-        return this.#pool?.teardown(
-          start.claim,
-          start.meetings.flatMap((meeting) => meetingFacts.get(meeting)?.facts ?? []).map(this.#meetingCipher.decrypt),
-        );
-      }
+      case 'teardown':
+      case 'run-hook':
+      case 'stop-setup':
+      case 'share-setup':
+        return this.#relay?.perform(start);
       case 'load':
         return this.#pool?.load(start);
       case 'grant':
@@ -349,17 +347,16 @@ class RunningNode {
         runId: manifest.runId,
         workFolder: `${dataFolder}/work`,
         connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
-        types: scenario.groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]),
+        types: endpointTypesOf(scenario),
         windowDueAtMs: this.#windows.dueAtMs(),
       },
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),
       connectionsMax: connectionsPerWorker(openFilesMax),
       emit: (event) => {
-        if (event.type === 'meetings-provisioned') this.#push({ ...event, facts: event.facts.map(this.#meetingCipher.encrypt) });
         // Only stop and teardown events race with the closing of a window; see runtime/telemetry/window-closer.ts.
-        else if (event.type === 'load-stopped' || event.type === 'torn-down') this.#windows.emitBetweenWindows(event);
-        else this.#push(event);
+        if (event.type === 'load-stopped' || event.type === 'torn-down') this.#windows.emitBetweenWindows(event);
+        else this.#push(encryptedEvent(event, this.#cipher));
       },
       onDelta: (worker, delta) => {
         this.#health.add(worker, delta.health, delta.load);
@@ -378,25 +375,18 @@ class RunningNode {
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
-    this.#forwardMeetings();
+    this.#relay = new ProvisioningRelay(this.#state, this.#cipher, this.#pool);
+    this.#relay.forwardMeetings();
   }
 
   #onEntries(entries: readonly Entry[]): void {
     this.#init.runFolder.appendEntries(entries);
     for (const entry of entries) {
       // Meeting facts count only once their author is in the roster, which may arrive later.
-      if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#forwardMeetings();
+      if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#relay?.forwardMeetings();
       if (entry.kind === 'fault') this.#faultScheduler.wake();
       if (entry.kind === 'done' && entry.author === this.#init.config.self) this.#windows.stop();
     }
-  }
-
-  /** Sends each meeting's facts to the workers once. They never change. */
-  #forwardMeetings(): void {
-    if (this.#pool === null) return;
-    const added = meetingFactsOf(this.#state).filter(({ meeting }) => !this.#meetingsSent.has(meeting));
-    for (const { meeting } of added) this.#meetingsSent.add(meeting);
-    if (added.length > 0) this.#pool.meetings(added.map(this.#meetingCipher.decrypt));
   }
 
   #note(note: Note, fields: RuntimeLogFields = {}): void {

@@ -29,6 +29,8 @@ export interface EndpointKind {
   tagValues?(options: any): Readonly<Record<string, readonly string[]>>;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   ownTest?(options: any): OwnTest;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  hasSetupOrTeardown?(options: any): boolean;
   readonly names?: readonly string[];
   readonly clientFaults?: readonly ClientFaultKind[];
   readonly iterates?: boolean;

@@ -26,7 +26,7 @@ import {
   addProblems,
   checkBehavior,
   checkGroup,
-  checkMeetingCall,
+  checkMeetingCalls,
   clientFaultsOf,
   collectBehaviorWarnings,
   type GroupCheckContext,
@@ -35,6 +35,7 @@ import {
   type ParsedBehavior,
   type RawGroup,
 } from './validate/groups.ts';
+import { checkHook } from './validate/hooks.ts';
 import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.ts';
@@ -154,7 +155,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const findingCount = state.findings.length;
   const rawSection = section('meetings', scalarSections.meetings);
   for (const name of ['provision', 'teardown'] as const)
-    if (rawSection?.[name] !== undefined) checkMeetingCall(rawSection[name], ['meetings', name], inputs.files, state.findings);
+    if (rawSection?.[name] !== undefined) checkMeetingCalls(rawSection[name], ['meetings', name], inputs.files, state.findings);
   const hasInvalidMeetings = state.findings.length > findingCount;
   const context: GroupCheckContext = {
     kinds: inputs.kinds,
@@ -167,6 +168,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     deadlineMs: deadline ?? null,
     tags: tags ?? {},
   };
+  const [setup, teardown] = (['setup', 'teardown'] as const).map((hook) => checkHook(state, hook, state.tree[hook], context));
   const { groups, emitted } = groupsOf(state, context);
   state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
   const faults = readRawFaults(state, state.tree.faults);
@@ -194,6 +196,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
       rawSection === undefined
         ? null
         : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
+    ...(setup && { setup }),
+    ...(teardown && { teardown }),
     groups: run.groups,
     thresholds,
     ...(warmUpMs ? { warmUpMs } : {}),

@@ -8,7 +8,14 @@ import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
 import { namedValueSchema } from '../plan/named-values.ts';
-import { type DurationDistribution, durationSchema, secretSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
+import {
+  type DurationDistribution,
+  durationSchema,
+  headersSchema,
+  secretSchema,
+  statusesSchema,
+  thinkSchema,
+} from '../plan/option-schemas.ts';
 
 /** Names are used as tag values, template names and file names. */
 const nameSchema = z
@@ -92,12 +99,30 @@ export const teardownSchema = z
   })
   .superRefine(validateCall);
 
+const CALLS_MAX = 20;
+const oneOrMore = <T extends z.ZodType>(call: T) => z.union([call, z.array(call).min(1).max(CALLS_MAX)]);
+
+/** The type `http` validates the steps. */
+const hookStepsSchema = z.array(z.unknown()).min(1);
+const hookSchema = z.union([
+  hookStepsSchema,
+  z.strictObject({
+    requests: hookStepsSchema,
+    baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
+    headers: headersSchema.optional().describe('Sent with every request.'),
+    timeout: positiveDurationSchema.optional().describe('Time limit for each request. Default: 30s.'),
+    ...linkFields,
+  }),
+]);
+
 export const meetingsSchema = z.strictObject({
   count: z.int().min(1).max(1_000_000),
-  provision: provisionSchema
+  provision: oneOrMore(provisionSchema)
     .optional()
-    .describe('The HTTP request that creates one meeting. Omit it if the meetings already exist or need no setup.'),
-  teardown: teardownSchema.optional().describe('The HTTP request that deletes one meeting at the end of the run.'),
+    .describe('The HTTP request, or list of requests, that creates one meeting. Omit it if the meetings already exist or need no setup.'),
+  teardown: oneOrMore(teardownSchema)
+    .optional()
+    .describe('The HTTP request, or list of requests, that deletes one meeting at the end of the run.'),
 });
 
 /** `200`, or `50%` of the group's endpoints or rate. */
@@ -309,7 +334,9 @@ export const scalarSections = {
   name: z.string().min(1).max(100),
   description: z.string().default(''),
   deadline: positiveDurationSchema.optional().describe('Hard time limit for the whole run (exit code 115).'),
-  setupTimeout: positiveDurationSchema.default(60_000).describe('Time limit for preparing meetings and data (exit code 100).'),
+  setupTimeout: positiveDurationSchema
+    .default(60_000)
+    .describe('Time limit for the setup and for preparing meetings and data (exit code 100), and again for the teardown (101).'),
   warmUp: durationSchema.optional().describe('Time at the start of the run that thresholds and comparisons leave out.'),
   gracefulStop: durationSchema.default(10_000).describe('Time that endpoints get to finish at the end of the run.'),
   seed: z.int().min(0).max(0xffffffff).default(1).describe('Seed for all randomness in the run.'),
@@ -319,6 +346,8 @@ export const scalarSections = {
     .strictObject({ endpoints: z.int().min(1).max(10_000).optional(), meetings: z.int().min(1).max(10_000).optional() })
     .prefault({})
     .describe('Advanced: endpoints and meetings per shard, the unit that is reassigned when a node is lost.'),
+  setup: hookSchema.optional().describe('HTTP requests that run once before the load. Their captures are available as ${setup.NAME}.'),
+  teardown: hookSchema.optional().describe('HTTP requests that run once after the load, also if the run is aborted.'),
   meetings: meetingsSchema.optional(),
   total: z
     .strictObject({

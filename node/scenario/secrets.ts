@@ -64,7 +64,15 @@ function credentialTexts(value: unknown, isIgnored: NameFilter, name = ''): stri
 /** The keys of `targets` are names, so they say nothing about their values. */
 const sectionTexts = (root: Mapping, isIgnored: NameFilter): string[] =>
   credentialTexts(
-    [Object.values(mappingOf(root.targets)), Object.values(mappingOf(root.groups)), root.values, root.meetings, root.faults],
+    [
+      Object.values(mappingOf(root.targets)),
+      Object.values(mappingOf(root.groups)),
+      root.values,
+      root.meetings,
+      root.setup,
+      root.teardown,
+      root.faults,
+    ],
     isIgnored,
   );
 
@@ -150,7 +158,16 @@ export function findSecrets(
     for (const secret of isWhole ? [value, ...parts] : parts) values.add(secret);
     return isWhole || parts.length > 0;
   });
-  const meeting = capturesIn(mappingOf(root.meetings).provision).flatMap((each) => (isSecret('meeting', each) ? each.name : []));
+  const secretCaptures = (prefix: string, calls: unknown): string[] =>
+    capturesIn(calls).flatMap((each) => (isSecret(prefix, each) || isSecret('captured', each) ? each.name : []));
+  const meeting = secretCaptures('meeting', root.meetings);
+  const setupCaptures = secretCaptures('setup', root.setup);
+  // A list of secret captures is secret. In a list of objects, the workers find the secrets by their keys.
+  for (const [name, item] of forEachSteps(root.setup).flatMap(({ collect }) => Object.entries(mappingOf(collect)))) {
+    const hasSecretItems = typeof item === 'string' && namesIn(item).some((each) => setupCaptures.includes(each.replace('captured.', '')));
+    if (hasSecretItems || isSecret('setup', { name, mark: undefined })) setupCaptures.push(name);
+  }
+  const setup = root.setup === undefined ? {} : { setup: setupCaptures };
   const certain = new Set(meeting.map((name) => `meeting.${name}`));
   const secretReferences = (prefix: string, all: readonly Declared[]): string[] => {
     for (const each of all) if (isCertain(prefix, each)) certain.add(referenceTo(prefix, each.name));
@@ -174,11 +191,12 @@ export function findSecrets(
     for (const step of steps) found.push(...secretReferences('', itemsIn(step, found)));
     return found;
   };
+  const hooks = ['setup', 'teardown'].flatMap((hook) => (root[hook] === undefined ? [] : [[`(${hook})`, { calls: root[hook] }] as const]));
   const references = Object.fromEntries(
-    Object.entries(mappingOf(root.groups)).map(([name, group]) => [name, referencesOf(mappingOf(group))]),
+    [...Object.entries(mappingOf(root.groups)), ...hooks].map(([name, group]) => [name, referencesOf(mappingOf(group))]),
   );
   const ambiguous = [...new Set(Object.values(references).flat())].filter((name) => !certain.has(name));
-  return { values: [...values].filter((value) => value !== ''), variables, meeting, references, ambiguous, marked };
+  return { values: [...values].filter((value) => value !== ''), variables, meeting, ...setup, references, ambiguous, marked };
 }
 
 export function redactProblems(problems: readonly Problem[], values: readonly string[]): Problem[] {

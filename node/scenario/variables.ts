@@ -230,6 +230,8 @@ function hintForReference(name: string, path: readonly PropertyKey[], local: rea
     const closest = nearest(name.slice('captured.'.length), namesOf('captured.'));
     return closest === null ? 'no earlier request or message captures it' : `did you mean \${captured.${closest}}?`;
   }
+  if (name.startsWith('setup.') && namesOf('setup.').length === 0)
+    return '${setup.NAME} is a capture of the top-level setup, and is available in behaviors, meetings and the teardown';
   if (nearest(name, known) === null && name.startsWith('meeting.') && namesOf('meeting.').length === 0)
     return '${meeting.NAME} is available only in groups with meetings (perMeeting: or meetings:)';
   return nameHint(name, known);

@@ -103,6 +103,8 @@ function startText(start: StartEffect): string {
       return `${start.what} ${claimText(start.claim)}`;
     case 'load':
       return `load ${claimText(start.claim)} from ${Math.round(start.fromMs)}`;
+    case 'run-hook':
+      return `run-hook ${start.hook}`;
     case 'grant':
       return `grant ${Math.round(start.untilMs)}`;
     case 'evaluate':

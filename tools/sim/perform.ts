@@ -14,6 +14,8 @@ import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 const BUNDLE_ATTEMPT_MS = 500;
+/** The longest setup or teardown. */
+const HOOK_MS_MAX = 5000;
 
 export function makeDurable(node: SimNode, effects: Effects): void {
   for (const entry of effects.persist) node.disk.own.push(entry);
@@ -81,6 +83,15 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
       respond(world, node, random.between(5, 800), { type: 'prepared', nowMs: 0, claims: start.claims, problem });
       return;
     }
+    case 'run-hook': {
+      const { hook } = start;
+      const problem = random.bernoulli(hook === 'setup' ? failureRates.provisionFails : failureRates.teardownFails)
+        ? `${hook} failed`
+        : null;
+      const data = hook === 'setup' ? `result of ${node.id}` : '';
+      respond(world, node, random.skewedLow(20, HOOK_MS_MAX), { type: 'hook-finished', nowMs: 0, hook, data, problem });
+      return;
+    }
     case 'provision':
       provision(world, node, start);
       return;
@@ -115,6 +126,8 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
         message: start.message,
       });
       return;
+    case 'stop-setup':
+    case 'share-setup':
     case 'scale':
       return;
   }

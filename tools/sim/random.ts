@@ -39,4 +39,5 @@ export const RANDOM_STREAM = {
   spotNotices: 9,
   costs: 10,
   variants: 11,
+  setup: 12,
 } as const;

@@ -13,6 +13,7 @@ import { checkNothingLeft } from './checkers/p5-nothing-left.ts';
 import { checkNothingLost } from './checkers/p6-nothing-lost.ts';
 import { checkOnlyInvited } from './checkers/p7-only-invited.ts';
 import { checkReport } from './checkers/report.ts';
+import { checkSetup } from './checkers/setup.ts';
 import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
@@ -133,6 +134,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Si
     checkConvergence,
     checkOneOwner,
     checkExactLoad,
+    checkSetup,
     checkNothingLeft,
     checkNothingLost,
     checkOnlyInvited,

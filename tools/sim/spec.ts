@@ -120,6 +120,10 @@ export const observerOf = (spec: SimSpec): NodeSpec | undefined => spec.nodes.fi
 /** Returns the time that witnesses wait for a coordinator. Like seeds, they wait longer than other nodes. */
 export const witnessAloneMs = ({ timing }: SimSpec): number => timing.graceMs * 3;
 
+/** Returns the time that a teardown may add to the end of a run, including its move to another node. */
+export const teardownMs = ({ plan: { setup }, timing }: SimSpec): number =>
+  setup?.teardownMsMax ? setup.teardownMsMax + timing.ownerLeaseMs + timing.stopMs + timing.downMarginMs : 0;
+
 /** Returns the true time by which all nodes must have exited. See p5-nothing-left.ts for tighter limits. */
 export function endDeadlineMs(spec: SimSpec): number {
   const { timing, plan, manifest } = spec;
@@ -127,5 +131,5 @@ export function endDeadlineMs(spec: SimSpec): number {
   const endMs = timing.ownerLeaseMs + timing.stopMs + plan.gracefulStopMs + timing.flushMs + timing.graceMs * 2;
   const witnessMs = spec.nodes.some(({ role }) => role === 'witness') ? witnessAloneMs(spec) - timing.graceMs : 0;
   const observerMs = observerOf(spec) === undefined ? 0 : manifest.wallMsMax + timing.observerWaitMs;
-  return spec.healMs + observerMs + witnessMs + setupMs + plan.durationMs + endMs + 20_000;
+  return spec.healMs + observerMs + witnessMs + setupMs + plan.durationMs + endMs + teardownMs(spec) + 20_000;
 }

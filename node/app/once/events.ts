@@ -35,6 +35,6 @@ export interface PrintedMessage extends Omit<TraceMessage, 'body'> {
 export type PrintedEvent = (PrintedMessage | Exclude<OnceEvent, TraceMessage>) & {
   /** The time since the start of the run. */
   readonly atMs: number;
-  /** The group, `(provision)`, `(teardown)`, or null for the run as a whole. */
+  /** The group, `(setup)`, `(provision)`, `(teardown)`, or null for the run as a whole. */
   readonly group: string | null;
 };

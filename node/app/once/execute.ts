@@ -9,11 +9,12 @@ import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { dataRowOf, meetingOf } from '../../plan/plan.ts';
-import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { Hook, PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { closeParts } from '../../runtime/worker/group.ts';
+import { HookRun } from '../../runtime/worker/hooks.ts';
 import type { ToWorker } from '../../runtime/worker/protocol.ts';
 import { setUpWorker, type WorkerSetup } from '../../runtime/worker/setup.ts';
 import type { Timers } from '../../runtime/worker/timers.ts';
@@ -47,29 +48,41 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   const { setup, timers, log, redactor, interruption } = init;
   const runs = new Map<string, GroupRun>();
   const statistics = createStatistics();
-  const types = new Map([...(await loadEndpointTypes())].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
+  const plainTypes = await loadEndpointTypes();
+  const types = new Map([...plainTypes].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
   const ready = await setUpWorker(setup, { types, statistics, redactor, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
-  const { scenario, groups, admitTarget, runValues } = ready.value;
+  const { scenario, groups, admitTarget, runValues, setupData } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
   const readFile = (path: string): Buffer => readFileSync(join(setup.scenarioFolder, path));
-  const meeting = createSingleMeeting({ scenario, runValues, redactor, clock: timers, admitTarget, readFile }, log);
+  const meeting = createSingleMeeting({ scenario, runValues, setupData, redactor, clock: timers, admitTarget, readFile }, log);
   const flush = (): void => {
     for (const { factory } of parts) factory.flush?.();
     nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
   };
   let nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
 
+  const runHook = async (hook: Hook): Promise<string | null> => {
+    const run = new HookRun(hook, { worker: ready.value, types: plainTypes, timers, trace: (event) => log.add(`(${hook})`, event) });
+    if (hook === 'setup') interruption.addEventListener('abort', () => run.stop());
+    const { message } = await run.run();
+    return message && `${message.replace(/^the/, 'The')}.`;
+  };
+
+  const isStarted = !interruption.aborted;
+  const setupFailure = isStarted ? await runHook('setup') : null;
   let provisionFailure: string | null = null;
-  let isTornDown = true;
+  let teardownFailure: string | null = null;
   try {
-    if (!interruption.aborted && scenario.groups.some((group) => meetingOf(scenario, group, 0) >= 0))
+    if (setupFailure === null && !interruption.aborted && scenario.groups.some((group) => meetingOf(scenario, group, 0) >= 0))
       provisionFailure = await meeting.provision();
-    if (provisionFailure === null && !interruption.aborted) await runEndpoints([...runs.values()], ready.value, meeting, init);
+    if (setupFailure === null && provisionFailure === null && !interruption.aborted)
+      await runEndpoints([...runs.values()], ready.value, meeting, init);
   } finally {
     timers.cancel(nextFlush);
-    isTornDown = await meeting.tearDown();
+    if (!(await meeting.tearDown())) teardownFailure = 'Teardown failed, so the meeting may still exist on the target.';
+    if (isStarted) teardownFailure = (await runHook('teardown')) ?? teardownFailure;
     await closeParts(parts);
   }
 
@@ -80,8 +93,10 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
     if (result.outcome === 'failed') failed++;
     log.add(run.name, result);
   }
-  if (!isTornDown) return { exit: 'teardownFailed', text: 'Teardown failed, so the meeting may still exist on the target.' };
+  if (teardownFailure !== null)
+    return { exit: 'teardownFailed', text: setupFailure === null ? teardownFailure : `${setupFailure} ${teardownFailure}` };
   if (interruption.aborted) return { exit: 'stoppedByOperator', text: 'The run was interrupted.' };
+  if (setupFailure !== null) return { exit: 'setupFailed', text: setupFailure };
   if (provisionFailure !== null) return { exit: 'setupFailed', text: `Provisioning failed: ${provisionFailure}` };
   const totalText = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
   return failed > 0
@@ -108,7 +123,7 @@ function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, sta
 
 function runEndpoints(
   runs: readonly GroupRun[],
-  { scenario, groups }: WorkerSetup,
+  { scenario, groups, setupData }: WorkerSetup,
   meeting: SingleMeeting,
   init: OnceExecutionOptions,
 ): Promise<void> {
@@ -120,7 +135,7 @@ function runEndpoints(
     assert(group !== undefined, 'every run belongs to a prepared group');
     // The schedule ends every endpoint before this planned stop.
     const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
-    const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
+    const values = Object.assign(valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts()), setupData.values);
     const partition = { stripe: 0, stripes: 1, endpointsMax: 1 };
     const iterations = group.iterations.startShard(partition, 0);
     run.start(

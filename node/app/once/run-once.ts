@@ -88,9 +88,10 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
   }
 }
 
-function printerFor({ groups, meetings }: ValidScenario, { json, color }: RunFlags): (event: PrintedEvent) => void {
+function printerFor({ groups, meetings, setup, teardown }: ValidScenario, { json, color }: RunFlags): (event: PrintedEvent) => void {
   if (json === true) return (event) => out(JSON.stringify(event));
-  const groupWidth = Math.max(meetings === null ? 0 : PROVISION.length, ...groups.map(({ name }) => name.length));
+  const hasPhases = meetings !== null || setup !== undefined || teardown !== undefined || groups.some((group) => group.hasSetupOrTeardown);
+  const groupWidth = Math.max(hasPhases ? PROVISION.length : 0, ...groups.map(({ name }) => name.length));
   const render = createRenderer(createStyle(color && isTty() && !isColorDisabled()), groupWidth);
   return (event) => out(render(event).join('\n'));
 }
@@ -112,7 +113,7 @@ function watchSignals(log: OnceEventLog): { readonly interruption: AbortSignal; 
     if (controller.signal.aborted)
       return abandoned.resolve({
         exit: 'stoppedByOperator',
-        text: 'The run was abandoned. A provisioned meeting may still exist on the target.',
+        text: 'The run was abandoned. A provisioned meeting, or what the setup created, may still exist on the target.',
       });
     log.add(null, { kind: 'note', text: 'Stopping the endpoints and cleaning up. Press Ctrl-C again to exit immediately.' });
     controller.abort();

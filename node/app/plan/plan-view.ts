@@ -3,7 +3,7 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import type { Plan } from '../../plan/plan-types.ts';
+import type { Hook, Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { formatCores } from '../../stats/units.ts';
@@ -52,6 +52,8 @@ function linesOf(view: TerminalPlanView): string[] {
     ...chart(view),
     '',
     ...nodeTable(view),
+    ...section('setup', hookLines(scenario, 'setup')),
+    ...section('teardown', hookLines(scenario, 'teardown').toReversed()),
     ...section('targets', view.targets),
     ...section('thresholds', scenario.thresholds.map(thresholdText)),
     ...section('policies', [
@@ -59,6 +61,18 @@ function linesOf(view: TerminalPlanView): string[] {
       `onCoordinatorLoss ${scenario.policies.onCoordinatorLoss}`,
       `deadline ${formatDuration(scenario.deadlineMs)}`,
     ]),
+  ];
+}
+
+/** Lists the parts of the setup or teardown, in the order of the setup. */
+function hookLines(scenario: ValidScenario, hook: Hook): string[] {
+  const calls = scenario[hook];
+  const names = hook === 'setup' ? calls?.captures.map((name) => `\${setup.${name}}`) : [];
+  return [
+    ...(calls === undefined ? [] : [`HTTP requests, once for the swarm${names?.length ? `; they capture ${names.join(', ')}` : ''}`]),
+    ...scenario.groups.flatMap(({ name, type, hasSetupOrTeardown }) =>
+      hasSetupOrTeardown ? `group ${name} (${type}), once for the swarm` : [],
+    ),
   ];
 }
 

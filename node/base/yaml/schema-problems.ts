@@ -123,8 +123,6 @@ const OTHER_TOOL_KEY_HINTS: Readonly<Record<string, readonly [known: string, her
   users: ['endpoints', 'endpoints'],
   duration: ['shape', 'shape: [{ step: 100%, for: 30s }]'],
   stages: ['shape', 'shape: [{ ramp: 100%, over: 1m }, { hold: 5m }]'],
-  setup: ['groups', 'meetings.provision for requests before the run, or behavior.before for each endpoint'],
-  teardown: ['groups', 'meetings.teardown for requests after the run, or behavior.after for each endpoint'],
   thinkTime: ['think', 'think'],
   sleep: ['think', 'think'],
   fastStart: ['fastConnect', 'fastConnect'],

@@ -31,6 +31,7 @@ import {
   type EntryKind,
   type Manifest,
   PHASES,
+  SETUP_STAGES,
   type SignedCommand,
 } from '../messages.ts';
 import type { WireHello, WireMember } from './node-role.ts';
@@ -150,6 +151,11 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(22 * 1024), 256) }), 10_000),
     torndown: listShape(countShape, LIST_MAX),
     incomplete: optionalShape(listShape(countShape, LIST_MAX)),
+  }),
+  setup: fields<EntryBodies['setup']>({
+    stage: oneOf(...SETUP_STAGES),
+    data: textOf(CORE_LIMITS.setupPartLengthMax),
+    problem: nullOr(messageTextShape),
   }),
   ready: fields<EntryBodies['ready']>({
     decision: decisionShape,

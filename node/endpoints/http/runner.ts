@@ -143,7 +143,7 @@ export class JourneyRunner {
     for (const helper of helpers) this.#join(helper);
     step.collect.forEach(({ key }, at) => {
       merged[key] = `[${collected.flatMap((texts) => texts[at] ?? []).join(',')}]`;
-      this.#owner.context.noteValue?.(key, merged[key]);
+      session.noteCollected(key, merged[key]);
     });
     session.captured = merged;
     if (end === 'complete') this.dueMs += this.thinkMs(step.think);

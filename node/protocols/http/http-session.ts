@@ -34,6 +34,8 @@ export interface HttpSessionContext extends SecretKeeper {
   /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
   readonly signal: AbortSignal;
   readonly rng: Pick<Rng, 'float'>;
+  /** Receives each capture of a response with an expected status. An error's body may name something that the request did not create. */
+  onCapture?(name: string, value: string): void;
 }
 
 /** An expectation that also learns which request an outcome belongs to. */
@@ -121,6 +123,12 @@ export class HttpSession implements RequestObserver {
     this.#forks ??= [];
     this.#forks.push(fork);
     return fork;
+  }
+
+  /** Reports a list that `forEach` collected, as a capture is reported. */
+  noteCollected(key: string, list: string): void {
+    this.#context.noteValue?.(key, list);
+    this.#context.onCapture?.(key.replace('captured.', ''), list);
   }
 
   /** Makes the current captures and all cookies, including future ones, persist across iterations. */
@@ -408,6 +416,7 @@ export class HttpSession implements RequestObserver {
       } else {
         this.#captured[capture.key] = value;
         this.#context.noteValue?.(capture.key, value);
+        if (this.#isExpected) this.#context.onCapture?.(capture.name, value);
       }
     }
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';

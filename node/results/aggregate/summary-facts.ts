@@ -86,6 +86,8 @@ export interface SummaryFacts {
   readonly teardownFailures: number;
   /** Description of the meetings that were not torn down, if there are any. */
   readonly meetingsLeft?: string;
+  /** Why the teardown of the scenario or of a group failed or did not finish. */
+  readonly teardownProblem?: string;
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
   readonly plays?: readonly Injection[];

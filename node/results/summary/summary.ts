@@ -298,6 +298,12 @@ function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'wa
   return { warmUp: { durationMs: facts.warmUpMs, after } };
 }
 
+const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: SummaryFacts) => ({
+  teardownFailures,
+  teardownProblem,
+  meetingsLeft,
+});
+
 /** `hasClockProblems` means that some windows were found to have invalid times. */
 export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
   const durationMs = durationOf(facts);
@@ -354,8 +360,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     contractBreaks: facts.contractBreaks,
     generatorErrors: errors.generatorTotal,
     generatorErrorSummary: generatorErrorsText(errors),
-    teardownFailures: facts.teardownFailures,
-    meetingsLeft: facts.meetingsLeft,
+    ...teardownFacts(facts),
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,

@@ -99,6 +99,7 @@ export interface VerdictFacts {
   readonly generatorErrorSummary: string;
   readonly teardownFailures: number;
   readonly meetingsLeft?: string | undefined;
+  readonly teardownProblem?: string | undefined;
   readonly faultsNotReverted: number;
   /** Undefined in runs without faults and scouts. */
   readonly faults?: FaultReasons | undefined;
@@ -453,10 +454,11 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   },
   {
     code: 'teardown-failed',
-    when: (facts) => facts.teardownFailures > 0,
+    when: (facts) => facts.teardownFailures > 0 || facts.teardownProblem !== undefined,
     level: 'fail',
     exit: 'teardownFailed',
-    message: (facts) => `${plural(facts.teardownFailures, 'meeting')} could not be torn down`,
+    message: ({ teardownFailures, teardownProblem }) =>
+      [teardownFailures > 0 && `${plural(teardownFailures, 'meeting')} could not be torn down`, teardownProblem].filter(Boolean).join('; '),
   },
   faultRow('fault-forced-kill'),
   textRow('meetings-left', 'pass', ({ meetingsLeft }) => meetingsLeft ?? ''),

@@ -139,6 +139,7 @@ export interface EvaluationRequest extends EvaluationInput {
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   /** Description of the meetings that were not torn down. */
   readonly meetingsLeft?: string | undefined;
+  readonly teardownProblem?: string | null;
 }
 
 export interface RunEvaluation {
@@ -396,7 +397,7 @@ export class Collector {
   }
 
   async #write(request: EvaluationRequest): Promise<RunEvaluation> {
-    const { reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs, meetingsLeft } = request;
+    const { reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs, meetingsLeft, teardownProblem } = request;
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
@@ -411,6 +412,7 @@ export class Collector {
       ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs }),
       ...(madeAloneBy !== undefined && { madeAloneBy }),
       ...(meetingsLeft && { meetingsLeft }),
+      ...(teardownProblem && { teardownProblem }),
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
     };
     const summary = summarize(aggregate, facts);

@@ -4,8 +4,8 @@
 import { canRun } from '../../core/assign.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import { hasLeft } from '../../core/leader.ts';
-import { provisionedMeetings } from '../../core/meetings.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
+import { provisionedMeetings } from '../../core/provisioning.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import { faultStateOf } from '../../faults/scheduler/fault-state.ts';

@@ -5,6 +5,7 @@
 import { closeSync } from 'node:fs';
 import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import type { NodeId } from '../../core/messages.ts';
+import { teardownProblem } from '../../core/provisioning.ts';
 import type { NodeState } from '../../core/state.ts';
 import { isActing, nodeName } from '../../core/view.ts';
 import type { RecentEvaluations } from '../../faults/scheduler/recent-thresholds.ts';
@@ -288,7 +289,13 @@ export class NodeStatistics {
     const { notes, lostAtMs } = this.#init;
     this.#sendState({ isUrgent: true });
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
-    const request = { ...input, notes: [...notes.notes], lostAtMs, meetingsLeft: this.#init.meetingsLeft?.() };
+    const request = {
+      ...input,
+      notes: [...notes.notes],
+      lostAtMs,
+      meetingsLeft: this.#init.meetingsLeft?.(),
+      teardownProblem: teardownProblem(this.#init.state),
+    };
     const pendingReport = link.call('evaluateRun', request).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
       return report;

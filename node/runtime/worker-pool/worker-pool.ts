@@ -9,7 +9,7 @@
 import type { StartEffect, StopEffect } from '../../core/events.ts';
 import type { Claim } from '../../core/messages.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
-import type { MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
+import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
@@ -39,6 +39,11 @@ export interface WorkerPoolInit {
 export interface WorkerPool {
   /** Emits 'prepared' once every worker is ready or one has failed its setup. */
   prepare(claims: readonly Claim[]): void;
+  /** Emits 'hook-finished', also if the worker dies. */
+  runHook(hook: Hook): void;
+  stopSetup(): void;
+  /** Gives the setup's result to all workers, including those that start later. */
+  shareSetup(data: string): void;
   provision(claim: Claim, meetings: readonly number[]): void;
   teardown(claim: Claim, facts: readonly MeetingFacts[]): void;
   load(start: Extract<StartEffect, { what: 'load' }>): void;
@@ -86,6 +91,8 @@ class Pool implements WorkerPool {
   #cancelWatch: () => void = () => {};
   #problem: string | null = null;
   #grantUntilMs = 0;
+  #hook: { readonly hook: Hook; readonly slot: WorkerSlot } | null = null;
+  #setupData: ToWorker[] = [];
 
   constructor(init: WorkerPoolInit) {
     this.#init = init;
@@ -102,6 +109,7 @@ class Pool implements WorkerPool {
         clock,
         setup: { type: 'setup', ...setup, workerIndex: index },
         initialMessages: () => [
+          ...this.#setupData,
           ...factMessages(this.#facts),
           { type: 'grant', untilMs: this.#grantUntilMs },
           ...this.#activeFaults().map((fault) => ({ type: 'client-fault', fault }) as const),
@@ -127,6 +135,34 @@ class Pool implements WorkerPool {
     }
     this.#preparing.push(claims);
     this.#emitPrepared();
+  }
+
+  runHook(hook: Hook): void {
+    const slot = this.#slots.find((each) => each.isReady()) ?? this.#leastLoaded();
+    this.#hook = { hook, slot };
+    slot.send({ type: 'run-hook', hook });
+    this.#failUnstartedHook();
+  }
+
+  stopSetup(): void {
+    this.#hook?.slot.send({ type: 'stop-setup' });
+  }
+
+  shareSetup(data: string): void {
+    const message = { type: 'setup-data', data } as const;
+    this.#setupData = [message];
+    this.#broadcast(message);
+  }
+
+  /** A worker that could not prepare the scenario never responds. */
+  #failUnstartedHook(): void {
+    if (this.#problem !== null && this.#hook?.slot.isReady() === false) this.#finishHook('', this.#problem);
+  }
+
+  #finishHook(data: string, problem: string | null): void {
+    const hook = this.#hook?.hook;
+    this.#hook = null;
+    if (hook !== undefined) this.#init.emit({ type: 'hook-finished', hook, data, problem });
   }
 
   provision(claim: Claim, meetings: readonly number[]): void {
@@ -272,6 +308,7 @@ class Pool implements WorkerPool {
         return this.#emitPrepared();
       case 'setup-failed':
         this.#problem ??= message.message;
+        this.#failUnstartedHook();
         return this.#emitPrepared();
       case 'segment-prepared': {
         const segment = this.#segments.get(message.id);
@@ -279,6 +316,8 @@ class Pool implements WorkerPool {
         this.#problem ??= message.message ?? null;
         return this.#emitPrepared();
       }
+      case 'hook-finished':
+        return this.#finishHook(message.data, message.message ?? null);
       case 'provisioned':
       case 'provision-failed':
       case 'torn-down':
@@ -339,6 +378,7 @@ class Pool implements WorkerPool {
     for (const [id, segment] of this.#segments) if (segment.slot === slot && !slot.loads.has(id)) segment.stage = 'new';
     const stopping = [...slot.loads].filter(([, load]) => load.isStopping).map(([id]) => id);
     this.#onStopped(slot, stopping, false);
+    if (this.#hook?.slot === slot) this.#finishHook('', `the worker that ran the ${this.#hook.hook} died (${description})`);
     for (const [id, task] of slot.tasks) {
       slot.tasks.delete(id);
       const message = `the worker that was handling it died (${description})`;

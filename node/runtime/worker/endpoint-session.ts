@@ -50,6 +50,8 @@ export interface SessionScope {
   readonly valuesOf: (planned: PlannedSession) => TemplateValues;
   /** The link that the client sessions of one user share. */
   readonly sharedLink?: () => ImpairedLink;
+  /** Receives each value that the session captures from an HTTP response with an expected status. */
+  readonly onCapture?: ((name: string, value: string) => void) | undefined;
 }
 
 /** Called once per session, when its endpoint has finished or been abandoned. */
@@ -224,6 +226,10 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
     this.#secrets ??= new SessionSecrets(this.redactor);
     this.#secrets.set(name, value);
     if (this.#hasEnded) this.#secrets.release();
+  }
+
+  onCapture(name: string, value: string): void {
+    this.#scope.onCapture?.(name, value);
   }
 
   reportScore(media: ScoredMedia, score: number): void {

@@ -81,6 +81,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly admitTarget: TargetAllowlist;
   readonly runId?: string | undefined;
   readonly selectors?: GroupContext<unknown>['selectors'];
+  readonly setupData?: () => unknown;
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Called for every error that is attributed to the generator. */
@@ -152,6 +153,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     health,
     runId: init.runId,
     selectors: init.selectors,
+    ...(init.setupData && { setupData: init.setupData }),
     workFolder,
     scenarioFolder,
   };

@@ -9,8 +9,7 @@ import type { EndpointPartition, LeaveReason } from '../../api/endpoint.ts';
 import { createRedactor } from '../../base/redactor.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
-import type { ScaleCommand, Shard } from '../../plan/plan-types.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
+import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
 import { createStatistics } from '../../stats/stats.ts';
@@ -23,10 +22,11 @@ import { type SessionScope, startSession } from './endpoint-session.ts';
 import { createGrantGuard } from './grant-guard.ts';
 import { closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
+import { HookRun } from './hooks.ts';
 import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restart-limiter.ts';
-import { setUpWorker } from './setup.ts';
+import { setUpWorker, type WorkerSetup } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
 
@@ -49,9 +49,8 @@ export interface WorkerHost {
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
 /** The state after a successful setup. */
-interface ReadyState {
-  readonly scenario: ValidScenario;
-  readonly groups: readonly WorkerGroup[];
+interface ReadyState extends WorkerSetup {
+  readonly types: EndpointRegistry;
   readonly meetingRegistry: MeetingRegistry;
   readonly clientFaults: ClientFaults;
 }
@@ -78,6 +77,7 @@ class WorkerHostImpl implements WorkerHost {
   #justEnded: ClaimLoad[] = [];
   #scales: ScaleCommand[] = [];
   #ready: ReadyState | null = null;
+  #hookRun: HookRun | null = null;
 
   constructor(init: WorkerHostInit) {
     this.#init = { ...init, send: (message) => init.send(this.#redacted(message)) };
@@ -124,6 +124,15 @@ class WorkerHostImpl implements WorkerHost {
           () => this.#ready?.meetingRegistry.learn(message.facts),
         );
         break;
+      case 'run-hook':
+        void this.#runHook(message.hook);
+        break;
+      case 'stop-setup':
+        this.#hookRun?.stop();
+        break;
+      case 'setup-data':
+        this.#ready?.setupData.learn(message.data);
+        break;
       case 'provision':
         this.#ready?.meetingRegistry.provision(message.id, message.meetings);
         break;
@@ -166,8 +175,9 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
+    const types = await this.#init.loadTypes(message.types);
     const result = await setUpWorker(message, {
-      types: await this.#init.loadTypes(message.types),
+      types,
       statistics: this.#statistics,
       redactor: this.#redactor,
       clock: this.#timers,
@@ -181,7 +191,7 @@ class WorkerHostImpl implements WorkerHost {
       this.#init.send({ type: 'setup-failed', message: result.problems.map((problem) => problem.message).join('\n') });
       return;
     }
-    const { scenario, groups, admitTarget, runValues } = result.value;
+    const { scenario, groups, admitTarget, runValues, setupData } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
     const meetingRegistry = createMeetingRegistry({
       scenario,
@@ -189,6 +199,7 @@ class WorkerHostImpl implements WorkerHost {
       redactor: this.#redactor,
       clock: this.#timers,
       admitTarget,
+      setupData,
       send: this.#init.send,
       readFile,
     });
@@ -198,7 +209,7 @@ class WorkerHostImpl implements WorkerHost {
       running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
       onEnd: (id, endpoints) => this.#init.send({ type: 'fault-ended', id, endpoints }),
     });
-    this.#ready = { scenario, groups, meetingRegistry, clientFaults };
+    this.#ready = { ...result.value, types, meetingRegistry, clientFaults };
     if (message.connections) growDescriptorTable(message.connections);
     // Discard the startup work (loading, parsing), which is not part of the run.
     this.#health.reset(this.#timers.nowMs());
@@ -214,6 +225,14 @@ class WorkerHostImpl implements WorkerHost {
     } catch (error) {
       this.#init.send({ type: 'segment-prepared', id, message: `group ${group?.name}: ${(error as Error).message}` });
     }
+  }
+
+  async #runHook(hook: Hook): Promise<void> {
+    if (this.#ready === null) return;
+    this.#hookRun = new HookRun(hook, { worker: this.#ready, types: this.#ready.types, timers: this.#timers });
+    const { data, message } = await this.#hookRun.run();
+    this.#hookRun = null;
+    this.#init.send({ type: 'hook-finished', data, ...(message !== null && { message }) });
   }
 
   #load(message: LoadMessage): void {
@@ -243,7 +262,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   #scopeOf(
-    { scenario, meetingRegistry, clientFaults }: ReadyState,
+    { scenario, setupData, meetingRegistry, clientFaults }: ReadyState,
     group: WorkerGroup,
     { t0Ms, shard, fromMs }: LoadMessage,
   ): SessionScope {
@@ -255,7 +274,11 @@ class WorkerHostImpl implements WorkerHost {
       seed: scenario.seed,
       runStartMs: t0Ms,
       impairmentsOf: clientFaults.impairmentsOf,
-      valuesOf: (session) => valuesFor(session, scenario, session.meetingIndex < 0 ? null : meetingRegistry.factsOf(session.meetingIndex)),
+      valuesOf: (session) =>
+        Object.assign(
+          valuesFor(session, scenario, session.meetingIndex < 0 ? null : meetingRegistry.factsOf(session.meetingIndex)),
+          setupData.values,
+        ),
     };
   }
 

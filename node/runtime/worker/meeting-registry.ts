@@ -6,11 +6,12 @@ import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
-import type { MeetingCall, ValidScenario } from '../../plan/scenario-types.ts';
+import { type MeetingCall, meetingCalls, type ValidScenario } from '../../plan/scenario-types.ts';
 import { meetingValues } from '../../plan/substitute.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
 import { createProvisioner, type Provisioner } from './provision.ts';
+import type { SetupData } from './setup-data.ts';
 
 export interface MeetingRegistry {
   readonly learn: (facts: readonly MeetingFacts[]) => void;
@@ -23,6 +24,7 @@ export interface MeetingRegistry {
 export interface MeetingRegistryInit {
   readonly scenario: ValidScenario;
   readonly runValues: RunValues;
+  readonly setupData?: Pick<SetupData, 'values'>;
   readonly redactor: Redactor;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
@@ -41,16 +43,17 @@ interface Provisioning {
 /** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
 const FACTS_PER_MESSAGE = 25;
 
-export function createMeetingRegistry({ scenario, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
+export function createMeetingRegistry({ scenario, setupData, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
-  const provisionerOf = (call: MeetingCall | null | undefined, isCreating: boolean): Provisioner | null => {
-    if (call === null || call === undefined) return null;
-    const valuesOf = (meeting: number) => meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null));
-    return createProvisioner({ ...shared, call, valuesOf, secretCaptures: scenario.secrets.meeting, signal: stopping.signal }, isCreating);
+  const provisionerOf = (calls: readonly MeetingCall[], isCreating: boolean): Provisioner | null => {
+    if (calls.length === 0) return null;
+    const valuesOf = (meeting: number) =>
+      Object.assign(meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null)), setupData?.values);
+    return createProvisioner({ ...shared, calls, valuesOf, secretCaptures: scenario.secrets.meeting, signal: stopping.signal }, isCreating);
   };
-  const creator = provisionerOf(scenario.meetings?.provision, true);
-  const remover = provisionerOf(scenario.meetings?.teardown, false);
+  const creator = provisionerOf(meetingCalls(scenario.meetings?.provision), true);
+  const remover = provisionerOf(meetingCalls(scenario.meetings?.teardown), false);
 
   const provisionings = new Map<ClaimId, Provisioning>();
 

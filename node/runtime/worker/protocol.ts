@@ -3,7 +3,7 @@
 // node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
 import type { ClientFault } from '../../plan/client-fault.ts';
-import type { MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { Hook, MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
@@ -41,6 +41,10 @@ export type ToWorker =
   | { readonly type: 'prepare-segment'; readonly id: ClaimId; readonly shard: Shard }
   | { readonly type: 'provision'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly number[] }
   | { readonly type: 'teardown'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly MeetingFacts[] }
+  | { readonly type: 'run-hook'; readonly hook: Hook }
+  | { readonly type: 'stop-setup' }
+  /** The result of the run's setup, as JSON. */
+  | { readonly type: 'setup-data'; readonly data: string }
   /** New meeting facts this worker's shards may need. */
   | { readonly type: 'meetings'; readonly facts: readonly MeetingFacts[] }
   | {
@@ -67,6 +71,7 @@ export type FromWorker =
   | { readonly type: 'setup-failed'; readonly message: string }
   /** `message` is the reason for a failure. */
   | { readonly type: 'segment-prepared'; readonly id: ClaimId; readonly message?: string }
+  | { readonly type: 'hook-finished'; readonly data: string; readonly message?: string }
   | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
   | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string; readonly incomplete?: readonly number[] }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }

@@ -12,7 +12,7 @@ import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall } from '../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
 import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
@@ -21,10 +21,11 @@ import { createHttpTransport, type HttpTransport } from '../../protocols/http/tr
 import { SessionSecrets } from './session-secrets.ts';
 
 export interface ProvisionInit {
-  readonly call: MeetingCall;
+  /** The calls for one meeting, in order. */
+  readonly calls: readonly MeetingCall[];
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
-  /** Returns the template values for one meeting's call. */
+  /** Returns the template values for one meeting's calls. */
   readonly valuesOf: (meeting: number) => TemplateValues;
   readonly runValues: RunValues;
   readonly redactor: Redactor;
@@ -44,7 +45,7 @@ export interface CallResults {
 
 export interface Provisioner {
   /**
-   * Makes the call for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
+   * Makes the calls for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
    * first one's message.
    */
   readonly callAll: (
@@ -65,45 +66,45 @@ type CallOutcome =
   | { readonly facts: MeetingFacts }
   | { readonly problem: string; readonly isFinal: boolean; readonly retryAfterMs: number; readonly accepted?: MeetingFacts };
 
+/** The state that the calls for one meeting share. */
+interface Sequence {
+  readonly meeting: number;
+  readonly captured: Record<string, string>;
+  readonly cookies: CookieJar;
+}
+
+/** One of the calls, with its own connections and rate limit. */
+interface Caller {
+  readonly perform: (sequence: Sequence) => Promise<CallOutcome>;
+  readonly close: () => Promise<void>;
+}
+
 /** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
 const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
 
-const STOPPED: CallOutcome = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
+const STOPPED = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
 /** `stopsAtFailure` is set for provisioning, which ends at the first failure. Teardown continues. */
 export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean): Provisioner {
-  const { clock, admitTarget, signal, readFile } = init;
-  const { method, timeout: timeoutMs, expect, rate, json } = init.call;
-  // An empty `json:` means no body here.
-  const call = compileRequest({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
-  const connectionsMax = CONCURRENT_MAX;
-  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(init.call, readFile) } as const;
-  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
+  const callers = init.calls.map((call) => createCaller(init, call));
   const created = new Map<number, MeetingFacts>();
-  let nextAtMs = 0;
 
-  const awaitRateSlot = async (): Promise<void> => {
-    const atMs = Math.max(clock.nowMs(), nextAtMs);
-    nextAtMs = atMs + 1000 / rate;
-    await clock.until(atMs, signal);
-  };
   const callOne = async (meeting: number): Promise<CallOutcome> => {
     const existing = created.get(meeting);
     if (existing !== undefined) return { facts: existing };
-    let outcome: CallOutcome = STOPPED;
-    for (let attempt = 0; attempt < ATTEMPTS_MAX && !signal.aborted; attempt++) {
-      const retryAfterMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
-      if (attempt > 0) await clock.until(clock.nowMs() + Math.max(retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, attempt)), signal);
-      await awaitRateSlot();
-      if (signal.aborted) break;
-      outcome = await callOnce(init, call, transport, meeting);
-      if ('facts' in outcome) {
-        if (stopsAtFailure) created.set(meeting, outcome.facts);
-        return outcome;
-      }
-      if (outcome.isFinal) break;
+    // Meetings belong to different users, so no state carries over from the previous meeting.
+    const sequence: Sequence = { meeting, captured: {}, cookies: createCookieJar() };
+    const facts = { meeting, values: sequence.captured };
+    let failure: CallOutcome | null = null;
+    for (const [index, { perform }] of callers.entries()) {
+      const outcome = await perform(sequence);
+      Object.assign(sequence.captured, ('facts' in outcome ? outcome.facts : outcome.accepted)?.values);
+      if ('facts' in outcome) continue;
+      if (stopsAtFailure) return index > 0 ? { ...outcome, accepted: facts } : outcome;
+      failure ??= outcome;
     }
-    return outcome;
+    if (stopsAtFailure) created.set(meeting, facts);
+    return failure ?? { facts };
   };
 
   return {
@@ -127,30 +128,65 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
       await Promise.all(Array.from({ length: Math.min(CONCURRENT_MAX, queue.length) }, work));
       return { failures, message, accepted };
     },
-    close: transport.close,
+    close: async () => void (await Promise.all(callers.map(({ close }) => close()))),
   };
 }
 
-async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: HttpTransport, meeting: number): Promise<CallOutcome> {
+function createCaller(init: ProvisionInit, options: MeetingCall): Caller {
+  const { clock, admitTarget, signal, readFile } = init;
+  const { method, timeout: timeoutMs, expect, rate, json } = options;
+  // An empty `json:` means no body here.
+  const call = compileRequest({ ...options, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
+  const connectionsMax = CONCURRENT_MAX;
+  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(options, readFile) } as const;
+  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
+  let nextAtMs = 0;
+
+  const awaitRateSlot = async (): Promise<void> => {
+    const atMs = Math.max(clock.nowMs(), nextAtMs);
+    nextAtMs = atMs + 1000 / rate;
+    await clock.until(atMs, signal);
+  };
+  const perform = async (sequence: Sequence): Promise<CallOutcome> => {
+    let outcome: CallOutcome = STOPPED;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !signal.aborted; attempt++) {
+      if (attempt > 0)
+        await clock.until(clock.nowMs() + Math.max(outcome.retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, attempt)), signal);
+      await awaitRateSlot();
+      if (signal.aborted) break;
+      outcome = await callOnce(init, { call, options, transport }, sequence);
+      if ('facts' in outcome || outcome.isFinal) break;
+    }
+    return outcome;
+  };
+  return { perform, close: transport.close };
+}
+
+async function callOnce(
+  init: ProvisionInit,
+  { call, options, transport }: { call: CompiledRequest; options: MeetingCall; transport: HttpTransport },
+  { meeting, captured: earlier, cookies }: Sequence,
+): Promise<CallOutcome> {
   const { clock, signal, redactor } = init;
+  const known = { ...init.valuesOf(meeting) };
+  for (const [name, value] of Object.entries(earlier)) known[`captured.${name}`] = value;
   const secrets = new SessionSecrets(redactor);
   const noteValue = (key: string, value: string): void => {
     if (init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
   };
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example: redactor.text(example) });
-  const values = withValueSource(init.valuesOf(meeting), init.runValues, { noteValue, reportGeneratorError: recordProblem }, [meeting]);
+  const values = withValueSource({ ...known }, init.runValues, { noteValue, reportGeneratorError: recordProblem }, [meeting]);
   for (const [key, value] of Object.entries(values)) noteValue(key, value);
-  // Meetings belong to different users, so no state carries over from the previous call.
   const session = new HttpSession(
     transport,
     { values, redactor, noteValue, fail: recordProblem, reportGeneratorError: recordProblem, signal, rng: createRng(meeting) },
-    createCookieJar(),
+    cookies,
   );
   const abortCall = (): void => session.leaveBy(clock.nowMs());
   signal.addEventListener('abort', abortCall, { once: true });
   // Messages concern one meeting, so they name the actual URL.
-  const name = init.call.name ?? `${call.method} ${call.url.render(init.valuesOf(meeting)) ?? init.call.url}`;
+  const name = options.name ?? `${call.method} ${call.url.render(known) ?? options.url}`;
   const outcome = await session.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
   signal.removeEventListener('abort', abortCall);
   secrets.release();

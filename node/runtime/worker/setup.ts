@@ -4,21 +4,22 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
+import type { EndpointType, GeneratorHealthReporter } from '../../api/endpoint.ts';
 import { createRunValues, type RunValues } from '../../api/value-source.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { withholdFromPrograms } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
+import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { createTagRedactor } from '../../stats/redact-tags.ts';
-import type { Statistics } from '../../stats/stats.ts';
+import { createStatistics, type Statistics } from '../../stats/stats.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
-import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
+import { closeParts, type GroupInit, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
 import type { ToWorker } from './protocol.ts';
+import { SetupData } from './setup-data.ts';
 import { createAdmission } from './target-allowlist.ts';
 
 export interface WorkerSetupDependencies {
@@ -37,6 +38,9 @@ export interface WorkerSetup {
   readonly groups: readonly WorkerGroup[];
   readonly admitTarget: (url: string) => void;
   readonly runValues: RunValues;
+  readonly setupData: SetupData;
+  /** Prepares a group once more, without its impairment and data, and discards its measurements. */
+  readonly prepareUnmeasured: (group: ValidGroup, type: EndpointType) => Promise<WorkerGroup>;
 }
 
 export async function setUpWorker(
@@ -57,45 +61,49 @@ export async function setUpWorker(
   const runValues = createRunValues(parsed.value, dependencies.wallNowMs, runId);
   const groups: WorkerGroup[] = [];
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
+  const setupData = new SetupData(redactor, secrets.setup);
+  const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
+  const initOf = (group: ValidGroup, type: EndpointType): GroupInit => ({
+    group,
+    type,
+    clients: (group.clients ?? []).map(({ name, type, behavior }) => ({ name, kind: dependencies.types.get(type)!, options: behavior })),
+    seed: parsed.value.seed,
+    runValues,
+    countEndpoints: () => slotCountOf(parsed.value, group),
+    statistics,
+    redactor,
+    secretNames: new Set(secrets.references[group.name]),
+    ambiguousNames: new Set(secrets.ambiguous),
+    clock,
+    wallNowMs,
+    health,
+    workerLevels,
+    admitTarget,
+    runId,
+    selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),
+    setupData: () => setupData.result.groups[group.name]?.data,
+    workFolder,
+    scenarioFolder,
+    onGeneratorError,
+  });
   for (const group of parsed.value.groups) {
     const type = dependencies.types.get(group.type);
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
     try {
-      const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
-      groups.push(
-        await prepareGroup({
-          group,
-          type,
-          clients: (group.clients ?? []).map(({ name, type, behavior }) => ({
-            name,
-            kind: dependencies.types.get(type)!,
-            options: behavior,
-          })),
-          seed: parsed.value.seed,
-          runValues,
-          countEndpoints: () => slotCountOf(parsed.value, group),
-          statistics,
-          redactor,
-          secretNames: new Set(secrets.references[group.name]),
-          ambiguousNames: new Set(secrets.ambiguous),
-          clock,
-          wallNowMs,
-          health,
-          workerLevels,
-          admitTarget,
-          runId,
-          selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),
-          workFolder,
-          scenarioFolder,
-          onGeneratorError,
-        }),
-      );
+      groups.push(await prepareGroup(initOf(group, type)));
     } catch (error) {
       await closeParts(groups.flatMap((prepared) => prepared.parts));
       return fail({ code: 'QUILT_WORKER_PREPARE', message: `group ${group.name} (${group.type}): ${(error as Error).message}` });
     }
   }
-  return ok({ scenario: parsed.value, groups, admitTarget, runValues });
+  const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) =>
+    prepareGroup({
+      ...initOf({ ...group, data: null }, type),
+      statistics: createStatistics(),
+      health: { taint: () => {}, socketDrops: () => {} },
+      workerLevels: { active: 0, activePeak: 0 },
+    });
+  return ok({ scenario: parsed.value, groups, admitTarget, runValues, setupData, prepareUnmeasured });
 }
 
 /** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */

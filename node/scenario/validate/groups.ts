@@ -9,7 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
-import type { ClientFaultKind, DataTable, MeetingCall, ValidGroup } from '../../plan/scenario-types.ts';
+import { type ClientFaultKind, type DataTable, type MeetingCall, meetingCalls, type ValidGroup } from '../../plan/scenario-types.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -98,14 +98,17 @@ function warnOfForeignPlaceholders(value: unknown, path: readonly PropertyKey[],
   warnings.push({ path, part: 'value', code: 'QUILT_ODD_VALUE', message: `${text} is not a placeholder, and is sent as written`, hint });
 }
 
-/** Validates the files that a meeting setup or teardown request refers to. */
-export function checkMeetingCall(
-  call: MeetingCall,
+/** Validates the files that the requests for provisioning or tearing down a meeting refer to. */
+export function checkMeetingCalls(
+  calls: MeetingCall | readonly MeetingCall[],
   path: readonly PropertyKey[],
   machine: ValidationEnvironment,
   findings: ScenarioFinding[],
 ): void {
-  addProblems([...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)], path, findings);
+  for (const [index, call] of meetingCalls(calls).entries()) {
+    const problems = [...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)];
+    addProblems(problems, Array.isArray(calls) ? [...path, index] : path, findings);
+  }
 }
 
 export function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
@@ -177,6 +180,7 @@ export function checkGroup(
     dataRowFirst: 0,
     gracefulStopMs,
     ...demandOf(behavior),
+    ...(behavior.kind.hasSetupOrTeardown?.(behavior.options) && { hasSetupOrTeardown: true }),
   };
 }
 

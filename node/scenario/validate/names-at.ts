@@ -6,23 +6,29 @@ import type { DataTable } from '../../plan/scenario-types.ts';
 import { PARAMS_PREFIX } from '../../protocols/clients/params.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { NamesAt } from '../variables.ts';
+import { forEachSteps } from './dynamic-names.ts';
 import { type Mapping, mappingOf } from './schema.ts';
 
 export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, kinds: readonly EndpointKind[]): NamesAt {
-  const provision = mappingOf(mappingOf(root.meetings).provision);
-  const meetingNames = Object.keys(mappingOf(provision.captures ?? provision.save)).map((name) => `meeting.${name}`);
+  const meetings = mappingOf(root.meetings);
+  const meetingNames = captureNames(meetings.provision, 'meeting.');
+  const setupNames = setupCaptures(root.setup).map((name) => `setup.${name}`);
   const namesByGroup = new Map<string, GroupNames>();
   for (const [name, group] of Object.entries(mappingOf(root.groups)))
     namesByGroup.set(name, namesOfGroup(mappingOf(group), meetingNames, tables, kinds));
   return ([first, second, third, ...subpath]) => {
-    if (first === 'meetings' && second === 'provision') return ['meeting.index'];
-    if (first === 'meetings' && second === 'teardown') return ['meeting.index', ...meetingNames];
+    if (first === 'setup' || first === 'teardown') return [...(first === 'teardown' ? setupNames : []), ...captureNames(root[first])];
+    if (first === 'meetings' && (second === 'provision' || second === 'teardown')) {
+      const calls = meetings[second];
+      const earlier = Array.isArray(calls) ? captureNames(calls.slice(0, Number(third))) : [];
+      return ['meeting.index', ...(second === 'teardown' ? meetingNames : []), ...earlier, ...setupNames];
+    }
     const group = first === 'groups' && (third === 'behavior' || third === 'behaviour') ? namesByGroup.get(String(second)) : undefined;
     if (group === undefined) return [];
-    if (subpath[0] !== 'clients') return [...group.general, ...behaviorNames(group.behavior, subpath, group.typeNames)];
+    if (subpath[0] !== 'clients') return [...group.general, ...setupNames, ...behaviorNames(group.behavior, subpath, group.typeNames)];
     const client = mappingOf(mappingOf(group.behavior.clients)[String(subpath[1])]);
     const typeNames = kinds.find(({ type }) => type === client.type)?.names ?? [];
-    return [...group.general, PARAMS_PREFIX, ...behaviorNames(client, subpath.slice(2), typeNames)];
+    return [...group.general, ...setupNames, PARAMS_PREFIX, ...behaviorNames(client, subpath.slice(2), typeNames)];
   };
 }
 
@@ -81,17 +87,22 @@ function capturedBefore(behavior: Mapping, [list, index, key]: readonly Property
   ];
 }
 
+/** Returns the names of the values that a `setup:` section captures or collects. */
+export const setupCaptures = (raw: unknown): string[] => [
+  ...new Set([...captureNames(raw, ''), ...forEachSteps(raw).flatMap(({ collect }) => Object.keys(mappingOf(collect)))]),
+];
+
 /** Other names are rejected and cannot be referenced. */
 const isCaptureName = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
 
 /** Returns the names under every `captures:` or `save:` of a behavior, at any depth. */
-function captureNames(raw: unknown): string[] {
-  if (Array.isArray(raw)) return raw.flatMap(captureNames);
+function captureNames(raw: unknown, prefix = 'captured.'): string[] {
+  if (Array.isArray(raw)) return raw.flatMap((item) => captureNames(item, prefix));
   return Object.entries(mappingOf(raw)).flatMap(([key, value]) =>
     key === 'captures' || key === 'save'
       ? Object.keys(mappingOf(value))
           .filter(isCaptureName)
-          .map((name) => `captured.${name}`)
-      : captureNames(value),
+          .map((name) => prefix + name)
+      : captureNames(value, prefix),
   );
 }

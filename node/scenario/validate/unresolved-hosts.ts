@@ -5,7 +5,7 @@ import type { Problem } from '../../base/errors.ts';
 import { hostOf, targetPatternOf } from '../../base/host-port.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { meetingCalls, type ValidScenario } from '../../plan/scenario-types.ts';
 
 /** `unresolved` maps each host name to the reason. */
 export function unresolvedProblems(
@@ -21,9 +21,11 @@ export function unresolvedProblems(
     url,
   }));
   for (const call of ['provision', 'teardown'] as const) {
-    const url = scenario.meetings?.[call]?.url;
-    if (url !== undefined) references.push({ path: ['meetings', call, 'url'], url });
+    const calls = scenario.meetings?.[call];
+    for (const { url } of meetingCalls(calls)) references.push({ path: ['meetings', call, ...(Array.isArray(calls) ? [] : ['url'])], url });
   }
+  for (const hook of ['setup', 'teardown'] as const)
+    for (const url of scenario[hook]?.targets ?? []) references.push({ path: [hook], url });
   for (const group of scenario.groups) for (const url of group.targets) references.push({ path: ['groups', group.name, 'behavior'], url });
   const seen = new Set<string>();
   return references.flatMap(({ path, url }): Problem[] => {

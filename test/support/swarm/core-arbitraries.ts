@@ -3,7 +3,15 @@
 // can be replayed. Sizes are small enough that thousands of cases stay cheap.
 
 import fc from 'fast-check';
-import type { Entry, EntryBodies, EntryKind, NodeId, NodeRole, RosterMember } from '../../../node/core/messages.ts';
+import {
+  type Entry,
+  type EntryBodies,
+  type EntryKind,
+  type NodeId,
+  type NodeRole,
+  type RosterMember,
+  SETUP_STAGES,
+} from '../../../node/core/messages.ts';
 import type { Plan, Shard } from '../../../node/plan/plan-types.ts';
 import { manifestOf, planOf, sealForTests, shardOf, signedForTests } from './story.ts';
 
@@ -102,6 +110,9 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
   fc
     .record({ facts: fc.array(fc.record({ meeting, values }), { maxLength: 2 }), torndown: fc.array(meeting, { maxLength: 2 }) })
     .map((body): EntryContent => ({ kind: 'meeting', body })),
+  fc
+    .record({ stage: fc.constantFrom(...SETUP_STAGES), data: fc.constantFrom('', 'a', 'b'), problem: fc.constantFrom(null, 'failed') })
+    .map((body): EntryContent => ({ kind: 'setup', body })),
   fc.record({ decision: reference }).map((body): EntryContent => ({ kind: 'ready', body: { ...body, problem: null } })),
   fc.record({ windowLast: fc.nat(9), teardownFailures: fc.nat(2) }).map((body): EntryContent => ({ kind: 'done', body })),
   fc.constant<EntryContent>({ kind: 'bye', body: { reason: 'leaves' } }),

@@ -100,6 +100,7 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   },
   bye: { reason: 'sealed' },
   complete: { claims: [{ shard: 7, epoch: 2 }] },
+  setup: { stage: 'part', data: 'c2VjcmV0', problem: null },
 };
 
 /** A chain of one entry per kind, in the order of ENTRY_KINDS. */

@@ -1,8 +1,8 @@
 // Tests that only meeting records written by nodes in the roster count, whenever the roster arrives.
 
 import { describe, expect, it } from 'vitest';
-import { provisionedMeetings } from '../../../node/core/meetings.ts';
 import { createNode, step } from '../../../node/core/node.ts';
+import { provisionedMeetings } from '../../../node/core/provisioning.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import { createLogBuilder } from '../../support/log-builder.ts';
 import { configOf } from '../../support/swarm/story.ts';

@@ -133,12 +133,7 @@ describe('one mistake', () => {
       'type: htp',
       'scenario.yaml:10:11  groups.viewers.type  unknown endpoint type htp  (did you mean http?)',
     ],
-    [
-      "k6's setup",
-      'name: base',
-      'name: base\nsetup: {}',
-      'scenario.yaml:2:1  setup  is an unknown key  (the equivalent is meetings.provision for requests before the run, or behavior.before for each endpoint)',
-    ],
+    ["k6's setup", 'name: base', 'name: base\nsetup: {}', 'scenario.yaml:2:1  setup.requests  is missing: it must be a list'],
     [
       'bare number for a duration',
       'over: 10s',

@@ -6,7 +6,7 @@
 import { WALL_LIMIT_MESSAGE } from '../../../node/core/exit-conditions.ts';
 import { hasQuorum } from '../../../node/core/quorum.ts';
 import { DRIFT_MAX } from '../clock.ts';
-import { endDeadlineMs, observerOf, witnessAloneMs } from '../spec.ts';
+import { endDeadlineMs, observerOf, teardownMs, witnessAloneMs } from '../spec.ts';
 import { runningCount } from '../workers.ts';
 import { isUp, type SimNode, type SimWorld } from '../world.ts';
 import { type Checker, failGuarantee } from './checker.ts';
@@ -32,7 +32,7 @@ function boundsOf(world: SimWorld): Bounds {
   const { timing, plan, manifest } = world.spec;
   const drift = 1 + 2 * DRIFT_MAX;
   const observerWaitMs = observerOf(world.spec) === undefined ? 0 : timing.observerWaitMs;
-  const windDownMs = timing.stopMs + plan.gracefulStopMs + timing.flushMs;
+  const windDownMs = timing.stopMs + plan.gracefulStopMs + timing.flushMs + teardownMs(world.spec);
   return {
     // P3 checks leases exactly. Here it only matters that load ends even if no node is left to stop it.
     loadMs: (timing.ownerLeaseMs + timing.stopMs) * drift + SLACK_MS,

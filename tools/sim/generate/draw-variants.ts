@@ -113,6 +113,14 @@ function withTurnover(random: SimRandom, spec: SimSpec): SimSpec {
   };
 }
 
+/** A third of the seeds have a setup, most of them with a teardown. */
+function withSetup(spec: SimSpec): SimSpec {
+  const random = createSimRandom(spec.seed, RANDOM_STREAM.setup);
+  return random.bernoulli(0.33)
+    ? { ...spec, plan: { ...spec.plan, setup: { teardownMsMax: random.pick([0, 6000, 6000, 20_000]) } } }
+    : spec;
+}
+
 export function withVariants(drawn: SimSpec): SimSpec {
   const random = createSimRandom(drawn.seed, RANDOM_STREAM.variants);
   let spec = withTiming(random, random.bernoulli(0.2) ? withMinNodes(random, drawn) : drawn);
@@ -122,5 +130,5 @@ export function withVariants(drawn: SimSpec): SimSpec {
     if (random.bernoulli(0.12)) spec = withObserver(random, spec);
     else if (spec.isHarmless && random.bernoulli(0.4)) spec = withStall(random, spec);
   }
-  return { ...spec, ...drawCosts(spec.seed, spec.nodes.length) };
+  return { ...withSetup(spec), ...drawCosts(spec.seed, spec.nodes.length) };
 }

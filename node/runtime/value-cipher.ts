@@ -1,6 +1,6 @@
-// Encrypts the values that meeting provisioning captures, such as PINs and host keys. They reach the other nodes in the
-// swarm's log, which every node writes to its disk and to the artifact store. The key is derived from the swarm key
-// (HKDF, RFC 5869), which no artifact store holds.
+// Encrypts the result of the setup and the values that meeting provisioning captures, such as tokens and PINs. They reach
+// the other nodes in the swarm's log, which every node writes to its disk and to the artifact store. The key is derived
+// from the swarm key (HKDF, RFC 5869), which no artifact store holds.
 
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import type { MeetingFacts } from '../plan/plan-types.ts';
@@ -10,20 +10,23 @@ const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-export interface MeetingCipher {
+export interface ValueCipher {
+  readonly encryptText: (text: string) => string;
+  /** Returns null if the text was not encrypted with this swarm's key. */
+  readonly decryptText: (text: string) => string | null;
   readonly encrypt: (facts: MeetingFacts) => MeetingFacts;
   /** Omits a value that was not encrypted with this swarm's key, so that an endpoint that needs it reports it as missing. */
   readonly decrypt: (facts: MeetingFacts) => MeetingFacts;
 }
 
-export function createMeetingCipher(swarmKey: Uint8Array): MeetingCipher {
+export function createValueCipher(swarmKey: Uint8Array): ValueCipher {
   const key = Buffer.from(hkdfSync('sha256', swarmKey, '', 'quilt-swarm meeting values', KEY_BYTES));
-  const encryptValue = (text: string): string => {
+  const encryptText = (text: string): string => {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv(ALGORITHM, key, nonce);
     return Buffer.concat([nonce, cipher.update(text), cipher.final(), cipher.getAuthTag()]).toString('base64');
   };
-  const decryptValue = (text: string): string | null => {
+  const decryptText = (text: string): string | null => {
     const bytes = Buffer.from(text, 'base64');
     try {
       const decipher = createDecipheriv(ALGORITHM, key, bytes.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES });
@@ -39,5 +42,5 @@ export function createMeetingCipher(swarmKey: Uint8Array): MeetingCipher {
       const converted = Object.entries(values).map(([name, text]) => [name, convert(text)]);
       return { meeting, values: Object.fromEntries(converted.filter(([, text]) => text !== null)) };
     };
-  return { encrypt: convertWith(encryptValue), decrypt: convertWith(decryptValue) };
+  return { encryptText, decryptText, encrypt: convertWith(encryptText), decrypt: convertWith(decryptText) };
 }

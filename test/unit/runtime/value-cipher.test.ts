@@ -1,9 +1,9 @@
 // The values that provisioning captures are readable only with the swarm key.
 
 import { expect, it } from 'vitest';
-import { createMeetingCipher } from '../../../node/runtime/meeting-cipher.ts';
+import { createValueCipher } from '../../../node/runtime/value-cipher.ts';
 
-const cipherOf = (byte: number) => createMeetingCipher(new Uint8Array(32).fill(byte));
+const cipherOf = (byte: number) => createValueCipher(new Uint8Array(32).fill(byte));
 const facts = { meeting: 3, values: { pin: '424242', title: 'Zoë', empty: '' } };
 
 it('lets another node of the swarm read the values', () => {

@@ -1,0 +1,52 @@
+// Holds the result of the run's setup in a worker, and makes its secrets known to the worker's redactor.
+
+import { parseJson } from '../../base/json-path.ts';
+import type { Redactor } from '../../base/redactor.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
+
+/** Travels between the nodes as JSON. */
+export interface SetupResult {
+  /** The captures of the scenario's `setup:` calls. */
+  readonly captures: Record<string, string>;
+  /** What the `setup` of each group returned. A group whose `setup` did not succeed has no entry. */
+  readonly groups: Record<string, { readonly data?: unknown }>;
+  isComplete: boolean;
+}
+
+export const emptySetupResult = (): SetupResult => ({ captures: {}, groups: {}, isComplete: false });
+
+/** Returns the object or list that a captured text holds as JSON, or else the text. */
+const contentOf = (text: string): unknown => (/^[[{]/.test(text) ? (parseJson(text) ?? text) : text);
+
+/** Returns the strings and numbers in JSON data that are secret by their keys, or all of them if `isSecret` is set. */
+function secretsIn(data: unknown, name: string, isSecret: boolean): string[] {
+  if (Array.isArray(data)) return data.flatMap((item) => secretsIn(item, name, isSecret));
+  if (typeof data === 'object' && data !== null) return Object.entries(data).flatMap(([key, item]) => secretsIn(item, key, isSecret));
+  if (typeof data !== 'string' && typeof data !== 'number') return [];
+  return isSecret ? [String(data)] : secretValuesOf({ [name]: String(data) });
+}
+
+export class SetupData {
+  result = emptySetupResult();
+  /** The template values `setup.NAME`. A list is JSON text. */
+  values: Readonly<Record<string, string>> = {};
+  readonly #redactor: Redactor;
+  readonly #secretCaptures: readonly string[];
+
+  constructor(redactor: Redactor, secretCaptures: readonly string[] = []) {
+    this.#redactor = redactor;
+    this.#secretCaptures = secretCaptures;
+  }
+
+  /** `json` is empty if the setup left no result. */
+  learn(json: string): void {
+    this.result = json === '' ? emptySetupResult() : (JSON.parse(json) as SetupResult);
+    const captures = Object.entries(this.result.captures);
+    this.values = Object.fromEntries(captures.map(([name, text]) => [`setup.${name}`, text]));
+    const secrets = [
+      ...captures.flatMap(([name, text]) => secretsIn(contentOf(text), '', this.#secretCaptures.includes(name))),
+      ...Object.values(this.result.groups).flatMap(({ data }) => secretsIn(data, '', false)),
+    ];
+    for (const secret of new Set(secrets)) this.#redactor.add(secret);
+  }
+}
