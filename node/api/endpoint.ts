@@ -179,6 +179,8 @@ export interface GroupContext<Options> {
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */
   readonly scenarioFolder: string;
+  /** Adds a line to the node's log. The caller limits the rate. */
+  readonly log?: ((text: string) => void) | undefined;
   /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
   readonly trace?: Trace | undefined;
 }
@@ -204,6 +206,11 @@ export interface EndpointFactory {
    * recorder, such as publisher-subscriber pairs.
    */
   readonly takeSeries?: () => readonly Series[];
+  /**
+   * Offers an exception that nothing caught. Returns true if it comes from the user's code of this group, in which case
+   * the factory has counted it with `report`. An exception that no group claims violates the contract.
+   */
+  readonly claimError?: (error: unknown, report: EndpointContext['reportGeneratorError']) => boolean;
   /** Releases the resources that `prepare` created. */
   readonly close: () => Promise<void>;
 }

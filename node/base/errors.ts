@@ -60,7 +60,7 @@ const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
   teardownFailed: 'teardown failed',
   badConfiguration: 'invalid configuration',
   stoppedByOperator: 'stopped by operator',
-  simulatorBrokeContract: 'endpoint program violated its contract',
+  simulatorBrokeContract: 'script error, or endpoint program violated its contract',
   abortedByScenario: 'aborted by scenario',
   quorumLost: 'quorum lost',
   capacityNeverReached: 'not enough nodes',

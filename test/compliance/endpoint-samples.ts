@@ -1,7 +1,7 @@
 // One sample behavior per endpoint type, which the compliance suite can point at any address. Each has short timeouts
 // and does some work against a healthy target. The suite fails until a new type is added here.
 
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
@@ -24,6 +24,16 @@ export interface EndpointSample {
 /** A copy, because a type may keep private files in the scenario's folder. */
 export const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-examples-'));
 cpSync(new URL('../../node/endpoints/examples/', import.meta.url), scenarioFolder, { recursive: true });
+writeFileSync(
+  join(scenarioFolder, 'journey.js'),
+  `export default async function (user) {
+    for (const name of ['first', 'second']) {
+      const response = await user.fetch('/' + name, { name, query: { user: user.index } });
+      user.check(response, { ok: (answer) => answer.ok && answer.json().ok === true });
+      await user.sleep('200ms');
+    }
+  }`,
+);
 afterAll(() => rmSync(scenarioFolder, { recursive: true }));
 
 export const samples: Readonly<Record<string, EndpointSample>> = {
@@ -39,6 +49,10 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
         { name: 'post', method: 'POST', url: '/', json: { id: '${endpoint.id}' } },
       ],
     }),
+    expectedMetric: 'http_req_duration',
+  },
+  script: {
+    behavior: (port) => ({ file: './journey.js', baseUrl: `http://127.0.0.1:${port}`, timeout: '800ms', retryPause: '20ms' }),
     expectedMetric: 'http_req_duration',
   },
   websocket: {

@@ -7,6 +7,7 @@ import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import type { DerivedFiles } from '../../node/api/user-code.ts';
 import { planFaults } from '../../node/app/plan/fault-plan.ts';
 import { EXIT, ok } from '../../node/base/errors.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
@@ -14,6 +15,7 @@ import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
 import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
+import { derivedFilesOf } from '../../node/scenario/derived-files.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
 import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
 import { parseManualFault } from '../../node/scenario/validate/fault.ts';
@@ -149,6 +151,11 @@ const files = {
     /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || path === './my-call.xml',
   commandExists: () => true,
 };
+/** Every script of the manual compiles, and declares nothing. */
+const derived: DerivedFiles = {
+  ...derivedFilesOf(files),
+  compile: (name) => ok({ name, hash: '', exports: ['default'], description: { metrics: [] } }),
+};
 /** Pages whose YAML is not a scenario: a GCE role, and a file of metric sources. Other tests check both. */
 const OTHER_YAML_PAGES = ['docs/cloud-permissions.md', 'docs/monitoring-sources.md'];
 const yamlBlocks = pages
@@ -185,6 +192,7 @@ describe('scenarios in the pages', () => {
       faultTypes,
       files,
       variables: passed,
+      derived,
     });
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
   });
@@ -330,15 +338,19 @@ it.each(Object.entries(COMPONENT_TYPES))('%s records only metrics of %j', (subje
   expect(known).toEqual(expect.arrayContaining(metricRows(endpointTypes.filter(({ type }) => type === subject))));
 });
 
+/** Types that record the metrics of others besides their own. Their pages list only their own. */
+const LINKED_METRICS: Readonly<Record<string, readonly string[]>> = { script: ['http', 'websocket'] };
+
 const described = endpointTypes.map(({ type }) => type).filter((type) => !(type in COMPONENT_TYPES));
 
 it.each(['every run', ...described])('the table of metrics of %s matches the registry', (subject) => {
   const tables = tablesOf('metrics').filter(({ marker }) => marker === `metrics: ${subject}`);
   const declared =
     subject === 'every run' ? builtinMetricRows(endpointTypes) : metricRows(endpointTypes.filter(({ type }) => type === subject));
+  const linked = metricRows(endpointTypes.filter(({ type }) => LINKED_METRICS[subject]?.includes(type)));
   // The exec type has no table, because the scenario declares its metrics.
   const written = tables.map(({ rows }) => rows.map((row) => `| ${row.join(' | ')} |`).sort());
-  expect(written).toEqual(declared.length === 0 ? [] : [declared.sort()]);
+  expect(written).toEqual(declared.length === 0 ? [] : [declared.filter((row) => !linked.includes(row)).sort()]);
 });
 
 it('the table of aggregations matches the threshold syntax', () => {

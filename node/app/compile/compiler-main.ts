@@ -18,7 +18,13 @@ interface KindSupport {
 }
 
 const SUPPORT: Readonly<Record<ModuleKind, () => Promise<KindSupport>>> = {
-  script: async () => ({ provided: {}, describe: (module) => ({ options: module.options }) }),
+  async script() {
+    const { endpointType } = await import('../../endpoints/script/index.ts');
+    const { describeScript } = await import('../../endpoints/script/description.ts');
+    const declared = (await import('../../endpoints/script/metrics.ts')).collectDeclarations();
+    const provided = { 'quilt-swarm/script': await import('../../endpoints/script/public.ts') };
+    return { provided, describe: (module) => describeScript(module, declared, endpointType.metrics) };
+  },
   plugin: async () => ({ provided: {}, describe: () => null }),
 };
 

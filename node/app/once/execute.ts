@@ -29,6 +29,8 @@ export interface OnceExecutionOptions {
   readonly timers: Timers;
   readonly log: OnceEventLog;
   readonly redactor: Redactor;
+  /** Receives the run of each group, by its name. */
+  readonly runs: Map<string, GroupRun>;
   readonly stayMs: number;
   readonly limitMs: number;
   readonly interruption: AbortSignal;
@@ -45,8 +47,7 @@ const FLUSH_MS = 1000;
 const GRACE_MS = 5000;
 
 export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
-  const { setup, timers, log, redactor, interruption } = init;
-  const runs = new Map<string, GroupRun>();
+  const { setup, timers, log, redactor, interruption, runs } = init;
   const statistics = createStatistics();
   const plainTypes = await loadEndpointTypes();
   const types = new Map([...plainTypes].map(([name, type]) => [name, typeForOnce(type, runs, init)]));

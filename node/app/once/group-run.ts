@@ -4,7 +4,7 @@ import type { EndpointType, OncePlan } from '../../api/endpoint.ts';
 import type { TraceEvent } from '../../base/trace.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type RunningSession, type SessionScope, startSession } from '../../runtime/worker/endpoint-session.ts';
-import type { WorkerGroup } from '../../runtime/worker/group.ts';
+import { claimError, type WorkerGroup } from '../../runtime/worker/group.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import type { GroupResult, OnceEvent } from './events.ts';
 
@@ -71,6 +71,11 @@ export class GroupRun {
       this.#running.leave('leave', graceMs);
     }
     await this.ended;
+  }
+
+  /** Returns true if an exception that nothing caught comes from this group's script. */
+  claimError(error: unknown): boolean {
+    return this.#group !== null && claimError([this.#observed(this.#group)], error);
   }
 
   /** `series` holds the metrics of the whole run. */

@@ -26,6 +26,7 @@ import { createOnceEventLog, type OnceEventLog } from './event-log.ts';
 import type { PrintedEvent } from './events.ts';
 import { executeOnce, type OnceOutcome } from './execute.ts';
 import type { OnceFlags } from './flags.ts';
+import type { GroupRun } from './group-run.ts';
 import { PROVISION } from './meeting.ts';
 import { createRenderer } from './render.ts';
 import { ONCE_MASK } from './sanitize.ts';
@@ -46,7 +47,9 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
 
   const redactor = flags.showSecrets === true ? NO_REDACTION : createRedactor(scenario.secrets.values, ONCE_MASK);
   let hasCrashed = false;
+  const runs = new Map<string, GroupRun>();
   const onInternalError = (error: unknown): void => {
+    if ([...runs.values()].some((run) => run.claimError(error))) return;
     hasCrashed = true;
     log.add(null, { kind: 'error', side: 'generator', cause: 'contract-broken', text: (error as Error)?.stack ?? String(error) });
   };
@@ -76,7 +79,7 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
     const stayMs = flags.for ?? STAY_MS_DEFAULT;
     const limitMs = flags.maxWall ?? stayMs + LIMIT_MS_DEFAULT;
-    const outcome = await Promise.race([executeOnce({ setup, timers, log, redactor, stayMs, limitMs, interruption }), abandoned]);
+    const outcome = await Promise.race([executeOnce({ setup, timers, log, redactor, runs, stayMs, limitMs, interruption }), abandoned]);
     const { exit, text }: OnceOutcome =
       hasCrashed && outcome.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : outcome;
     log.add(null, { kind: 'verdict', passed: exit === 'pass', exitCode: EXIT[exit], text });

@@ -28,6 +28,7 @@ import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
+import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
@@ -109,7 +110,7 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
     .map(({ type, metrics, metricsOf }) => {
       const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
       const clientOf = groups.filter(({ clients }) => clients?.some((client) => client.type === type)).map(({ name }) => name);
-      return { type, metrics: [...metrics, ...additional], ...(clientOf.length > 0 && { clientOf }) };
+      return { type, metrics: mergedMetrics([...metrics, ...additional]), ...(clientOf.length > 0 && { clientOf }) };
     });
   return ok({ scenario: parsed.value, types, ...(builder && { built: builder.built }) });
 };

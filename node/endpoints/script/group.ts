@@ -3,6 +3,7 @@
 
 import type { GroupContext } from '../../api/endpoint.ts';
 import type { ScriptOptions } from './options.ts';
+import type { ScriptSession } from './session.ts';
 
 export interface GroupService {
   /** Called once per second, before the recorder is read. */
@@ -12,6 +13,8 @@ export interface GroupService {
 
 export class ScriptGroup {
   readonly context: GroupContext<ScriptOptions>;
+  readonly sessions = new Set<ScriptSession>();
+  #hasHadOverdue = false;
   readonly #services = new Map<unknown, GroupService>();
 
   constructor(context: GroupContext<ScriptOptions>) {
@@ -30,6 +33,12 @@ export class ScriptGroup {
 
   flush(): void {
     for (const service of this.#services.values()) service.flush?.();
+    const nowMs = this.context.clock.nowMs();
+    let overdue = 0;
+    for (const session of this.sessions) overdue += session.review(nowMs);
+    // The series is created only once a response has been overdue.
+    this.#hasHadOverdue ||= overdue > 0;
+    if (this.#hasHadOverdue) this.context.recorder.gauge('http_reqs_overdue').set(overdue);
   }
 
   async close(): Promise<void> {

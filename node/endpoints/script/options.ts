@@ -2,6 +2,7 @@
 // names and meanings as in the `http` type.
 
 import { z } from 'zod';
+import type { CompiledModule } from '../../api/user-code.ts';
 import { linkFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';
 import { clientsSchema } from './sessions/options.ts';
@@ -43,9 +44,15 @@ export const optionsSchema = z.strictObject({
   every: durationSchema
     .optional()
     .describe('Starts iterations at this interval, regardless of response times. By default, each iteration follows the previous one.'),
+  costMillicores: z.number().positive().max(64_000).default(0.5).describe('CPU that one active user needs, in millicores.'),
   retryPause: durationSchema
     .default(1000)
     .describe('Minimum wait after an iteration that an exception ended, so that an unreachable target is not flooded.'),
 });
 
-export type ScriptOptions = z.output<typeof optionsSchema>;
+export type ScriptOptions = z.output<typeof optionsSchema> & {
+  /** Not a scenario key: `resolve` adds it. */
+  readonly module?: CompiledModule;
+  /** Not a scenario key: `run --once` sets it. */
+  readonly sleepMsMax?: number;
+};

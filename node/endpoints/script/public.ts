@@ -67,6 +67,8 @@ export interface Response extends ResponseHead {
 export interface StreamOptions extends RequestOptions {
   /** How the body is divided: into server-sent events (the default), lines, or chunks as they arrive. */
   readonly format?: 'sse' | 'lines' | 'chunks';
+  /** Set it for a stream without an end of its own, which may be quiet: keep-alive comments then count as signs of life. */
+  readonly feed?: boolean;
 }
 
 export interface StreamEvent {
@@ -92,7 +94,7 @@ export interface MeasureOptions {
   readonly timeout?: Duration;
 }
 
-/** Random values that depend only on the scenario's seed and on the user. */
+/** Random values that depend only on the scenario's seed and on the number of the iteration. */
 export interface Random {
   /** At least 0 and less than 1. */
   float(): number;
@@ -119,7 +121,7 @@ export interface User<State extends object = Record<string, any>> {
   /** The values of the user's meeting. */
   readonly meeting: Readonly<Record<string, string>>;
   readonly random: Random;
-  /** Aborts when the user is asked to leave. */
+  /** Aborts when the user leaves. */
   readonly signal: AbortSignal;
 
   /** Resolves with a response of any status. Rejects with a `TargetError` if there is none. */
@@ -136,6 +138,8 @@ export interface User<State extends object = Record<string, any>> {
   webrtc(client: string, params?: ClientParams): WebrtcCall;
   /** Starts a player with one of the declared `clients`. */
   hls(client: string, params?: ClientParams): Player;
+  /** Throws unless the address is a target of the run, and returns it. Call it before another client connects. */
+  admit(address: string): string;
   /** Counts each condition in the metric `checks`, as in k6. Returns whether all of them hold. */
   check<Value>(value: Value, conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>): boolean;
   /** Waits for a duration, or for a random one between two. */

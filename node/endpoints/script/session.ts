@@ -1,11 +1,18 @@
 // What the clients of one scripted user share: its schedule, its cookies, the things that it holds open, and the record
 // of the target's failures. A script never sees this object; user.ts is its public face.
 
+import { inspect } from 'node:util';
 import type { EndpointContext } from '../../api/endpoint.ts';
+import { locateError } from '../../api/user-code.ts';
+import type { TimerEntry } from '../../base/clock.ts';
 import { durationErrorMessage, parseDuration } from '../../base/duration.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
+import { ResponseAccount } from '../../protocols/http/response-account.ts';
+import { SCRIPT_ERROR, SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
+import type { HttpRoute } from './http/service.ts';
 import { type Duration, TargetError } from './public.ts';
 
 /** Something that a user holds open, such as a socket, a call or a timer. */
@@ -14,6 +21,8 @@ export interface Resource {
   leave?(byMs: number): void;
   /** Injects the fault `cut`. */
   cut?(): void;
+  /** Called once per second. Whether a response has been awaited much longer than any recent one took. */
+  isOverdue?(nowMs: number): boolean;
   /** The script has ended. Close gracefully until `byMs`, which has already passed if the user must stop at once. */
   close(byMs: number): unknown;
 }
@@ -32,6 +41,61 @@ export function durationMs(duration: Duration): number {
   throw new TypeError(`invalid duration ${String(duration)}: ${durationErrorMessage(String(duration))}`);
 }
 
+/** Minimum time before a pending response counts as overdue, however fast the others were. */
+export const OVERDUE_MS_MIN = 5000;
+/** A user that marks a new token in every iteration keeps only the latest ones masked. */
+const SECRETS_MAX = 100;
+/** Each failing check has its own entry in the delivery account, and a script can invent any number of names. */
+const FAILING_CHECKS_MAX = 20;
+const LOCATION_LENGTH_MAX = 80;
+
+/** Errors of the generator or the script that were counted where they arose, so that catching them does not hide them. */
+const countedErrors = new WeakSet<object>();
+
+export const isCounted = (error: unknown): boolean =>
+  error === USER_LEFT || error instanceof TargetError || countedErrors.has(error as object);
+
+/** Returns the `file:line` of an exception, and a description that begins with its position. */
+export function describeException(error: unknown): { readonly location: string; readonly text: string } {
+  const position = locateError(error);
+  const message = error instanceof Error ? `${error.name}: ${error.message}` : `the script threw ${inspect(error)}`;
+  if (position === null) return { location: 'unknown', text: message };
+  return { location: position.replace(/:\d+$/, '').slice(-LOCATION_LENGTH_MAX), text: `${position}: ${message}` };
+}
+
+export function countException(recorder: Recorder, report: EndpointContext['reportGeneratorError'], error: unknown): void {
+  const { location, text } = describeException(error);
+  recorder.counter(SCRIPT_METRIC.exceptions, { location }).add(1);
+  report(`${SCRIPT_ERROR}:${location}`, text);
+}
+
+class Wait implements Resource {
+  readonly #session: ScriptSession;
+  readonly #timer: TimerEntry;
+  readonly #resolve: (isDue: boolean) => void;
+
+  constructor(session: ScriptSession, atMs: number, resolve: (isDue: boolean) => void) {
+    const { clock } = session.group.context;
+    this.#session = session;
+    this.#resolve = resolve;
+    this.#timer = clock.at(atMs, () => {
+      session.release(this);
+      session.resume(clock.nowMs() - atMs);
+      resolve(true);
+    });
+  }
+
+  leave(): void {
+    this.#session.group.context.clock.cancel(this.#timer);
+    this.#session.release(this);
+    this.#resolve(false);
+  }
+
+  close(): void {
+    this.leave();
+  }
+}
+
 export class ScriptSession {
   readonly group: ScriptGroup;
   readonly context: EndpointContext;
@@ -39,14 +103,28 @@ export class ScriptSession {
   isActive = true;
   /** The time by which an operation must end. It is finite once the user is leaving. */
   leaveByMs = Number.POSITIVE_INFINITY;
-  /** The number of the target's failures so far. An exception that follows one is taken to be its consequence. */
-  failures = 0;
+  /** Whether the current iteration has waited for anything. */
+  hasWaited = false;
+  /** The latest failure of the target, until an iteration completes without one. */
+  failure: string | null = null;
+  /** Stands for the requests of iterations that never began. */
+  firstRequest: HttpRoute | null = null;
+  operationCount = 0;
+  cleanups: (() => unknown)[] | null = null;
+  /** Called when the script keeps starting operations although its user has left. */
+  onSpin: (() => void) | null = null;
   /** How far the script is behind its schedule. */
   #lateMs = 0;
   #isJoined = false;
+  #hasIterationFailed = false;
+  #hasLastFailed = false;
   #refusals = 0;
   #cookies: CookieJar | null = null;
-  #resources: Resource[] = [];
+  #controller: AbortController | null = null;
+  #responses: ResponseAccount | null = null;
+  #failingChecks: Set<string> | null = null;
+  #secrets: string[] | null = null;
+  readonly #resources: Resource[] = [];
 
   constructor(group: ScriptGroup, context: EndpointContext) {
     this.group = group;
@@ -63,6 +141,13 @@ export class ScriptSession {
     return this.#resources;
   }
 
+  /** Unlike the context's signal, it also aborts when the last iteration has ended. */
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.leaveByMs !== Number.POSITIVE_INFINITY) this.#controller.abort(USER_LEFT);
+    return this.#controller.signal;
+  }
+
   /**
    * Returns the scheduled start of an operation that begins now, from which its latency is measured. It includes the
    * delay of the iteration or sleep before it, but not the time that the script itself took.
@@ -74,6 +159,23 @@ export class ScriptSession {
   /** Call it before a wait of the script resolves. `lateMs` is the time by which that wait exceeded its schedule. */
   resume(lateMs = 0): void {
     this.#lateMs = lateMs;
+    this.hasWaited = true;
+  }
+
+  /** Always yields to the event loop. Resolves to false if the user leaves first. */
+  waitUntil(atMs: number): Promise<boolean> {
+    return new Promise((resolve) => this.hold(new Wait(this, atMs, resolve)));
+  }
+
+  beginIteration(): void {
+    this.hasWaited = false;
+    this.#hasIterationFailed = false;
+  }
+
+  completeIteration(): void {
+    if (this.#hasIterationFailed) return;
+    this.failure = null;
+    this.join();
   }
 
   /** Reports that the target has served this user. */
@@ -81,10 +183,6 @@ export class ScriptSession {
     if (this.#isJoined) return;
     this.#isJoined = true;
     this.context.joined();
-  }
-
-  get isJoined(): boolean {
-    return this.#isJoined;
   }
 
   /** Counts a failure of the target, and returns the error with which to reject the script's call. */
@@ -95,13 +193,118 @@ export class ScriptSession {
 
   /** Like `fail`, for a failure that a shared client has already reported to the context. */
   failed(cause: string, example: string): TargetError {
-    this.failures++;
+    this.#noteFailure(example);
     return new TargetError(cause, example);
+  }
+
+  /** Like `fail`, for a failure that does not reject a call. */
+  countFailure(cause: string, example: string, fields?: ErrorFields): void {
+    this.context.fail(cause, example, fields);
+    this.#noteFailure(example);
+  }
+
+  #noteFailure(example: string): void {
+    this.failure = example;
+    this.#hasIterationFailed = true;
+  }
+
+  /** Counts an error of the generator, and returns the error with which to reject the script's call. */
+  generatorFailed(cause: string, example: string): Error {
+    this.context.reportGeneratorError(cause, example);
+    return this.#counted(new Error(example));
+  }
+
+  /** Counts a mistake of the script that no failure of the target excuses, and returns it. */
+  scriptFailed(error: Error): Error {
+    countException(this.group.context.recorder, this.context.reportGeneratorError, error);
+    return this.#counted(error);
+  }
+
+  #counted(error: Error): Error {
+    this.#excuseTarget();
+    countedErrors.add(error);
+    return error;
+  }
+
+  /** The target owes no response to a request that the generator did not make, unless its own failure led to that. */
+  #excuseTarget(): void {
+    this.#hasIterationFailed = true;
+    if (!this.#hasLastFailed) this.#responses?.suspend();
+  }
+
+  /** Counts what the script has thrown. After a failure of the target, it is taken to be a consequence of that failure. */
+  reportException(error: unknown): void {
+    if (isCounted(error) || (this.leaveByMs !== Number.POSITIVE_INFINITY && (error as Error)?.name === 'AbortError')) return;
+    const { recorder, trace } = this.group.context;
+    if (this.failure === null) {
+      countException(recorder, this.context.reportGeneratorError, error);
+      return this.#excuseTarget();
+    }
+    const { location, text } = describeException(error);
+    recorder.counter(SCRIPT_METRIC.exceptions, { location, after: 'target-failure' }).add(1);
+    trace?.({ kind: 'state', protocol: 'script', text: `after the failure of the target, ${text}` });
+  }
+
+  /** Throws if the address is not a target of the run. */
+  admit(address: string): void {
+    try {
+      this.group.context.admitTarget(address);
+    } catch (error) {
+      throw this.scriptFailed(error as Error);
+    }
+  }
+
+  /** Opens the delivery account of requests and operations, or resumes it. */
+  expectResponse(withinMs: number): void {
+    this.#responses ??= new ResponseAccount(this.context);
+    this.#responses.begin(withinMs);
+  }
+
+  /** `source` identifies the request, so that the success of another does not hide its failures. */
+  account(isOk: boolean, source: unknown): void {
+    this.#hasLastFailed = !isOk;
+    this.#responses?.attempt(isOk, source);
+    if (isOk) this.join();
+  }
+
+  /** A check that passes says nothing new, unless it failed the last time. */
+  accountCheck(isOk: boolean, request: string, check: string): void {
+    if (isOk && this.#failingChecks === null) return;
+    const source = `${request}\n${check}`;
+    this.#failingChecks ??= new Set();
+    if (!isOk && this.#failingChecks.size < FAILING_CHECKS_MAX) this.#failingChecks.add(source);
+    if (isOk ? this.#failingChecks.delete(source) : this.#failingChecks.has(source)) this.account(isOk, source);
+  }
+
+  /** After a failure, only a complete response shows that the target has recovered. */
+  reportFlowing(): void {
+    if (!this.#hasLastFailed) this.#responses?.set(true);
+  }
+
+  /** Returns the number of overdue responses, and reports them to the delivery account. */
+  review(nowMs: number): number {
+    let count = 0;
+    for (const resource of this.#resources) if (resource.isOverdue?.(nowMs)) count++;
+    if (count > 0) this.#responses?.set(false);
+    return count;
+  }
+
+  holdSecret(value: string): void {
+    this.#secrets ??= [];
+    if (value === '' || this.#secrets.includes(value)) return;
+    this.context.redactor?.hold(value);
+    if (this.#secrets.push(value) > SECRETS_MAX) this.context.redactor?.release(this.#secrets.shift() as string);
+  }
+
+  get secrets(): readonly string[] {
+    return this.#secrets ?? [];
   }
 
   /** Returns the result of an operation that the script starts while it is not active. */
   refuse(): Promise<never> {
-    return ++this.#refusals > REFUSALS_MAX ? new Promise(() => {}) : Promise.reject(USER_LEFT);
+    if (++this.#refusals <= REFUSALS_MAX) return Promise.reject(USER_LEFT);
+    this.onSpin?.();
+    return new Promise(() => {});
   }
 
   hold(resource: Resource): void {
@@ -112,5 +315,18 @@ export class ScriptSession {
   release(resource: Resource): void {
     const at = this.#resources.lastIndexOf(resource);
     if (at >= 0) this.#resources.splice(at, 1);
+  }
+
+  /** Makes the script unwind. */
+  interrupt(): void {
+    this.isActive = false;
+    this.#controller?.abort(USER_LEFT);
+    for (const resource of [...this.#resources]) resource.leave?.(this.leaveByMs);
+  }
+
+  end(): void {
+    // Unlike closing them, suspending lets the session end its expectations together, with one outcome.
+    if (this.context.leaving === null) this.#responses?.suspend();
+    for (const value of this.secrets) this.context.redactor?.release(value);
   }
 }

@@ -1,14 +1,55 @@
 // The user object that a script receives. Its methods are on the prototype and only delegate, and its members are
 // created on first use, so that an idle user costs little memory.
 
-import type { ScriptSession } from './session.ts';
+import { check } from './checks.ts';
+import { fetchResponse, openStream } from './http/fetch.ts';
+import { measure } from './measure.ts';
+import type { Duration, MeasureOptions, Random, RequestOptions, Response, StreamedResponse, StreamOptions, User } from './public.ts';
+import { durationMs, type ScriptSession, userLeft } from './session.ts';
 import { startPhoneCall, startPlayer, startWebrtcCall } from './sessions/calls.ts';
 import type { ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
 import { openSocket } from './sockets/open.ts';
 import type { Socket, SocketOptions } from './sockets/types.ts';
 
-export class ScriptUser {
+type Values = Readonly<Record<string, string>>;
+
+const CLEANUPS_MAX = 1000;
+
+function valuesUnder(prefix: string, values: Values): Values {
+  const found: Record<string, string> = {};
+  for (const name in values) if (name.startsWith(prefix)) found[name.slice(prefix.length)] = values[name] as string;
+  return Object.freeze(found);
+}
+
+/** The values that are the same for all users of a group. */
+const createSharedValues = (): { vars?: Values; targets?: Values } => ({});
+
+class UserRandom implements Random {
   readonly #session: ScriptSession;
+
+  constructor(session: ScriptSession) {
+    this.#session = session;
+  }
+
+  float(): number {
+    return this.#session.context.iterations.rng.float();
+  }
+
+  int(min: number, max: number): number {
+    if (!Number.isInteger(min) || !Number.isInteger(max) || max < min)
+      throw new RangeError(`there is no integer range from ${min} to ${max}`);
+    return min + Math.floor(this.float() * (max - min + 1));
+  }
+
+  pick<Item>(items: readonly Item[]): Item {
+    if (!(items?.length > 0)) throw new RangeError('pick needs a list with at least one item');
+    return items[this.int(0, items.length - 1)] as Item;
+  }
+}
+
+export class ScriptUser implements User {
+  readonly #session: ScriptSession;
+  #state: User['state'] | null = null;
 
   constructor(session: ScriptSession) {
     this.#session = session;
@@ -18,8 +59,98 @@ export class ScriptUser {
     return this.#session.context.endpointIndex;
   }
 
+  get iteration(): number {
+    return this.#session.context.iterations.number;
+  }
+
+  get state(): User['state'] {
+    this.#state ??= {};
+    return this.#state;
+  }
+
+  get vars(): Values {
+    const shared = this.#session.group.service(createSharedValues);
+    shared.vars ??= valuesUnder('vars.', this.#session.context.values);
+    return shared.vars;
+  }
+
+  get targets(): Values {
+    const shared = this.#session.group.service(createSharedValues);
+    shared.targets ??= valuesUnder('targets.', this.#session.context.values);
+    return shared.targets;
+  }
+
+  get data(): Values {
+    return valuesUnder('data.', this.#session.context.values);
+  }
+
+  get meeting(): Values {
+    return valuesUnder('meeting.', this.#session.context.values);
+  }
+
+  get random(): Random {
+    return new UserRandom(this.#session);
+  }
+
   get signal(): AbortSignal {
-    return this.#session.context.signal;
+    return this.#session.signal;
+  }
+
+  fetch(url: string | URL, options?: RequestOptions): Promise<Response> {
+    return fetchResponse(this.#session, url, options);
+  }
+
+  stream(url: string | URL, options?: StreamOptions): Promise<StreamedResponse> {
+    return openStream(this.#session, url, options);
+  }
+
+  measure<Result>(
+    name: string,
+    options: MeasureOptions,
+    operation: (signal: AbortSignal) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    return measure(this.#session, name, options, operation);
+  }
+
+  admit(address: string): string {
+    this.#session.admit(address);
+    return address;
+  }
+
+  check<Value>(value: Value, conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>): boolean {
+    return check(this.#session, value, conditions);
+  }
+
+  async sleep(duration: Duration, max?: Duration): Promise<void> {
+    const session = this.#session;
+    const { clock, options } = session.group.context;
+    const minMs = durationMs(duration);
+    const ms = max === undefined ? minMs : minMs + (durationMs(max) - minMs) * session.context.rng.float();
+    if (!session.isActive) return session.refuse();
+    if (!(await session.waitUntil(clock.nowMs() + Math.min(ms, options.sleepMsMax ?? ms)))) throw userLeft();
+  }
+
+  background(task: () => Promise<unknown>): void {
+    if (typeof task !== 'function') throw new TypeError('background needs a function: user.background(async () => { ... })');
+    const session = this.#session;
+    (async () => task())().catch((error) => {
+      session.reportException(error);
+      if (session.leaveByMs === Number.POSITIVE_INFINITY) session.group.context.recorder.counter('script_tasks_aborted').add(1);
+    });
+  }
+
+  onLeave(cleanup: () => unknown): void {
+    if (typeof cleanup !== 'function') throw new TypeError('onLeave needs a function: user.onLeave(() => client.close())');
+    this.#session.cleanups ??= [];
+    if (this.#session.cleanups.length >= CLEANUPS_MAX)
+      throw new RangeError(`a user has ${CLEANUPS_MAX} cleanup functions; add each one once, not in every iteration`);
+    this.#session.cleanups.push(cleanup);
+  }
+
+  secret(value: string): string {
+    if (typeof value !== 'string') throw new TypeError(`secret needs a string, not ${typeof value}`);
+    this.#session.holdSecret(value);
+    return value;
   }
 
   // Sockets

@@ -173,6 +173,10 @@ export class HttpExchange implements HttpResponse {
     return this.#fields();
   }
 
+  get lazyHeaders(): () => IncomingHttpHeaders {
+    return this.#fields;
+  }
+
   text(): string {
     return this.#decodeBody().text;
   }

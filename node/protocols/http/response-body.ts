@@ -42,18 +42,25 @@ const decompressors: Readonly<Record<string, Decompress>> = {
   zstd: zstdDecompressSync,
 };
 
-export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
+/** Returns the body without its content codings, or the reason why they cannot be removed. */
+export function decompressedBody(bytes: Buffer, headers: IncomingHttpHeaders): Buffer | string {
+  if (headers['content-encoding'] === undefined) return bytes;
   let body = bytes;
   for (const coding of codingsOf(headers)) {
     const decompress = Object.hasOwn(decompressors, coding) ? decompressors[coding] : undefined;
-    if (decompress === undefined) return { text: '', problem: `unknown content-encoding ${coding.slice(0, 40)}` };
+    if (decompress === undefined) return `unknown content-encoding ${coding.slice(0, 40)}`;
     try {
       body = decompress(body, { maxOutputLength: TEXT_BYTES_MAX });
     } catch (error) {
-      return { text: '', problem: `${coding} decompression failed: ${(error as Error).message}` };
+      return `${coding} decompression failed: ${(error as Error).message}`;
     }
   }
-  return { text: decoderFor(headers['content-type']).decode(body), problem: null };
+  return body;
+}
+
+export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
+  const body = decompressedBody(bytes, headers);
+  return typeof body === 'string' ? { text: '', problem: body } : { text: decoderFor(headers['content-type']).decode(body), problem: null };
 }
 
 /** These flush modes make a decoder return what it has when the input is cut off. */

@@ -58,6 +58,8 @@ export interface HttpResponse {
   /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
+  /** Parses the headers on first use. Unlike the rest, it stays valid after the next request. */
+  readonly lazyHeaders: () => IncomingHttpHeaders;
   /** Returns the kept part of the body, decompressed and decoded: its first 16 MiB, or the beginning for an error example. */
   readonly text: () => string;
   /** Returns the kept part of the body as received. */

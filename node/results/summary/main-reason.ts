@@ -42,6 +42,7 @@ const HINTS: Readonly<Record<string, string>> = {
   'fault-uncounted': 'the output of that scout or node shows why it, or the watchdog of the fault, ended early',
   'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
   'storage-failed': 'free some space, or choose another disk with --run-folder or --data',
+  'script-error': '`quilt-swarm run --once` runs one user and prints every step',
   tainted: SEE_GENERATOR,
   'load-short': SEE_GENERATOR,
   'load-missing': SEE_GENERATOR,

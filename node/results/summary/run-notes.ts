@@ -12,6 +12,7 @@ import { selectMetric } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import { audienceNotes } from './audience-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
+import { scriptNotes } from './script-notes.ts';
 
 const FRACTION_MIN = 0.01;
 
@@ -61,6 +62,7 @@ export function runNotesOf(
       ...audienceNotes(aggregate, group),
       ...(failedFraction > 0 ? [checksNote] : []),
       ...typeNotes,
+      ...scriptNotes(aggregate, group),
       ...iterationNotes(aggregate, group),
       ...unexpectedNotes(aggregate, group),
     ];

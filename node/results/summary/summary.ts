@@ -31,12 +31,14 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-loa
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
+import { isScriptError, scriptErrorsText } from './script-notes.ts';
 import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
 import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
+import type { VerdictFacts } from './verdict.ts';
 import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
 import { warmUpNotes } from './warm-up.ts';
 
@@ -157,11 +159,14 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
   };
 }
 
-function errorsSummary(aggregate: Aggregate): Summary['errors'] {
-  const causes = [...aggregate.errors.values()].sort(
+const sortedErrors = (aggregate: Aggregate): Summary['errors']['causes'] =>
+  [...aggregate.errors.values()].sort(
     (left, right) =>
       right.count - left.count || (`${left.side} ${left.group} ${left.cause}` < `${right.side} ${right.group} ${right.cause}` ? -1 : 1),
   );
+
+function errorsSummary(aggregate: Aggregate): Summary['errors'] {
+  const causes = sortedErrors(aggregate);
   const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
   return { targetTotal: total('target'), generatorTotal: total('generator'), causes: causes.slice(0, CAUSES_SHOWN) };
 }
@@ -269,12 +274,15 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   };
 }
 
-const generatorErrorsText = ({ causes }: Summary['errors']): string =>
-  causes
-    .filter(({ side }) => side === 'generator')
-    .slice(0, 3)
-    .map(generatorErrorText)
-    .join('; ');
+function generatorErrorFacts(aggregate: Aggregate): Pick<VerdictFacts, 'scriptErrors' | 'generatorErrors' | 'generatorErrorSummary'> {
+  const errors = sortedErrors(aggregate).filter(({ side }) => side === 'generator');
+  const others = errors.filter((error) => !isScriptError(error));
+  return {
+    scriptErrors: scriptErrorsText(errors.filter(isScriptError)),
+    generatorErrors: others.reduce((sum, { count }) => sum + count, 0),
+    generatorErrorSummary: others.slice(0, 3).map(generatorErrorText).join('; '),
+  };
+}
 
 function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'warmUp'> {
   if (facts.warmUpMs === undefined) return {};
@@ -358,8 +366,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
-    generatorErrors: errors.generatorTotal,
-    generatorErrorSummary: generatorErrorsText(errors),
+    ...generatorErrorFacts(aggregate),
     ...teardownFacts(facts),
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),

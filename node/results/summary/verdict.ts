@@ -93,7 +93,9 @@ export interface VerdictFacts {
   /** Load for which there is no window may have run nevertheless. */
   readonly isLoadUnknown?: boolean;
   readonly contractBreaks: number;
-  /** Number of generator errors, of any cause. */
+  /** Description of the exceptions in scripts, or empty if there were none. */
+  readonly scriptErrors?: string;
+  /** Number of generator errors of any other cause. */
   readonly generatorErrors: number;
   /** Description of their most frequent causes. */
   readonly generatorErrorSummary: string;
@@ -319,6 +321,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
         ? `endpoint programs violated their contract ${facts.contractBreaks === 1 ? 'once' : `${formatCount(facts.contractBreaks)} times`}`
         : withEndMessage('an endpoint program violated its contract')(facts),
   },
+  textRow('script-error', 'simulatorBrokeContract', ({ scriptErrors }) => scriptErrors ?? ''),
   {
     code: 'quorum-lost',
     when: endedBy('quorum-lost'),

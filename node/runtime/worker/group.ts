@@ -79,6 +79,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly health: GeneratorHealthReporter;
   readonly workerLevels: LevelCounts;
   readonly admitTarget: TargetAllowlist;
+  readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
@@ -134,6 +135,10 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
 export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
   Promise.allSettled(parts.map(({ factory }) => factory.close()));
 
+/** Offers an exception that nothing caught to the groups. Returns true if one has counted it as an error of the user's code. */
+export const claimError = (groups: readonly Pick<WorkerGroup, 'parts' | 'reportGeneratorError'>[], error: unknown): boolean =>
+  groups.some(({ parts, reportGeneratorError }) => parts[0]?.factory.claimError?.(error, reportGeneratorError));
+
 const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name });
 
 async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Promise<GroupPart> {
@@ -151,6 +156,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     countEndpoints: init.countEndpoints,
     admitTarget,
     health,
+    log: init.log,
     runId: init.runId,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

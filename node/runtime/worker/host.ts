@@ -20,7 +20,7 @@ import { createDeltaReporter } from './deltas.ts';
 import { growDescriptorTable } from './descriptor-table.ts';
 import { type SessionScope, startSession } from './endpoint-session.ts';
 import { createGrantGuard } from './grant-guard.ts';
-import { closeParts, type WorkerGroup } from './group.ts';
+import { claimError, closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
 import { HookRun } from './hooks.ts';
 import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
@@ -155,6 +155,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   fault(error: unknown): void {
+    if (claimError(this.#ready?.groups ?? [], error)) return;
     const example = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#statistics.error('generator', '', 'contract-broken', example);
     this.#init.send({ type: 'note', level: 'error', message: `uncaught in a worker: ${this.#redactor.text(example).slice(0, 500)}` });
@@ -183,6 +184,7 @@ class WorkerHostImpl implements WorkerHost {
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
+      log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),
       onGeneratorError: (cause) => {
         if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);
       },

@@ -29,6 +29,7 @@ export interface WorkerSetupDependencies {
   readonly clock: Clock;
   readonly wallNowMs: () => number;
   readonly health: GeneratorHealthReporter;
+  readonly log?: (text: string) => void;
   readonly onGeneratorError: (cause: string) => void;
 }
 
@@ -79,6 +80,7 @@ export async function setUpWorker(
     health,
     workerLevels,
     admitTarget,
+    log: dependencies.log,
     runId,
     selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),
     setupData: () => setupData.result.groups[group.name]?.data,

@@ -13,6 +13,7 @@ import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { explainLimit } from '../../stats/percent-limit.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -177,7 +178,7 @@ function checkSelector(
   const emitters = scenarioMetrics.groupMetrics.filter(({ metrics }) =>
     metrics.some(({ name }) => matches.some((each) => each.name === name)),
   );
-  const declaration = builtin ?? matches[0];
+  const declaration = builtin ?? mergedMetrics(matches)[0];
   if (declaration === undefined) {
     const ungrouped = checkUngrouped(selector, scenarioMetrics.faults, reportError);
     if (ungrouped !== null) return ungrouped;

@@ -11,3 +11,10 @@ const LOGIN =
   /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
 export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
+export const SCRIPT_METRIC = {
+  exceptions: 'script_exceptions',
+  logLines: 'script_log_lines',
+  namesDropped: 'script_names_dropped',
+} as const;
+/** The cause of a generator error that is an exception in a script. A colon and its location follow. */
+export const SCRIPT_ERROR = 'script-error';

@@ -117,6 +117,12 @@ export const webSubjects: Readonly<Record<string, DegradationSubject>> = {
     },
     tolerable: ['half speed'],
   },
+  script: {
+    start: async (degradation) => ({
+      users: { behavior: { file: './journey.js', baseUrl: `http://${await startWebServer(degradation)}` } },
+    }),
+    tolerable: ['half speed'],
+  },
   websocket: {
     start: async (degradation) => ({ users: { behavior: socketAt(await startWebServer(degradation)) } }),
     tolerable: ['half speed'],

@@ -16,6 +16,7 @@ import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { mergeData, seriesKey } from '../../../node/stats/series.ts';
 import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-types.ts';
+import { derivedFilesIn } from '../../../tools/bench/shared/derived-files.ts';
 
 export interface WorkerHarness {
   readonly host: WorkerHost;
@@ -58,7 +59,12 @@ export async function startWorkerHarness({
     fileExists: () => true,
     commandExists: () => true,
   };
-  const parsed = parseScenario(scenario, 'lab.yaml', { variables, endpointTypes: [...types.values()], files });
+  const parsed = parseScenario(scenario, 'lab.yaml', {
+    variables,
+    endpointTypes: [...types.values()],
+    files,
+    derived: derivedFilesIn(scenarioFolder),
+  });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems, null, 1));
   const { shards } = makePlan(parsed.value);
   const sent: FromWorker[] = [];

@@ -1,0 +1,121 @@
+// The responses that a script receives. They outlive the client's exchange, which the next request reuses, and parse
+// their headers and decode their bodies only on demand.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { bodySuffix, secretsSent } from '../../../protocols/http/excerpt.ts';
+import { bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
+import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
+import type { Response, ResponseHead, ResponseHeaders, TargetError } from '../public.ts';
+import type { ScriptSession } from '../session.ts';
+import type { HttpRoute } from './service.ts';
+
+class HeaderFields implements ResponseHeaders {
+  readonly #fields: IncomingHttpHeaders;
+
+  constructor(fields: IncomingHttpHeaders) {
+    this.#fields = fields;
+  }
+
+  get(name: string): string | null {
+    const key = name.toLowerCase();
+    return Object.hasOwn(this.#fields, key) ? [this.#fields[key]].flat().join(', ') : null;
+  }
+
+  getSetCookie(): string[] {
+    return [this.#fields['set-cookie'] ?? []].flat();
+  }
+}
+
+export class ScriptResponseHead implements ResponseHead {
+  readonly status: number;
+  readonly ok: boolean;
+  readonly #request: HttpRequest;
+  readonly #fields: () => IncomingHttpHeaders;
+
+  constructor({ status, request, lazyHeaders }: HttpResponse, isExpected: boolean) {
+    this.status = status;
+    this.ok = isExpected;
+    this.#request = request;
+    this.#fields = lazyHeaders;
+  }
+
+  get url(): string {
+    return this.#request.origin + this.#request.path;
+  }
+
+  get headers(): ResponseHeaders {
+    return new HeaderFields(this.#fields());
+  }
+}
+
+export class ScriptResponse extends ScriptResponseHead implements Response {
+  readonly duration: number;
+  readonly #session: ScriptSession;
+  readonly #route: HttpRoute;
+  readonly #request: HttpRequest;
+  readonly #fields: () => IncomingHttpHeaders;
+  /** Null if the body was too long to keep. */
+  readonly #content: Buffer | null;
+  #text: string | null = null;
+
+  constructor(session: ScriptSession, route: HttpRoute, response: HttpResponse, isExpected: boolean) {
+    super(response, isExpected);
+    const content = response.content() as Buffer;
+    this.duration = response.endMs - response.chainDueMs;
+    this.#session = session;
+    this.#route = route;
+    this.#request = response.request;
+    this.#fields = response.lazyHeaders;
+    this.#content = content.length < response.bodyBytes ? null : content;
+  }
+
+  /** These two are static, so that they are not part of what a script sees. */
+  static routeOf(response: ScriptResponse): HttpRoute {
+    return response.#route;
+  }
+
+  static describe(response: ScriptResponse): string {
+    const secrets = (): string[] => secretsSent(response.#request);
+    const body = bodySuffix(response.#content ?? new Uint8Array(), response.#fields(), secrets, response.#session.context.redactor);
+    return `${response.#route.name} returned ${response.status}${body}`;
+  }
+
+  bytes(): Uint8Array {
+    const body = decompressedBody(this.#wholeContent(), this.#fields());
+    if (typeof body === 'string') throw this.#unreadable(body);
+    // Decompressed bodies are cached, so the script gets a copy to change.
+    return body === this.#content ? body : Buffer.from(body);
+  }
+
+  text(): string {
+    if (this.#text !== null) return this.#text;
+    const content = this.#wholeContent();
+    const { text, problem } = content.length === 0 ? { text: '', problem: null } : bodyText(content, this.#fields());
+    if (problem !== null) throw this.#unreadable(problem);
+    this.#text = text;
+    return text;
+  }
+
+  json<Value>(): Value {
+    const text = this.text();
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw this.#unreadable('it is not JSON');
+    }
+  }
+
+  #wholeContent(): Buffer {
+    if (this.#content === null) throw new RangeError(`${this.#route.name}: the body is too long to keep; read it with user.stream`);
+    return this.#content;
+  }
+
+  /** After an unexpected status, an unreadable body is not a separate error. */
+  #unreadable(reason: string): TargetError {
+    const example = `the body cannot be read, because ${reason}: ${ScriptResponse.describe(this)}`;
+    if (!this.ok) return this.#session.failed(`status-${this.status}`, example);
+    this.#route.metrics.addContent?.(false);
+    this.#session.account(false, this.#route);
+    return this.#session.fail('body-unreadable', example, { request: this.#route.name });
+  }
+}

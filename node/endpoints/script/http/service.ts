@@ -1,0 +1,81 @@
+// The HTTP state that the users of a group share: the transport, the defaults of requests, and the routes.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { EndpointContext } from '../../../api/endpoint.ts';
+import { compileTemplate, missingNames, type Template } from '../../../plan/template.ts';
+import { absoluteUrl, type RequestMetrics } from '../../../protocols/http/compile-request.ts';
+import { createRequestMetrics, createSocketMetrics } from '../../../protocols/http/metrics.ts';
+import { RecentMaxLatency } from '../../../protocols/http/recent-max-latency.ts';
+import { ResponseDescriptions } from '../../../protocols/http/request-error.ts';
+import { loadConnectionSettings } from '../../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport, type HttpTransport } from '../../../protocols/http/transport/transport.ts';
+import type { Recorder } from '../../../stats/stats-types.ts';
+import type { ScriptGroup } from '../group.ts';
+import { Routes } from '../routes.ts';
+
+export interface HttpRoute {
+  readonly name: string;
+  readonly recorder: Recorder;
+  readonly metrics: RequestMetrics;
+  readonly recentMaxLatency: RecentMaxLatency;
+  /** The longest recent wait for an event of a stream. */
+  readonly longestWait: RecentMaxLatency;
+  readonly descriptions: ResponseDescriptions;
+}
+
+/** `values` are read only if the template needs them, because a session creates them on first use. */
+function render(template: Template, context: EndpointContext): string {
+  const text = template.constant ?? template.render(context.values, {});
+  if (text === undefined) throw new TypeError(`no value for ${missingNames(template, context.values, {}).join(', ')}`);
+  return text;
+}
+
+export class HttpService {
+  readonly transport: HttpTransport;
+  readonly routes: Routes<HttpRoute>;
+  readonly #baseUrl: Template | undefined;
+  readonly #headers: readonly (readonly [string, Template])[];
+  /** Alternating names and values, if none depends on the user. */
+  readonly #constantFields: readonly string[] | undefined;
+
+  constructor(group: ScriptGroup) {
+    const { options, recorder, clock, admitTarget, scenarioFolder, trace } = group.context;
+    const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
+    if (options.proxy !== undefined) admitTarget(options.proxy);
+    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)));
+    const metrics = createSocketMetrics(recorder);
+    this.transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, metrics, trace });
+    this.routes = new Routes(group, (tagged, name, method) => ({
+      name,
+      recorder: tagged,
+      metrics: createRequestMetrics(tagged, name, method, options.redirects > 0),
+      recentMaxLatency: new RecentMaxLatency(),
+      longestWait: new RecentMaxLatency(),
+      descriptions: new ResponseDescriptions(),
+    }));
+    const headers = { 'user-agent': 'quilt-swarm', ...options.headers, ...(!keepAlive && { connection: 'close' }) };
+    this.#baseUrl = options.baseUrl === undefined ? undefined : compileTemplate(options.baseUrl);
+    this.#headers = [...new Map(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)]))];
+    const fields = this.#headers.flatMap(([name, { constant }]) => [name, constant]);
+    this.#constantFields = fields.includes(undefined) ? undefined : (fields as string[]);
+  }
+
+  urlFor(context: EndpointContext, url: string): string {
+    return this.#baseUrl === undefined ? url : absoluteUrl(render(this.#baseUrl, context), url);
+  }
+
+  fieldsFor(context: EndpointContext): readonly string[] {
+    return this.#constantFields ?? this.#headers.flatMap(([name, template]) => [name, render(template, context)]);
+  }
+
+  flush(): void {
+    this.transport.countBytes();
+  }
+
+  close(): Promise<void> {
+    return this.transport.close();
+  }
+}
+
+export const createHttpService = (group: ScriptGroup): HttpService => new HttpService(group);

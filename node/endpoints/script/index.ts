@@ -1,0 +1,163 @@
+// Endpoint type `script`: the default export of a TypeScript or JavaScript file is one iteration of a user. This file
+// validates what the script declares, loads it in a worker, and connects the components. public.ts is the script's API.
+
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
+import { type CompiledModule, derivedPath, importCompiled } from '../../api/user-code.ts';
+import { assert } from '../../base/assert.ts';
+import { ok, type Problem } from '../../base/errors.ts';
+import { IterationPool } from '../../protocols/http/iteration-pool.ts';
+import { httpMetrics } from '../../protocols/http/metrics.ts';
+import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
+import { splitUrl } from '../../protocols/http/url.ts';
+import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { captureConsole } from './console.ts';
+import { descriptionOf } from './description.ts';
+import { type IterationState, ScriptEndpoint, type ScriptFunction, ScriptRunner } from './endpoint.ts';
+import { ScriptGroup } from './group.ts';
+import { bindMetric, collectDeclarations, scriptMetrics, stopDeclarations } from './metrics.ts';
+import { optionsSchema, type ScriptOptions } from './options.ts';
+import * as publicModule from './public.ts';
+import { countException, describeException, isCounted } from './session.ts';
+
+const METRICS: readonly MetricDeclaration[] = [...httpMetrics, ...scriptMetrics];
+
+type ScriptModule = Readonly<Record<'default' | 'setup' | 'teardown', ScriptFunction>>;
+
+/** The list of declarations is global, so scripts are loaded one at a time. */
+let lastLoad: Promise<unknown> = Promise.resolve();
+
+/** Each call runs the script's top level anew, so that its metrics belong to this group. */
+function loadScript({ scenarioFolder, recorder }: GroupContext<ScriptOptions>, compiled: CompiledModule): Promise<ScriptModule> {
+  const loading = lastLoad.then(async () => {
+    const declared = collectDeclarations();
+    try {
+      const module = await importCompiled(scenarioFolder, compiled, { 'quilt-swarm/script': publicModule });
+      for (const metric of declared) bindMetric(metric, recorder);
+      return module as ScriptModule;
+    } catch (error) {
+      throw new Error(describeException(error).text);
+    } finally {
+      stopDeclarations();
+    }
+  });
+  lastLoad = loading.catch(() => {});
+  return loading;
+}
+
+/** The values under a key named `secrets` are masked on every node. */
+interface SetupResult {
+  readonly data: unknown;
+  readonly secrets: readonly string[];
+}
+
+/** Runs `setup` or `teardown`, and rejects if it throws. */
+async function runOnce(group: ScriptGroup, context: EndpointContext, hook: ScriptFunction, setupData: unknown): Promise<SetupResult> {
+  const runner = new ScriptRunner(group, context);
+  const outcome: { result: SetupResult | null; problem: string } = { result: null, problem: 'it did not end in time' };
+  context.signal.addEventListener('abort', () => runner.leave(), { once: true });
+  await runner.complete(async () => {
+    try {
+      outcome.result = { data: await hook(runner.user, setupData), secrets: runner.session.secrets };
+    } catch (error) {
+      if (context.signal.aborted) return;
+      const { failure } = runner.session;
+      const cause = failure === null || isCounted(error) ? '' : `${failure}; then `;
+      outcome.problem = cause + describeException(error).text;
+    }
+  });
+  if (outcome.result === null) throw new Error(context.redactor?.text(outcome.problem) ?? outcome.problem);
+  return outcome.result;
+}
+
+async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFactory> {
+  const { options, recorder, countEndpoints = () => 1 } = context;
+  const compiled = options.module;
+  assert(compiled !== undefined, 'the options of a script are resolved before it is prepared');
+  const restoreConsole = captureConsole(context);
+  const script = await loadScript(context, compiled).catch((error) => {
+    restoreConsole();
+    throw error;
+  });
+  const group = new ScriptGroup(context);
+  const setupData = (): unknown => (context.setupData?.() as SetupResult | undefined)?.data;
+  const createState = (): IterationState => ({
+    iterate: script.default,
+    setupData: setupData(),
+    count: recorder.counter('iterations'),
+    duration: recorder.trend('iteration_duration'),
+    recentMaxDuration: new RecentMaxLatency(),
+    pool:
+      options.iterations === undefined ? null : new IterationPool(options.iterations, countEndpoints(), recorder.gauge(ITERATIONS_LEFT)),
+  });
+  return {
+    create: (endpoint) => new ScriptEndpoint(group, endpoint, group.service(createState)),
+    ...(script.setup && { setup: (endpoint) => runOnce(group, endpoint, script.setup, undefined) }),
+    ...(script.teardown && { teardown: async (endpoint) => void (await runOnce(group, endpoint, script.teardown, setupData())) }),
+    claimError(error, report) {
+      if (isCounted(error)) return true;
+      const frames = error instanceof Error ? (error.stack?.match(/^\s+at .*/gm) ?? []) : [];
+      const isOwn = frames.some((frame) => frame.includes(encodeURI(derivedPath(compiled.name))));
+      // An error event of a socket that the script opened has only frames of Node.js.
+      if (!isOwn && frames.some((frame) => /file:|[ (]\//.test(frame))) return false;
+      countException(recorder, report, error);
+      return true;
+    },
+    flush: () => group.flush(),
+    async close() {
+      await group.close();
+      restoreConsole();
+    },
+  };
+}
+
+function check({ baseUrl, iterations, repeat }: ScriptOptions): Problem[] {
+  const problems: Problem[] = [];
+  if (baseUrl !== undefined && !baseUrl.includes('${') && splitUrl(baseUrl) === undefined)
+    problems.push({
+      code: 'QUILT_HTTP_URL',
+      message: `not an http(s) URL: ${baseUrl}`,
+      hint: 'use the form http://host:port',
+      key: 'baseUrl',
+    });
+  if (iterations !== undefined && repeat !== 'until leave') {
+    const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
+    problems.push({ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' });
+  }
+  return problems;
+}
+
+function metricsOf({ module, requestTags }: ScriptOptions): readonly MetricDeclaration[] {
+  const tagged =
+    requestTags.length === 0 ? [] : METRICS.filter(({ name, tags }) => /^(http_|operation)/.test(name) && tags?.includes('name'));
+  const own = module === undefined ? [] : descriptionOf(module).metrics;
+  return [...tagged.map((metric) => ({ ...metric, tags: [...(metric.tags ?? []), ...requestTags] })), ...own];
+}
+
+export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (options: ScriptOptions) => ScriptOptions['clients'] } = {
+  type: 'script',
+  summary: 'a TypeScript or JavaScript function for each user, with requests, sockets, calls and its own metrics',
+  options: optionsSchema,
+  resolve(options, environment) {
+    const compiled = environment.compile(/^\.{0,2}\//.test(options.file) ? options.file : `./${options.file}`, 'script');
+    if (!compiled.ok) return { ...compiled, problems: compiled.problems.map((problem) => ({ key: 'file', ...problem })) };
+    return ok({ ...options, module: compiled.value });
+  },
+  check: (options, environment) => [...check(options), ...connectionSettingsProblems(options, environment)],
+  targets: ({ baseUrl, proxy }) => [baseUrl ?? [], proxy ?? []].flat(),
+  metrics: METRICS,
+  metricsOf,
+  clients: ({ clients }) => clients,
+  clientFaults: ['cut'],
+  iterates: true,
+  hasSetupOrTeardown: ({ module }) => module?.exports.some((name) => name === 'setup' || name === 'teardown') === true,
+  costMillicores: ({ costMillicores }) => costMillicores,
+  connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),
+  once: (options, stayMs) => ({
+    options: { ...options, every: undefined, repeat: 1, iterations: undefined, sleepMsMax: stayMs },
+    endsItself: true,
+    notJoined: 'the iteration did not complete',
+  }),
+  prepare,
+};

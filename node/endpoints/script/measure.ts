@@ -1,0 +1,163 @@
+// Implements `user.measure`, which times an operation of a client that the script brings, such as gRPC or MQTT. The target
+// allowlist, the latency from the scheduled start and the delivery account apply as they do to a request.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import { hostPortOf } from '../../base/host-port.ts';
+import { networkCause, networkFields } from '../../base/network-cause.ts';
+import { IN_FLIGHT_MS, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import type { ScriptGroup } from './group.ts';
+import { type MeasureOptions, TargetError } from './public.ts';
+import { Routes } from './routes.ts';
+import { durationMs, isCounted, OVERDUE_MS_MIN, type Resource, type ScriptSession, userLeft } from './session.ts';
+
+const createRoute = (recorder: Recorder, name: string) => ({
+  name,
+  duration: recorder.trend('operation_duration', { name }),
+  count: recorder.counter('operations', { name }),
+  failed: recorder.rate('operation_failed', { name }),
+  recentMaxLatency: new RecentMaxLatency(),
+});
+type OperationRoute = ReturnType<typeof createRoute>;
+
+const createRoutes = (group: ScriptGroup): Routes<OperationRoute> => new Routes(group, createRoute);
+
+/** A loop over operations that complete at once lets other users run after this many. */
+const OPERATIONS_PER_YIELD = 64;
+
+/** These come from mistakes in code. The TypeError with which Node's own fetch reports a network failure has a cause. */
+const isMistake = (error: unknown): boolean =>
+  error instanceof ReferenceError || ((error instanceof TypeError || error instanceof RangeError) && error.cause === undefined);
+
+class Operation<Result> implements Resource {
+  readonly settled = Promise.withResolvers<Result>();
+  readonly #session: ScriptSession;
+  readonly #route: OperationRoute;
+  readonly #address: string;
+  readonly #dueMs: number;
+  readonly #startMs: number;
+  readonly #timeoutAtMs: number;
+  #controller: AbortController | null = null;
+  /** Null once the operation has ended. */
+  #deadline: TimerEntry | null;
+
+  constructor(session: ScriptSession, route: OperationRoute, address: string, timeoutMs: number) {
+    const { clock } = session.group.context;
+    this.#session = session;
+    this.#route = route;
+    this.#address = address;
+    this.#dueMs = session.dueMs();
+    this.#startMs = clock.nowMs();
+    this.#timeoutAtMs = this.#dueMs + timeoutMs;
+    this.#deadline = clock.at(Math.min(this.#timeoutAtMs, session.leaveByMs), () => this.#expire());
+  }
+
+  async start(operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<void> {
+    // A signal costs more than the rest of an operation, so only a function that declares the parameter gets one.
+    if (operation.length > 0) this.#controller = new AbortController();
+    let result: Result;
+    try {
+      result = await operation(this.#controller?.signal as AbortSignal);
+    } catch (error) {
+      return this.#end() ? this.settled.reject(this.#errorOf(error)) : undefined;
+    }
+    if (!this.#end()) return;
+    this.#record(true, true);
+    this.settled.resolve(result);
+  }
+
+  /** Returns false if the operation has already ended. */
+  #end(): boolean {
+    if (this.#deadline === null) return false;
+    this.#session.group.context.clock.cancel(this.#deadline);
+    this.#deadline = null;
+    this.#session.release(this);
+    this.#session.resume();
+    return true;
+  }
+
+  #record(isOk: boolean, hasDuration: boolean, outcome = 'succeeded'): void {
+    const { clock, trace } = this.#session.group.context;
+    const { name, duration, count, failed, recentMaxLatency } = this.#route;
+    const nowMs = clock.nowMs();
+    count.add(1);
+    failed.add(!isOk);
+    if (hasDuration) duration.record(nowMs - this.#dueMs);
+    if (isOk) recentMaxLatency.record(nowMs - this.#startMs, nowMs);
+    trace?.({
+      kind: 'state',
+      protocol: 'script',
+      text: `${name} at ${this.#address}: ${outcome} after ${Math.round(nowMs - this.#dueMs)} ms`,
+    });
+    this.#session.account(isOk, this.#route);
+  }
+
+  #fail(cause: string, detail: string, fields = {}): TargetError {
+    const { name } = this.#route;
+    // A refused connection fails fast and would distort the latency.
+    this.#record(false, cause !== 'connect-refused', 'failed');
+    return this.#session.fail(cause, `${name} at ${this.#address}: ${detail}`, { ...fields, address: this.#address, request: name });
+  }
+
+  #errorOf(thrown: unknown): unknown {
+    if (thrown instanceof TargetError) this.#record(false, true, 'failed');
+    if (isCounted(thrown) || isMistake(thrown)) return thrown;
+    const outer: NodeJS.ErrnoException = thrown instanceof Error ? thrown : new Error(String(thrown));
+    const error = outer.code === undefined && outer.cause instanceof Error ? (outer.cause as NodeJS.ErrnoException) : outer;
+    const { side, cause } = networkCause(error);
+    if (side === 'generator') return this.#session.generatorFailed(cause, `${this.#route.name}: ${error.message}`);
+    const failure = this.#fail(typeof error.code === 'number' ? `code-${error.code}` : cause, error.message, networkFields(error));
+    return Object.assign(failure, { cause: thrown });
+  }
+
+  #expire(): void {
+    if (!this.#end()) return;
+    const nowMs = this.#session.group.context.clock.nowMs();
+    const waited = `${Math.round(nowMs - this.#dueMs)} ms`;
+    const isTimeout = nowMs >= this.#timeoutAtMs;
+    if (!isTimeout && nowMs - this.#startMs > this.#route.recentMaxLatency.overdueAfterMs(IN_FLIGHT_MS))
+      this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
+    const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();
+    this.settled.reject(error);
+    this.#controller?.abort(error);
+  }
+
+  isOverdue(nowMs: number): boolean {
+    return nowMs - this.#startMs > this.#route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN);
+  }
+
+  leave(byMs: number): void {
+    const { clock } = this.#session.group.context;
+    if (byMs <= clock.nowMs()) return this.#expire();
+    if (this.#deadline === null || this.#deadline.atMs <= byMs) return;
+    clock.cancel(this.#deadline);
+    this.#deadline = clock.at(byMs, () => this.#expire());
+  }
+
+  close(byMs: number): Promise<unknown> {
+    this.leave(byMs);
+    return Promise.allSettled([this.settled.promise]);
+  }
+}
+
+export async function measure<Result>(
+  session: ScriptSession,
+  name: string,
+  options: MeasureOptions,
+  operation: (signal: AbortSignal) => Result | PromiseLike<Result>,
+): Promise<Result> {
+  if (typeof options?.target !== 'string' || typeof operation !== 'function')
+    throw new TypeError("measure needs a name, a target and a function: user.measure('name', { target: 'host:port' }, () => ...)");
+  if (++session.operationCount % OPERATIONS_PER_YIELD === 0) await session.waitUntil(session.dueMs());
+  if (!session.isActive) return session.refuse();
+  const { target, tags, timeout } = options;
+  session.admit(target);
+  const route = session.group.service(createRoutes).get(name, 'given', '', tags);
+  const timeoutMs = timeout === undefined ? session.group.context.options.timeout : durationMs(timeout);
+  const pending = new Operation<Result>(session, route, hostPortOf(target) ?? target, timeoutMs);
+  session.hold(pending);
+  session.expectResponse(route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
+  void pending.start(operation);
+  return pending.settled.promise;
+}
