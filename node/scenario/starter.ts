@@ -9,6 +9,38 @@ export type StarterType = (typeof STARTER_TYPES)[number];
 
 export const starterText = (name: string, type: StarterType): string => [header(name), BODIES[type], footer(thresholds[type])].join('\n');
 
+/** A script that runs without a scenario file, against the embedded target. */
+export const SCRIPT_STARTER = `// A quilt-swarm script. Try one user with \`quilt-swarm run FILE --once\`, and run the test with \`quilt-swarm run FILE\`.
+// To start a test service for it: \`quilt-swarm target --port 8080\`. For your own service, add --target URL.
+
+import { Counter, type Options, type User } from 'quilt-swarm/script';
+
+export const options: Options = {
+  // The user object sends load only to these addresses. URLs that start with / go to the first.
+  targets: { api: 'http://127.0.0.1:8080' },
+  // endpoints is the number of concurrent users across all machines; it is 100% in the shape.
+  load: { endpoints: 20, shape: [{ ramp: '100%', over: '10s' }, { hold: '20s' }] },
+  // The run passes only if every threshold is met.
+  thresholds: { http_req_failed: 'rate<1%', http_req_duration: 'p(95)<500', checks: 'rate>99%', logins: 'count>0' },
+};
+
+const logins = new Counter('logins');
+
+// One iteration. Each user repeats it until the load ends.
+export default async function (user: User): Promise<void> {
+  const name = \`user-\${user.index}\`;
+  // user.state lasts from one iteration to the next.
+  if (user.state.token === undefined) {
+    const login = await user.fetch('/api/login', { name: 'log in', json: { user: name, password: 'secret' } });
+    user.state.token = user.secret(login.json().token);
+    logins.add(1);
+  }
+  const profile = await user.fetch('/api/me', { name: 'own profile', headers: { authorization: \`Bearer \${user.state.token}\` } });
+  user.check(profile, { 'correct user': (response) => response.json().user === name });
+  await user.sleep('500ms', '2s');
+}
+`;
+
 /** Commented suggestions that follow the behavior, by endpoint type. */
 const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   http: [

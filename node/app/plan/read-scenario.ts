@@ -1,6 +1,8 @@
 // Reads a scenario from its text and folder: connects the pure parser (node/scenario/parse.ts) to the file system and the
 // registry of endpoint types. The commands and every node use it, so they report the same errors.
 
+import type { Result } from '../../base/errors.ts';
+import { atOptionsKey, type ScriptRun } from './script-scenario.ts';
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -131,6 +133,12 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
   return redactStrings([...problems], createRedactor().name);
 }
 
+async function scenarioOfScript(run: ScriptRun, isK6: boolean, extrasFolder: string | null, total: LoadTotal): Promise<Result<string>> {
+  if (isK6) return k6Scenario(run);
+  const { scriptScenario } = await import('./script-options.ts');
+  return scriptScenario(run, derivedFilesOf(NO_FILES, builderIn(dirname(run.path), extrasFolder)), total);
+}
+
 /**
  * Reads and parses a scenario file, or generates a scenario if the path is an address. Also resolves the targets, so
  * that an unknown host name is found before anything starts.
@@ -166,12 +174,14 @@ export async function readScenarioFile(
   const decoded = decodeText(bytes.value);
   if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
   const { guess } = decoded.value;
-  const isScript = isScriptPath(path) && isK6Script(decoded.value.text);
+  const isScript = isScriptPath(path);
+  const isK6 = isScript && isK6Script(decoded.value.text);
   const written = isScript
-    ? k6Scenario({ path, targets: flags.target ?? [], variables: await givenVariableNames(flags) })
+    ? await scenarioOfScript({ path, targets: flags.target ?? [], variables: await givenVariableNames(flags) }, isK6, extrasFolder, total)
     : ok(decoded.value.text);
   if (!written.ok) return written;
-  const located = (problems: readonly Problem[]): readonly Problem[] => (isScript ? problems.map(withoutGeneratedPosition) : problems);
+  const located = (problems: readonly Problem[]): readonly Problem[] =>
+    isScript ? problems.map(isK6 ? withoutGeneratedPosition : atOptionsKey) : problems;
   const text = writeTotal(written.value, total);
   const given = await readVariables(flags, text);
   if (!given.ok) return given;

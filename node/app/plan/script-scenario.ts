@@ -22,7 +22,7 @@ export const TARGET_WITHOUT_SCRIPT: Problem = {
   hint: 'a scenario lists its addresses under targets:, which a variable and -e can change',
 };
 
-function targetProblems({ path, targets }: ScriptRun): Problem[] {
+export function targetProblems({ path, targets }: ScriptRun): Problem[] {
   const code = 'QUILT_SCRIPT_TARGET';
   const hint = 'write --target URL or --target HOST:PORT, once for each address that the script uses';
   if (targets.length === 0) return [{ code, file: path, message: 'a script needs --target, which says where it may send load', hint }];
@@ -50,4 +50,16 @@ export function k6Scenario(run: ScriptRun): Result<string> {
 export function withoutGeneratedPosition(problem: Problem): Problem {
   const { line: _line, column: _column, key, ...rest } = problem;
   return key === undefined || key.startsWith('-e ') ? problem : rest;
+}
+
+/** The names of the only group and data table in the scenario of a script of ours. */
+export const SCRIPT_GROUP = 'users';
+export const SCRIPT_TABLE = 'rows';
+
+/** Refers to the key in the script's `options`, instead of a position in the generated text. */
+export function atOptionsKey(problem: Problem): Problem {
+  const { line: _line, column: _column, key, ...rest } = problem;
+  if (key === undefined || key.startsWith('-e ')) return withoutGeneratedPosition(problem);
+  const own = key.replace(new RegExp(`^groups\\.${SCRIPT_GROUP}\\.(behavior\\.)?|(?<=^data)\\.${SCRIPT_TABLE}`), '');
+  return { ...rest, key: `options.${own}` };
 }

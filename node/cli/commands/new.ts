@@ -16,10 +16,10 @@ import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress } from '../../scenario/quick.ts';
-import { addressStarter, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
+import { addressStarter, SCRIPT_STARTER, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
 
 interface Flags {
-  readonly type?: StarterType;
+  readonly type?: StarterType | 'script';
   readonly url?: string;
   readonly from?: string;
   readonly keep?: readonly string[];
@@ -35,14 +35,15 @@ interface Scenario {
 const baseOf = (file: string): string => basename(file, extname(file));
 
 /** `shop.har` becomes shop.yaml. */
-const defaultFileFor = ({ from }: Flags): string =>
-  from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`;
+const defaultFileFor = ({ from, type }: Flags): string =>
+  type === 'script' && from === undefined ? 'test.ts' : from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`;
 
 async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }: Flags): Promise<Result<Scenario>> {
   if (from !== undefined) {
     const source = await readImportSource(from, file);
     return source.ok ? importScenario(source.value, { keep }) : source;
   }
+  if (type === 'script') return ok({ text: SCRIPT_STARTER, notes: [] });
   const text = url === undefined ? starterText(baseOf(file).replace(/[^\w-]/g, '-') || 'scenario', type) : addressStarter(url);
   return ok({ text, notes: [] });
 }
@@ -57,7 +58,9 @@ async function writeScenario(first: string | undefined, second: string | undefin
     command.error('error: an address cannot be combined with --url, --type or --from');
   const file = (isFirstAddress ? second : first) ?? defaultFileFor(flags);
   if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
-  const scenario = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
+  const type = flags.type ?? ((url ?? flags.from) === undefined && /\.m?ts$/i.test(file) ? 'script' : undefined);
+  if (type === 'script' && !/\.m?ts$/i.test(file)) command.error('error: the script is TypeScript, so its name must end with .ts');
+  const scenario = await scenarioFor(file, { ...flags, type, ...(url === undefined ? {} : { url }) });
   if (!scenario.ok) return finishWithProblems(scenario.problems);
   const pathProblems = outputPathProblems([{ label: `the new scenario ${file}`, path: file }]);
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
@@ -89,7 +92,7 @@ export function command(): Command {
   return new Command('new')
     .description('create a scenario file from a template, a target URL or a recording')
     .argument('[address]', 'target URL (http, ws, sip or h323)')
-    .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml)'))
+    .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml, or test.ts for a script)'))
     .option('--from <SOURCE>', 'import a HAR file, a file of curl commands or a SIPp XML scenario; - reads standard input')
     .option(
       '--keep <WHAT>',
@@ -97,7 +100,7 @@ export function command(): Command {
       collect,
     )
     .option('--url <URL>', 'target URL, as an alternative to the address argument')
-    .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES]))
+    .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES, 'script']))
     .option('--force', 'overwrite an existing file')
     .action(writeScenario);
 }

@@ -9,7 +9,7 @@ import { clientsSchema } from './sessions/options.ts';
 
 export const optionsSchema = z.strictObject({
   file: z.string().min(1).describe('The TypeScript or JavaScript file, relative to the scenario. Its default export is one iteration.'),
-  baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
+  baseUrl: z.string().optional().describe('Prefix for URLs that start with /. Default: the first HTTP URL under targets.'),
   headers: headersSchema.default({}).describe('Sent with every request.'),
   timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request or operation to its end.'),
   connections: z

@@ -35,6 +35,8 @@ export class HttpService {
   readonly transport: HttpTransport;
   readonly routes: Routes<HttpRoute>;
   readonly #baseUrl: Template | undefined;
+  /** The default of `baseUrl`. */
+  #firstTarget: string | undefined;
   readonly #headers: readonly (readonly [string, Template])[];
   /** Alternating names and values, if none depends on the user. */
   readonly #constantFields: readonly string[] | undefined;
@@ -62,7 +64,10 @@ export class HttpService {
   }
 
   urlFor(context: EndpointContext, url: string): string {
-    return this.#baseUrl === undefined ? url : absoluteUrl(render(this.#baseUrl, context), url);
+    if (!url.startsWith('/')) return url;
+    if (this.#baseUrl !== undefined) return absoluteUrl(render(this.#baseUrl, context), url);
+    this.#firstTarget ??= Object.entries(context.values).find(([name, value]) => name.startsWith('targets.') && /^https?:/.test(value))?.[1];
+    return absoluteUrl(this.#firstTarget, url);
   }
 
   fieldsFor(context: EndpointContext): readonly string[] {
