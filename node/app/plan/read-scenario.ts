@@ -1,8 +1,6 @@
 // Reads a scenario from its text and folder: connects the pure parser (node/scenario/parse.ts) to the file system and the
 // registry of endpoint types. The commands and every node use it, so they report the same errors.
 
-import type { Result } from '../../base/errors.ts';
-import { atOptionsKey, type ScriptRun } from './script-scenario.ts';
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -10,6 +8,7 @@ import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { err } from '../../adapters/terminal.ts';
 import { noteInput, openFileRanges, readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
+import type { Result } from '../../base/errors.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
 import { createRedactor, redactStrings } from '../../base/redactor.ts';
@@ -34,7 +33,14 @@ import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
-import { isScriptPath, k6Scenario, TARGET_WITHOUT_SCRIPT, withoutGeneratedPosition } from './script-scenario.ts';
+import {
+  atOptionsKey,
+  isScriptPath,
+  k6Scenario,
+  type ScriptRun,
+  TARGET_WITHOUT_SCRIPT,
+  withoutGeneratedPosition,
+} from './script-scenario.ts';
 
 function isInputFile(path: string): boolean {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;

@@ -22,7 +22,9 @@ const GENERATED_KEYS = ['groups', 'type', 'behavior', 'file'];
 const LEVEL_BY_KEY = new Map(
   Object.entries(LEVELS)
     .reverse()
-    .flatMap(([level, shape]) => Object.keys(shape).flatMap((key) => (GENERATED_KEYS.includes(key) ? [] : [[standardKey(key), level] as const]))),
+    .flatMap(([level, shape]) =>
+      Object.keys(shape).flatMap((key) => (GENERATED_KEYS.includes(key) ? [] : [[standardKey(key), level] as const])),
+    ),
 );
 const K6_LOAD_KEYS = ['vus', 'duration', 'stages', 'scenarios'];
 /** The time limit of a fixed number of iterations, as in k6, and of one arrival. */
@@ -85,7 +87,11 @@ export function scriptScenario(run: ScriptRun, derived: DerivedFiles, total: Loa
     ...(isArrival && { stay: ARRIVAL_STAY }),
     ...keysOf('group'),
     load,
-    behavior: { file: literal(file), ...(isArrival && { repeat: options.iterations === undefined ? 1 : undefined }), ...keysOf('behavior') },
+    behavior: {
+      file: literal(file),
+      ...(isArrival && { repeat: options.iterations === undefined ? 1 : undefined }),
+      ...keysOf('behavior'),
+    },
   };
   const givenVariables = Object.fromEntries(run.variables.map((name) => [name, { required: true }]));
   const { variables = {} } = options;

@@ -36,7 +36,11 @@ const baseOf = (file: string): string => basename(file, extname(file));
 
 /** `shop.har` becomes shop.yaml. */
 const defaultFileFor = ({ from, type }: Flags): string =>
-  type === 'script' && from === undefined ? 'test.ts' : from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`;
+  type === 'script' && from === undefined
+    ? 'test.ts'
+    : from === undefined || from === STANDARD_INPUT
+      ? 'scenario.yaml'
+      : `${baseOf(from)}.yaml`;
 
 async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }: Flags): Promise<Result<Scenario>> {
   if (from !== undefined) {

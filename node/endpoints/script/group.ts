@@ -3,7 +3,6 @@
 
 import type { GroupContext } from '../../api/endpoint.ts';
 import type { ScriptOptions } from './options.ts';
-import type { ScriptSession } from './session.ts';
 
 export interface GroupService {
   /** Called once per second, before the recorder is read. */
@@ -13,7 +12,8 @@ export interface GroupService {
 
 export class ScriptGroup {
   readonly context: GroupContext<ScriptOptions>;
-  readonly sessions = new Set<ScriptSession>();
+  /** Each returns the number of its overdue responses. */
+  readonly sessions = new Set<{ review(nowMs: number): number }>();
   #hasHadOverdue = false;
   readonly #services = new Map<unknown, GroupService>();
 

@@ -7,12 +7,12 @@ import { locateError } from '../../api/user-code.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { durationErrorMessage, parseDuration } from '../../base/duration.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
 import { SCRIPT_ERROR, SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
-import type { HttpRoute } from './http/service.ts';
 import { type Duration, TargetError } from './public.ts';
 
 /** Something that a user holds open, such as a socket, a call or a timer. */
@@ -108,7 +108,7 @@ export class ScriptSession {
   /** The latest failure of the target, until an iteration completes without one. */
   failure: string | null = null;
   /** Stands for the requests of iterations that never began. */
-  firstRequest: HttpRoute | null = null;
+  firstRequest: { readonly name: string; readonly metrics: RequestMetrics } | null = null;
   operationCount = 0;
   cleanups: (() => unknown)[] | null = null;
   /** Called when the script keeps starting operations although its user has left. */

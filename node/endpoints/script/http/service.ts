@@ -66,7 +66,9 @@ export class HttpService {
   urlFor(context: EndpointContext, url: string): string {
     if (!url.startsWith('/')) return url;
     if (this.#baseUrl !== undefined) return absoluteUrl(render(this.#baseUrl, context), url);
-    this.#firstTarget ??= Object.entries(context.values).find(([name, value]) => name.startsWith('targets.') && /^https?:/.test(value))?.[1];
+    this.#firstTarget ??= Object.entries(context.values).find(
+      ([name, value]) => name.startsWith('targets.') && /^https?:/.test(value),
+    )?.[1];
     return absoluteUrl(this.#firstTarget, url);
   }
 
