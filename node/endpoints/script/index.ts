@@ -28,7 +28,7 @@ type ScriptModule = Readonly<Record<'default' | 'setup' | 'teardown', ScriptFunc
 /** The list of declarations is global, so scripts are loaded one at a time. */
 let lastLoad: Promise<unknown> = Promise.resolve();
 
-/** Each call runs the script's top level anew, so that its metrics belong to this group. */
+/** Each call runs the script's top level again, so that its metrics belong to this group. */
 function loadScript({ scenarioFolder, recorder }: GroupContext<ScriptOptions>, compiled: CompiledModule): Promise<ScriptModule> {
   const loading = lastLoad.then(async () => {
     const declared = collectDeclarations();

@@ -199,7 +199,7 @@ abstract class Metric<Value> {
     this.name = name;
     const unit = options?.unit ?? (kind === 'trend' ? 'ms' : kind === 'rate' ? 'percent' : 'count');
     this.#declaration = { name, kind, unit, help: options?.help ?? '', tags: options?.tags ?? [] };
-    // Whoever loads a script provides this list while the top level runs, and then sets `record` in its entries.
+    // The loader of a script provides this list while the top level runs, and then sets `record` in its entries.
     (globalThis as Record<symbol, unknown[] | undefined>)[Symbol.for('quilt-swarm.metrics')]?.push(this.#declaration);
   }
 

@@ -74,7 +74,11 @@ export const bans: readonly Ban[] = [
     pattern: /\{[^{}]*\b(env|exit|abort|hrtime|uptime)\b[^{}]*\}\s*=\s*(globalThis\s*\.\s*)?process\b(?!\s*\.)/g,
     allowedIn: nowhere,
   },
-  { name: 'console', pattern: /(?<![\w$.])console\s*[.[]/g, allowedIn: /^tools\/(bench\/|bench(-helpers)?\.ts$|sim\.ts$)/ },
+  {
+    name: 'console',
+    pattern: /(?<![\w$.])console\s*[.[]/g,
+    allowedIn: /^(tools\/(bench\/|bench(-helpers)?\.ts$|sim\.ts$)|node\/endpoints\/script\/console\.ts$)/,
+  },
   {
     name: 'timers',
     pattern:
@@ -205,7 +209,7 @@ function checkTests(findings: Findings, masked: string): void {
 /** All violations of one source file, in no particular order. */
 export function checkFile(file: SourceFile): Violation[] {
   const findings = new Findings(file);
-  const isPlaced = layerOf(file.path) !== undefined || file.path.startsWith('test/') || file.path === binEntry;
+  const isPlaced = layerOf(file.path) !== undefined || /^(test|scenarios)\//.test(file.path) || file.path === binEntry;
   if (isCode.test(file.path) && !isPlaced) findings.add('layers', 'the file is in no layer of test/support/tidy/layers.ts', 1);
   const isRuleText = file.path.startsWith('test/support/tidy/') || file.path === 'test/tidy.test.ts';
   if (!isRuleText) checkText(findings);
