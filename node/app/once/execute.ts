@@ -12,6 +12,7 @@ import { dataRowOf, meetingOf } from '../../plan/plan.ts';
 import type { Hook, PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
+import { isClient } from '../../protocols/clients/types.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { closeParts } from '../../runtime/worker/group.ts';
 import { HookRun } from '../../runtime/worker/hooks.ts';
@@ -112,7 +113,7 @@ function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, sta
     prepare(context) {
       const { group, options } = context;
       // A client keeps its options, because its user decides how long a session lasts.
-      if ('client' in context) return type.prepare({ ...context, trace: runs.get(group)?.trace });
+      if (isClient(context)) return type.prepare({ ...context, trace: runs.get(group)?.trace });
       // A group with impairments is prepared once for each network.
       const run =
         runs.get(group) ?? new GroupRun(group, type, type.once?.(options, stayMs) ?? { options }, (event) => log.add(group, event));

@@ -167,6 +167,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       } catch (error) {
         isComplete = false;
         session.reportException(error);
+        for (const resource of [...session.resources]) resource.abortIteration?.();
       }
       const endMs = clock.nowMs();
       this.#record(isComplete, endMs - dueMs, endMs);

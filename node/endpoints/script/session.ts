@@ -23,6 +23,8 @@ export interface Resource {
   cut?(): void;
   /** Called once per second. Whether a response has been awaited much longer than any recent one took. */
   isOverdue?(nowMs: number): boolean;
+  /** An exception has ended the current iteration. */
+  abortIteration?(): void;
   /** The script has ended. Close gracefully until `byMs`, which has already passed if the user must stop at once. */
   close(byMs: number): unknown;
 }
@@ -211,16 +213,17 @@ export class ScriptSession {
   /** Counts an error of the generator, and returns the error with which to reject the script's call. */
   generatorFailed(cause: string, example: string): Error {
     this.context.reportGeneratorError(cause, example);
-    return this.#counted(new Error(example));
+    return this.counted(new Error(example));
   }
 
   /** Counts a mistake of the script that no failure of the target excuses, and returns it. */
   scriptFailed(error: Error): Error {
     countException(this.group.context.recorder, this.context.reportGeneratorError, error);
-    return this.#counted(error);
+    return this.counted(error);
   }
 
-  #counted(error: Error): Error {
+  /** Marks an error of the generator or the script that has been reported, so that it is not counted again. */
+  counted(error: Error): Error {
     this.#excuseTarget();
     countedErrors.add(error);
     return error;

@@ -7,6 +7,7 @@ import type { GroupContext } from '../../api/endpoint.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
+import { isClient } from '../../protocols/clients/types.ts';
 import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
@@ -70,7 +71,8 @@ export async function prepareWebrtcGroup(
   const createSession = await signaling.prepare(signalingOptions, {
     sends,
     subscription,
-    data: data === undefined ? 'none' : data.rate === 0 ? 'listens' : 'sends',
+    // A script can send messages of its own.
+    data: data === undefined ? 'none' : data.rate === 0 && !isClient(context) ? 'listens' : 'sends',
     isTrickling: ice.trickle,
     lacksRelay: ice.relayOnly && ice.servers.length === 0,
     wallNowMs,

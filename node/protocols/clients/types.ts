@@ -2,7 +2,7 @@
 // declares them, the worker prepares and runs them, and the client's type lets the user control each session. Neither
 // type imports the other.
 
-import type { Endpoint, EndpointContext, EndpointFactory } from '../../api/endpoint.ts';
+import type { Endpoint, EndpointContext, EndpointFactory, GroupContext } from '../../api/endpoint.ts';
 import type { CookieJar } from '../http/cookies.ts';
 
 /** What a call has received so far, in audio and video together. A value that has not been measured yet is null. */
@@ -65,6 +65,13 @@ export interface ClientInit {
   /** Numbers the sessions that one user starts. */
   readonly serial: number;
 }
+
+/** The context with which a client is prepared. */
+export interface ClientGroupContext extends GroupContext<unknown> {
+  readonly client: string;
+}
+
+export const isClient = (context: GroupContext<unknown>): boolean => 'client' in context;
 
 /** The factory of a type that can be a client. */
 export interface ClientFactory<Controls = unknown> extends EndpointFactory {

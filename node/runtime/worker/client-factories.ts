@@ -2,7 +2,7 @@
 // recorder, and are flushed and closed as one.
 
 import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
-import type { ClientFactory } from '../../protocols/clients/types.ts';
+import type { ClientFactory, ClientGroupContext } from '../../protocols/clients/types.ts';
 
 export interface GroupClient {
   readonly name: string;
@@ -26,7 +26,7 @@ export async function prepareWithClients(
   const all = (): EndpointFactory[] => [own, ...clients.values()];
   const close = async (): Promise<void> => void (await Promise.allSettled(all().map((factory) => factory.close())));
   for (const { name, kind, options } of declared) {
-    const clientContext = { ...context, options, client: name };
+    const clientContext: ClientGroupContext = { ...context, options, client: name };
     try {
       clients.set(name, (await kind.prepare(clientContext)) as ClientFactory);
     } catch (error) {

@@ -137,7 +137,9 @@ export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavio
   ...clients.flatMap(metricsOfBehavior),
 ];
 
-export const clientFaultsOf = ({ kind }: ParsedBehavior): readonly ClientFaultKind[] => kind.clientFaults ?? [];
+export const clientFaultsOf = ({ kind, clients = [] }: ParsedBehavior): readonly ClientFaultKind[] => [
+  ...new Set([...(kind.clientFaults ?? []), ...clients.flatMap(clientFaultsOf)]),
+];
 
 /** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
 export function checkGroup(

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
+import { SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { startKamailio } from '../../support/peers/kamailio.ts';
@@ -81,24 +82,29 @@ describe.concurrent.for(['sip', 'h323'] as const)('%s', (type) => {
     expect(run.counts()).toEqual({ started: 1, finished: 1, failed: 0 });
     expect(trendOf(run.metric('ep_join_duration')).count).toBe(1);
     expect(rateOf(run.metric(`${type}_call_failed`, { group: 'users' }))).toMatchObject({ pass: 0, total: 3 });
-    expect(rateOf(run.metric(`${type}_request_failed`, { method: type === 'sip' ? 're-INVITE' : 'hold' })).total).toBe(type === 'sip' ? 2 : 1);
+    expect(rateOf(run.metric(`${type}_request_failed`, { method: type === 'sip' ? 're-INVITE' : 'hold' })).total).toBe(
+      type === 'sip' ? 2 : 1,
+    );
     expect(run.streams('connection', 'delivered')).toBe(3);
     await until('the target has no call left', () => target.stats()[type]?.calls.active === 0);
-    expect(target.stats()[type]).toMatchObject({ digits: 2, calls: { answered: 3 } });
+    expect(target.stats()[type]).toMatchObject({ digits: { event: 2 }, calls: { answered: 3 } });
   });
 
   it.for([
-    ['refused', { sipRejectRate: 1 }, {}, /^(status|release)/, 'connection', 'never', 1],
+    ['refused', { sipRejectRate: 1 }, {}, /^(status-503|unavailable)$/, 'connection', 'never', 1],
     ['silent', { sipMedia: 'none' }, { media: { firstPacketWithin: '300ms' } }, /^media-silent$/, 'audio-in', 'never', 0],
     ['dropped', { sipDropAfterMs: 100 }, {}, /^dropped$/, 'connection', 'stopped', 0],
-  ] as const)('a %s call counts against the target, although the script catches it', async ([, options, more, cause, stream, outcome, failed], context) => {
-    const { clients } = await serve(context, options);
-    const body = `const call = ${dial}; saw(user, await codeOf(call.ended())); await call.hangUp();`;
-    const run = await (await prepare(context, body, { clients: { phone: { ...clients[type], ...more } } })).run();
-    expect(run.saw()).toEqual([expect.stringMatching(cause)]);
-    expect(run.causes()).toEqual([`target ${run.saw()[0]}`]);
-    expect([run.streams(stream, outcome), run.counts().failed]).toEqual([1, failed]);
-  });
+  ] as const)(
+    'a %s call counts against the target, although the script catches it',
+    async ([, options, more, cause, stream, outcome, failed], context) => {
+      const { clients } = await serve(context, options);
+      const body = `const call = ${dial}; saw(user, await codeOf(call.ended())); await call.hangUp();`;
+      const run = await (await prepare(context, body, { clients: { phone: { ...clients[type], ...more } } })).run();
+      expect(run.saw()).toEqual([expect.stringMatching(cause)]);
+      expect(run.causes()).toEqual([`target ${run.saw()[0]}`]);
+      expect([run.streams(stream, outcome), run.counts().failed]).toEqual([1, failed]);
+    },
+  );
 });
 
 /** The user calls its own second phone through the server. */
@@ -157,7 +163,9 @@ describe.concurrent('sessions', () => {
       await Promise.all([flowing(user, ann), flowing(user, bob)]);
       for (const text of ['first', 'second']) await ann.send(text);
       saw(user, [await bob.next(/^sec/), await bob.next(), await codeOf(bob.next('third', { timeout: 50 }))].join(' '));`;
-    const run = await (await prepare(context, body, { clients: { member: { type: 'webrtc', livekit, publish: 'audio', data: { rate: 0 } } } })).run();
+    const run = await (
+      await prepare(context, body, { clients: { member: { type: 'webrtc', livekit, publish: 'audio', data: { rate: 0 } } } })
+    ).run();
     expect([run.causes(), run.saw()]).toEqual([['target data-timeout'], ['second first data-timeout']]);
   });
 
@@ -173,7 +181,9 @@ describe.concurrent('sessions', () => {
         await player.stop();
         saw(user, 'stalls ' + player.stats().stalls);
       }`;
-    const run = await (await prepare(context, body, { baseUrl: target.url, clients: { player: { type: 'hls', url: '${params.url}' } } })).run();
+    const run = await (
+      await prepare(context, body, { baseUrl: target.url, clients: { player: { type: 'hls', url: '${params.url}' } } })
+    ).run();
     expect([run.causes(), run.saw()]).toEqual([[], ['stalls 0']]);
     expect([trendOf(run.metric('hls_first_frame')).count, run.streams('playback', 'delivered')]).toEqual([2, 2]);
   });
@@ -197,11 +207,11 @@ describe.concurrent('sessions', () => {
     const fault = { id: 'f', groups: ['users'], share: 1, seed: 1, what: 'cut', atMs: run.nowMs(), untilMs: run.nowMs() } as const;
     run.host.handle({ type: 'client-fault', fault });
     await untilCalls(2);
-    run.host.handle({ type: 'stop', ids: run.shards.map(({ id }) => `${id}.1`), how: 'drain' });
+    run.host.handle({ type: 'stop', ids: run.shards.map(({ id }) => `${id}.1`), graceMs: 10_000, reason: 'drain' });
     await run.ended();
     expect(run.causes()).toEqual([`target ${run.saw()[0]}`]);
-    expect(counterOf(run.metric('ep_sessions_dropped'))).toBe(1);
-    expect(target.stats().sip.calls.ended).toMatchObject({ bye: 1 });
+    expect(counterOf(run.metric(SESSION_ROW.dropped))).toBe(1);
+    expect(target.stats().sip.calls.ended).toMatchObject({ caller: 1 });
   });
 
   it("the group's impairment applies to calls", async (context) => {
@@ -218,7 +228,9 @@ describe.concurrent('sessions', () => {
       user.state.call = user.sip('sip', { room: 'echo' });
       await user.state.call.joined();
       (await user.fetch('/missing')).json().absent.field;`;
-    const run = await (await prepare(context, body, { baseUrl: target.url, repeat: 2, retryPause: 0, clients: { sip: clients.sip } })).run();
+    const run = await (
+      await prepare(context, body, { baseUrl: target.url, repeat: 2, retryPause: '1ms', clients: { sip: clients.sip } })
+    ).run();
     expect([run.causes(), run.saw()]).toEqual([['target status-404'], ['resolved']]);
   });
 

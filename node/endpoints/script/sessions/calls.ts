@@ -21,11 +21,10 @@ export function startPhoneCall(session: ScriptSession, type: 'sip' | 'h323', nam
   const handle = new ClientHandle<PhoneControls>(session, type, name, params);
   return {
     ...callOf(handle),
-    answer: () =>
-      handle.wait(async ({ controls }) => {
-        if (controls.isCalling) throw new TypeError(`client ${name} places calls: remove its option call to answer one`);
-        if (!(await controls.answer())) throw await handle.endError('it had answered a call');
-      }),
+    async answer() {
+      if (handle.client?.controls.isCalling) throw new TypeError(`client ${name} places calls: remove its option call to answer one`);
+      await handle.expect('it had answered a call', ({ controls }) => controls.answer());
+    },
     hold: () => handle.request((phone) => phone.setHeld(true)),
     resume: () => handle.request((phone) => phone.setHeld(false)),
     sendDtmf(digits) {

@@ -56,11 +56,11 @@ export class DataChannel {
     const handle = this.#handle;
     const matches = matcherOf(match);
     const timeoutMs = durationMs(options?.timeout ?? handle.session.group.context.options.timeout);
-    return handle.wait(async ({ controls }) => {
+    return handle.expect('a matching message had arrived', async ({ controls }) => {
       this.#data(controls);
       const earlier = this.#inbox.take(matches);
       if (earlier !== undefined) return earlier;
-      const { promise, resolve, reject } = Promise.withResolvers<string>();
+      const { promise, resolve, reject } = Promise.withResolvers<string | false>();
       const wait: Wait = {
         offer: (text) => {
           try {
@@ -72,7 +72,7 @@ export class DataChannel {
           }
           return this.#waits.delete(wait);
         },
-        end: () => void handle.endError('a matching message had arrived').then(reject),
+        end: () => resolve(false),
       };
       this.#waits.add(wait);
       if (this.#hasEnded) wait.end();

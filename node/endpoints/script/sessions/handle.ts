@@ -39,11 +39,13 @@ export class ClientHandle<Controls> implements Resource {
   readonly client: ClientSession<Controls> | null = null;
   /** The rejections of the pending waits. */
   readonly #waits = new Set<(error: Error) => void>();
+  readonly #iteration: number;
   #isStopped = false;
 
   constructor(session: ScriptSession, type: ClientOptions['type'], name: string, params: ClientParams = {}) {
     this.name = name;
     this.session = session;
+    this.#iteration = session.context.iterations.count;
     const start = {
       params: checkedParams(session, type, name, params),
       cookies: session.cookies ?? createCookieJar(),
@@ -55,7 +57,11 @@ export class ClientHandle<Controls> implements Resource {
     this.client = (session.context as ClientHost).startClient(name, start) as ClientSession<Controls>;
     session.hold(this);
     void this.client.joined.then((hasJoined) => hasJoined && session.join());
-    void this.client.ended.then(() => session.release(this));
+    void this.client.ended.then((error) => {
+      session.release(this);
+      // The script may notice only a consequence, such as statistics that are missing.
+      if (error?.side === 'target') session.failed(error.cause, error.example);
+    });
   }
 
   get controls(): Controls {
@@ -65,6 +71,11 @@ export class ClientHandle<Controls> implements Resource {
 
   leave(): void {
     for (const reject of this.#waits) reject(userLeft());
+  }
+
+  /** The exception has skipped the script's own hang-up, which must not multiply the load. */
+  abortIteration(): void {
+    if (this.session.context.iterations.count === this.#iteration) this.close();
   }
 
   close(): unknown {
@@ -88,10 +99,22 @@ export class ClientHandle<Controls> implements Resource {
     });
   }
 
-  joined(): Promise<void> {
+  /** Like `wait`, for something that the target owes. The operation resolves to false if the session ends first. */
+  expect<Result>(awaited: string, operation: (client: ClientSession<Controls>) => Promise<Result | false>): Promise<Result> {
+    const wasStopped = this.#isStopped;
     return this.wait(async (client) => {
-      if (!(await client.joined)) throw await this.endError('it had joined');
+      const result = await operation(client);
+      if (result !== false) return result;
+      const error = await client.ended;
+      if (error !== null) throw this.#rejection(error);
+      if (wasStopped) throw new TypeError(`the script has ended this session of client ${this.name}`);
+      if (this.#isStopped || this.session.context.leaving !== null) throw userLeft();
+      throw this.session.fail('ended-early', `the session of client ${this.name} ended before ${awaited}`);
     });
+  }
+
+  async joined(): Promise<void> {
+    await this.expect('it had joined', ({ joined }) => joined);
   }
 
   ended(): Promise<void> {
@@ -116,15 +139,7 @@ export class ClientHandle<Controls> implements Resource {
     });
   }
 
-  /** Waits for the end of the session, and returns the error for a wait that can no longer succeed. */
-  async endError(awaited: string): Promise<Error> {
-    const error = (await this.client?.ended) ?? null;
-    if (error !== null) return this.#rejection(error);
-    if (this.#isStopped || this.session.context.leaving !== null) return userLeft();
-    return this.session.fail('ended-early', `the session of client ${this.name} ended before ${awaited}`);
-  }
-
   #rejection({ side, cause, example }: ClientError): Error {
-    return side === 'target' ? this.session.failed(cause, example) : new Error(`${cause}: ${example}`);
+    return side === 'target' ? this.session.failed(cause, example) : this.session.counted(new Error(`${cause}: ${example}`));
   }
 }
