@@ -120,7 +120,7 @@ const CALL_AND_ANSWER = `
   await phone.hangUp();
   saw(user, await codeOf(desk.ended()));`;
 
-async function expectCallAndAnswer(context: TestContext, port: number | undefined, domain: string): Promise<void> {
+async function expectCallAndAnswer(context: TestContext, port: number | null, domain: string): Promise<void> {
   const common = { type: 'sip', server: `sip:127.0.0.1:${port}`, auth: { user: 'ann', password: '${params.password}' } };
   const clients = { desk: { ...common, from: `sip:ann@${domain}`, register: {} }, phone: { ...common, call: `sip:ann@${domain}` } };
   const run = await (await prepare(context, CALL_AND_ANSWER, { clients })).run();
