@@ -2,6 +2,7 @@
 // reference is compiled once to a function of the session's ValueSource, which supplies the time and the randomness.
 
 import { parseAnyDuration } from '../base/duration.ts';
+import { jsonText, parseJson } from '../base/json-path.ts';
 import type { Rng } from '../base/rng.ts';
 
 type Values = Readonly<Record<string, string>>;
@@ -20,7 +21,9 @@ export interface ValueSource {
 }
 
 export interface GeneratedValue {
-  readonly generate: (source: ValueSource) => string;
+  /** `list` is the value that `listName` names. Returns undefined if it is not a JSON array with an item. */
+  readonly generate: (source: ValueSource, list?: string) => string | undefined;
+  readonly listName?: string;
   /** Whether the value is a number in JSON. */
   readonly isNumber: boolean;
 }
@@ -91,7 +94,20 @@ function compileString([length = '', alphabet = 'abcdefghijklmnopqrstuvwxyz01234
   });
 }
 
+function compilePickFromList(listName: string): GeneratedValue {
+  // A list of the setup is the same for all endpoints, so it is parsed once.
+  let parsed: { readonly list: string | undefined; readonly items: unknown } | null = null;
+  const generate: GeneratedValue['generate'] = ({ rng }, list) => {
+    if (parsed === null || parsed.list !== list) parsed = { list, items: parseJson(list ?? '') };
+    const { items } = parsed;
+    return Array.isArray(items) && items.length > 0 ? jsonText(items[rng.below(items.length)]) : undefined;
+  };
+  return { generate, listName, isNumber: false };
+}
+
 function compilePick(choices: readonly string[]): GeneratedValue | string {
+  const [first = ''] = choices;
+  if (choices.length === 1 && /^(?:setup|captured)\./.test(first)) return compilePickFromList(first);
   if (choices.includes('') || choices.some((choice) => /^'.*'$/.test(choice)))
     return 'write the choices with commas and without quotes, as in ${random.pick(red, green, blue)}';
   const isNumber = choices.every((choice) => DECIMAL.test(choice) && !/^-?0\d/.test(choice));

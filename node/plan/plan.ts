@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
 import { hashOfPlan } from './plan-hash.ts';
 import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
-import type { ValidGroup, ValidScenario } from './scenario-types.ts';
+import { hasTeardown, type ValidGroup, type ValidScenario } from './scenario-types.ts';
 
 /** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
 export const SHARDS_MAX = 4096;
@@ -59,7 +59,7 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
   groups.forEach((sessions, index) => {
     shards.push(...stripesOf(sessions, shardCountsByKind.groups[index]!, shards.length, meetingCount > 0, costs));
   });
-  const hasTeardown = scenario.teardown !== undefined || scenario.groups.some((group) => group.hasSetupOrTeardown);
+  const teardownMsMax = hasTeardown(scenario) ? scenario.setupMsMax : 0;
   const content = {
     meetingCount,
     endpointCount: allTimes.starts.length,
@@ -68,7 +68,7 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
     gracefulStopMs: Math.max(scenario.gracefulStopMs, ...scenario.groups.map((group) => group.gracefulStopMs)),
     restartRatePerS: Math.max(1, peakStartsPerSecond(allTimes.starts)),
     shards,
-    ...((hasTeardown || scenario.setup !== undefined) && { setup: { teardownMsMax: hasTeardown ? scenario.setupMsMax : 0 } }),
+    ...((teardownMsMax > 0 || scenario.setup !== undefined) && { setup: { teardownMsMax } }),
   };
   return { hash: hashOfPlan(scenario, content), ...content };
 }

@@ -193,8 +193,11 @@ export interface ValidScenario {
   readonly secrets: ScenarioSecrets;
 }
 
+export const hasTeardown = ({ teardown, groups }: Pick<ValidScenario, 'groups'> & { readonly teardown?: HookCalls | undefined }): boolean =>
+  teardown !== undefined || groups.some((group) => group.hasSetupOrTeardown);
+
 /** Returns the endpoint types that a worker needs for a scenario. */
-export const endpointTypesOf = ({ groups, setup, teardown }: ValidScenario): string[] => [
+export const usedTypeNames = ({ groups, setup, teardown }: ValidScenario): string[] => [
   ...groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]),
   ...(setup || teardown ? ['http'] : []),
 ];

@@ -90,7 +90,11 @@ function generatorOf(name: string): Generate | undefined {
   if (name.startsWith('values.')) return (values, local) => values[VALUE_SOURCE]?.named(name, values, local);
   const generated = compileGenerated(name);
   if (typeof generated !== 'object') return undefined;
-  return ({ [VALUE_SOURCE]: source }) => source && generated.generate(source);
+  const { generate, listName } = generated;
+  return (values, local) => {
+    const source = values[VALUE_SOURCE];
+    return source && generate(source, listName && (local?.[listName] ?? values[listName]));
+  };
 }
 
 export function compileTemplate(source: string, escapeAt?: TemplateEscape): Template {

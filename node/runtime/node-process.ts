@@ -14,7 +14,7 @@ import type { NodeState } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
-import { endpointTypesOf } from '../plan/scenario-types.ts';
+import { usedTypeNames } from '../plan/scenario-types.ts';
 import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
@@ -347,7 +347,7 @@ class RunningNode {
         runId: manifest.runId,
         workFolder: `${dataFolder}/work`,
         connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
-        types: endpointTypesOf(scenario),
+        types: usedTypeNames(scenario),
         windowDueAtMs: this.#windows.dueAtMs(),
       },
       shardOf: (id) => plan.shards[id]!,

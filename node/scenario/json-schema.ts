@@ -22,6 +22,7 @@ export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRe
   groups.allOf = byType.map(({ type, options }) => {
     const { $schema: _dialect, $defs, ...behavior } = generate(options, type);
     Object.assign(definitions, $defs);
+    if (type === 'http') useStepsInHooks(jsonSchema, definitions, objectAt(behavior, 'properties', 'requests'));
     // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema, not a promise.
     return { if: { properties: { type: { const: type } } }, then: { properties: { behavior } } };
   });
@@ -31,6 +32,15 @@ export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRe
   const properties = groups.properties as Json;
   properties.type = { ...(properties.type as Json), examples: byType.map(({ type }) => type) };
   return { ...jsonSchema, title: 'quilt-swarm scenario', $defs: definitions };
+}
+
+/** The lists of `setup` and `teardown` hold the steps of an `http` journey, which the scenario's own schema leaves open. */
+function useStepsInHooks(jsonSchema: Json, definitions: Json, steps: Json): void {
+  const resolved = (schema: Json): Json =>
+    typeof schema.$ref === 'string' ? objectAt(definitions, schema.$ref.replace('#/$defs/', '')) : schema;
+  const [list] = resolved(objectAt(jsonSchema, 'properties', 'setup')).anyOf as [Json];
+  // Both sections and both of their forms share this definition.
+  Object.assign(resolved(list), steps);
 }
 
 /** Returns the contents of scenarios/scenario.schema.json. */

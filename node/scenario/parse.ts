@@ -177,7 +177,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   checkOwnTotal(groups, total ?? {}, state.findings);
   const run = checkRun(
     withTotal(groups, total ?? {}, state.findings),
-    { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0 },
+    { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown },
     state.findings,
   );
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;

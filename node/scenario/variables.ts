@@ -207,7 +207,8 @@ function checkReferences(
     if (typeof generated === 'string') report('QUILT_REFERENCE', `\${${name}} is not valid`, generated);
     else if (path[0] === 'values' && !name.startsWith('vars.')) continue;
     else if (!isDefined(name)) report('QUILT_REFERENCE_UNKNOWN', `\${${name}} is not defined here`, hintFor(name));
-    for (const used of dependenciesOf(name, namedValues)) {
+    const listName = typeof generated === 'object' ? generated.listName : undefined;
+    for (const used of listName === undefined ? dependenciesOf(name, namedValues) : [listName]) {
       if (used.startsWith('vars.') || isDefined(used) || (isInHeader && REQUEST_NAMES.includes(used))) continue;
       report('QUILT_REFERENCE_UNKNOWN', `\${${name}} uses \${${used}}, which is not defined here`, hintFor(used));
     }

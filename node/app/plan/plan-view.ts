@@ -53,7 +53,7 @@ function linesOf(view: TerminalPlanView): string[] {
     '',
     ...nodeTable(view),
     ...section('setup', hookLines(scenario, 'setup')),
-    ...section('teardown', hookLines(scenario, 'teardown').toReversed()),
+    ...section('teardown', hookLines(scenario, 'teardown')),
     ...section('targets', view.targets),
     ...section('thresholds', scenario.thresholds.map(thresholdText)),
     ...section('policies', [
@@ -64,16 +64,17 @@ function linesOf(view: TerminalPlanView): string[] {
   ];
 }
 
-/** Lists the parts of the setup or teardown, in the order of the setup. */
-function hookLines(scenario: ValidScenario, hook: Hook): string[] {
+/** Lists the parts of the setup or teardown, in the order in which they run. */
+export function hookLines(scenario: ValidScenario, hook: Hook): string[] {
   const calls = scenario[hook];
   const names = hook === 'setup' ? calls?.captures.map((name) => `\${setup.${name}}`) : [];
-  return [
+  const lines = [
     ...(calls === undefined ? [] : [`HTTP requests, once for the swarm${names?.length ? `; they capture ${names.join(', ')}` : ''}`]),
     ...scenario.groups.flatMap(({ name, type, hasSetupOrTeardown }) =>
       hasSetupOrTeardown ? `group ${name} (${type}), once for the swarm` : [],
     ),
   ];
+  return hook === 'setup' ? lines : lines.toReversed();
 }
 
 function thresholdText({ selectorText, expressionText, abortOnFail, delayAbortEvalMs }: ValidScenario['thresholds'][number]): string {

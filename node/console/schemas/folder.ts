@@ -186,6 +186,8 @@ export const planViewSchema = named(
       activeMax: count('Peak of concurrent endpoints.'),
       meetingCount: count('Number of meetings.'),
       shardCount: count('Number of shards.'),
+      setup: z.array(z.string()).optional().describe('Descriptions of the parts of the setup, in order.'),
+      teardown: z.array(z.string()).optional().describe('Descriptions of the parts of the teardown, in order.'),
       total: z
         .strictObject({
           endpoints: nullable(numeric('Concurrent endpoints at the peak of the load shapes. Null if all groups use an arrival rate.')),

@@ -2,6 +2,7 @@
 
 import { nodesFor } from '../../app/options/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
+import { hookLines } from '../../app/plan/plan-view.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { scheduledFaultText, stopConditionTexts, whereText } from '../../plan/fault-format.ts';
@@ -46,6 +47,7 @@ export async function buildPlanView({ scenario, declared, nodes, machines, comma
     activeMax: plan.activeMax,
     meetingCount: plan.meetingCount,
     shardCount: plan.shards.length,
+    ...(plan.setup && { setup: hookLines(scenario, 'setup'), teardown: hookLines(scenario, 'teardown') }),
     total: {
       endpoints: peakLoadOf(scenario, 'endpoints'),
       rate: peakLoadOf(scenario, 'rate'),

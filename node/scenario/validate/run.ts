@@ -6,7 +6,7 @@ import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../plan/arrivals.ts';
 import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
-import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { type HookCalls, hasTeardown, type ValidGroup } from '../../plan/scenario-types.ts';
 import { mappingOf } from './schema.ts';
 
 /**
@@ -19,6 +19,7 @@ export interface RunCheckContext {
   readonly deadlineMs: number | null;
   readonly setupMsMax: number;
   readonly gracefulStopMs: number;
+  readonly teardown?: HookCalls | undefined;
 }
 
 export function checkRun(
@@ -43,10 +44,11 @@ export function checkRun(
     });
   }
   const gracefulStopMs = Math.max(context.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
+  const teardownMs = hasTeardown({ groups, teardown: context.teardown }) ? context.setupMsMax : 0;
   return {
     groups: allocateRows(groups, findings),
     endMs,
-    deadlineMs: context.deadlineMs ?? context.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
+    deadlineMs: context.deadlineMs ?? context.setupMsMax + endMs + gracefulStopMs + teardownMs + DEADLINE_MARGIN_MS,
   };
 }
 

@@ -44,7 +44,7 @@ groups:
     meetings: round-robin
     load: { endpoints: 2, shape: [{ step: 100%, for: 1h }] }
     behavior:
-      repeat: 1
+      think: 1h
       requests:
         - { method: POST, url: '${url}/load', text: '\${setup.catalog}', auth: { bearer: '\${setup.grant}' }, checks: [{ bodyContains: welcome }] }
 `;
@@ -90,7 +90,7 @@ describe('setup and teardown', { timeout: 120_000 }, () => {
       return 200;
     });
     expect(requests).toEqual([...SETUP, ...PROVISION, LOAD, LOAD, ...TEARDOWN]);
-    expect(exitCode).not.toBe(101);
+    expect(exitCode).toBe(105);
     expect(stdout).toContain('who is ...?');
     expect(stdout).not.toMatch(/\/login|\/logout/);
     expect(stored).not.toContain(TOKEN);

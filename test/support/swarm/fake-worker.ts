@@ -3,7 +3,7 @@
 
 import { vi } from 'vitest';
 import { z } from 'zod';
-import type { EndpointContext, EndpointType } from '../../../node/api/endpoint.ts';
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } from '../../../node/api/endpoint.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import { endpointTypesOf } from '../../../node/runtime/registry/endpoint-registry.ts';
@@ -45,7 +45,11 @@ export interface FakeWorker {
 
 const fakeNowMs = (): number => Number(vi.getMockedSystemTime());
 
-export async function startFakeWorker(scenario: object, behave: EndpointBehavior = leaveOnAbort): Promise<FakeWorker> {
+export async function startFakeWorker(
+  scenario: object,
+  behave: EndpointBehavior = leaveOnAbort,
+  hooksOf?: (group: GroupContext<unknown>) => Pick<EndpointFactory, 'setup' | 'teardown'>,
+): Promise<FakeWorker> {
   const sent: FromWorker[] = [];
   const sessions: RecordedSession[] = [];
   const startedAtMs = fakeNowMs();
@@ -57,7 +61,8 @@ export async function startFakeWorker(scenario: object, behave: EndpointBehavior
     targets: () => [],
     metrics: [],
     costMillicores: () => 1,
-    async prepare() {
+    hasSetupOrTeardown: () => hooksOf !== undefined,
+    async prepare(group) {
       const create = (context: EndpointContext) => ({
         async run() {
           const { endpointIndex, sessionIndex, dueMs, values } = context;
@@ -78,7 +83,7 @@ export async function startFakeWorker(scenario: object, behave: EndpointBehavior
           session.stoppedMs = nowMs();
         },
       });
-      return { create, close: async () => {} };
+      return { create, ...hooksOf?.(group), close: async () => {} };
     },
   };
   const registry = endpointTypesOf([{ file: 'fake.ts', module: { endpointType: type } }]);

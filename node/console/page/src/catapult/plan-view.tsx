@@ -86,6 +86,8 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
         texts={2}
         rows={groups.map(({ name, type, peak, cores }) => [name, type, displayCount(peak), cores.toFixed(2)])}
       />
+      {plan.setup !== undefined && <CodeList title="Setup" texts={plan.setup} max={300} />}
+      {plan.teardown !== undefined && <CodeList title="Teardown" texts={plan.teardown} max={300} />}
       {plan.faults !== undefined && <CodeList title="Faults" texts={plan.faults} max={300} />}
       {plan.stopConditions !== undefined && <CodeList title="Stop conditions" texts={plan.stopConditions} max={300} />}
       {machines !== null && <LaunchCost machines={machines} />}
