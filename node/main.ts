@@ -5,7 +5,7 @@ import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
 import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, whenFlushed } from './adapters/terminal.ts';
-import { COMPILER_COMMAND } from './app/entry-paths.ts';
+import { COMPILER_COMMAND, OUTPUT_COMMAND } from './app/entry-paths.ts';
 import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
 import { EXIT, isDiskFull } from './base/errors.ts';
@@ -56,7 +56,8 @@ const withHyphens = (argument: string): string => argument.replace(/^[\u2013\u20
 async function main(argv: readonly string[]): Promise<number> {
   // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.
   if (beginsWithAddress(argv)) return main(['run', ...argv]);
-  if (argv[0] === COMPILER_COMMAND) return (await import('./app/compile/compiler-main.ts')).run(argv.slice(1));
+  if (argv[0] === COMPILER_COMMAND) return (await import('./app/compile/compiler-main.ts')).run();
+  if (argv[0] === OUTPUT_COMMAND) return (await import('./app/plugins/output-main.ts')).run();
   const command = argv[0] !== undefined && Object.hasOwn(commands, argv[0]) ? commands[argv[0]] : undefined;
   if (command === undefined) return runTopLevel(argv);
   return (await command.load()).run(argv.slice(1));

@@ -24,6 +24,8 @@ const longTests = ['test/long/**/*.test.ts'];
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
+  // The examples import this package by its name.
+  resolve: { tsconfigPaths: true },
   test: {
     pool: 'forks',
     setupFiles: ['test/support/hang-guard.ts', 'test/support/cpu-time.ts', 'test/support/program-gate-setup.ts'],

@@ -15,6 +15,7 @@ import { wallNowMs } from '../node/adapters/clock.ts';
 import { out } from '../node/adapters/terminal.ts';
 import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
 import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
+import { buildLibrary } from './build-library.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const { values: options } = parseArgs({
@@ -122,7 +123,8 @@ const cheaperPackages: Plugin = {
 };
 
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
-const NOT_FOR_SCOUTS = /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|app\/compile\/|endpoints\/|results\/sources\/)/;
+const NOT_FOR_SCOUTS =
+  /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|app\/compile\/|app\/plugins\/output-|endpoints\/|results\/sources\/)/;
 
 const scoutExclusions: Plugin = {
   name: 'leaving-out',
@@ -232,6 +234,7 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
   }
 }
 
+await buildLibrary(join(distPath, 'library'), [cheaperPackages]);
 for (const entry of separateEntries) await bundleEntries([entry], false);
 await bundleEntries(workerEntries, true);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.

@@ -52,7 +52,7 @@ export function isColorDisabled(): boolean {
   return environmentVariable('NO_COLOR') !== undefined;
 }
 
-const SCENARIO_VARIABLE_PREFIX = 'QUILT_VAR_';
+export const SCENARIO_VARIABLE_PREFIX = 'QUILT_VAR_';
 const takenVariables: Record<string, string> = {};
 
 /** Returns the values of QUILT_VAR_NAME by NAME. They may be secrets, so the first call removes them from the environment. */

@@ -15,7 +15,7 @@ export interface CompiledModule {
   readonly hash: string;
   /** The names that the module exports. */
   readonly exports: readonly string[];
-  /** What a script declares at its top level, as JSON. Null for a plug-in. */
+  /** What the module declares, as JSON. */
   readonly description: unknown;
 }
 
@@ -35,8 +35,11 @@ export interface DerivedFiles {
    * `line` is reported at that position, and any other at its `key`.
    */
   derive(name: string, build: (context: DeriveContext) => Result<Uint8Array>): Result<Uint8Array>;
-  /** Compiles a file (`./name.ts`, relative to the scenario) or an npm package, and verifies that it loads. */
-  compile(specifier: string, kind: ModuleKind): Result<CompiledModule>;
+  /**
+   * Compiles a file (`./name.ts`, relative to the scenario) or an npm package, and verifies that it loads. The
+   * description of a plug-in depends on `input`, which is JSON.
+   */
+  compile(specifier: string, kind: ModuleKind, input?: unknown): Result<CompiledModule>;
 }
 
 /** Returns the path of a derived file, relative to the scenario's folder. A compiled script lies next to its source. */

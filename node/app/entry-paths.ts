@@ -7,6 +7,9 @@ import { fileURLToPath } from 'node:url';
 /** The first argument that makes the program act as the compiler of scripts and plug-ins. */
 export const COMPILER_COMMAND = '--internal-compiler';
 
+/** The hidden command that runs an output plug-in. */
+export const OUTPUT_COMMAND = '__output';
+
 export interface EntryPaths {
   /** Run with process.execPath and a command. */
   node: string;

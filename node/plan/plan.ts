@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
 import { hashOfPlan } from './plan-hash.ts';
 import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
-import { hasTeardown, type ValidGroup, type ValidScenario } from './scenario-types.ts';
+import { hasTeardown, runnerTypeOf, type ValidGroup, type ValidScenario } from './scenario-types.ts';
 
 /** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
 export const SHARDS_MAX = 4096;
@@ -297,7 +297,7 @@ function stripesOf(
     return {
       id: firstId + stripe,
       kind: 'endpoints',
-      type: group.type,
+      type: runnerTypeOf(group),
       groupIndex: group.index,
       stripe,
       stripes,

@@ -4,6 +4,7 @@
 // templates for substitute.ts. Field names are part of the plan hash and must not change.
 
 import type { Problem } from '../base/errors.ts';
+import type { MetricDeclaration } from '../stats/stats-types.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
 import type { HttpCallOptions, LinkOptions } from './http-call-schema.ts';
@@ -64,10 +65,30 @@ export interface HeldConnections {
 /** `cut` needs `Endpoint.cut`. `impairment` needs the endpoint to send its packets through `EndpointContext.impairedLink`. */
 export type ClientFaultKind = 'cut' | 'impairment';
 
+/** The type under which nodes and workers run the groups of endpoint plug-ins, which every node can do. */
+export const PLUGIN_TYPE = 'plugin';
+
+/** The behavior of a group whose type is a plug-in. */
+export interface PluginBehavior {
+  /** The compiled plug-in in the bundle. */
+  readonly module: { readonly name: string; readonly hash: string };
+  /** The options, before the plug-in's schema parses them. */
+  readonly input: unknown;
+  readonly metrics: readonly MetricDeclaration[];
+  readonly targets: readonly string[];
+  readonly costMillicores: number;
+  readonly clientFaults: readonly ClientFaultKind[];
+}
+
+/** Returns the built-in type that runs a group. */
+export const runnerTypeOf = ({ type, isPlugin }: Pick<ValidGroup, 'type' | 'isPlugin'>): string => (isPlugin ? PLUGIN_TYPE : type);
+
 export interface ValidGroup {
   readonly name: string;
   readonly index: number;
   readonly type: string;
+  /** Set if `type` names a plug-in. `behavior` is then a PluginBehavior. */
+  readonly isPlugin?: true;
   readonly description: string;
   /** The options of the endpoint type, as parsed by its schema. */
   readonly behavior: unknown;

@@ -48,6 +48,8 @@ export type ReadScenario = (source: {
   readonly extrasFolder?: string | null;
   /** True if `folder` is an unpacked bundle, which holds the derived files. Otherwise they are built. */
   readonly isUnpacked?: boolean;
+  /** If false, a scenario with a script or a plug-in is refused, because checking it runs its code. Default: true. */
+  readonly mayRunCode?: boolean;
 }) => Promise<Result<ScenarioWithTypes>>;
 
 export interface ScenarioWithTypes {

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import type { ValidationEnvironment } from '../api/endpoint.ts';
 import { type CompiledModule, type DeriveContext, type DerivedFiles, derivedPath, type ModuleKind } from '../api/user-code.ts';
-import { ok, type Result } from '../base/errors.ts';
+import { fail, ok, type Result } from '../base/errors.ts';
 import { slugify } from '../base/slug.ts';
 
 export interface CompileRequest {
@@ -13,6 +13,7 @@ export interface CompileRequest {
   readonly kind: ModuleKind;
   /** The name of the derived file with the code. */
   readonly name: string;
+  readonly input?: unknown;
 }
 
 export interface CompileOutput extends Pick<CompiledModule, 'exports' | 'description'> {
@@ -36,6 +37,16 @@ function compiledName(specifier: string, kind: ModuleKind): string {
   return `${isInFolder ? path : `${slugify(specifier).slice(-60)}-${sha256(specifier).slice(0, 8)}`}.${kind}.mjs`;
 }
 
+const refusal = () =>
+  fail({
+    code: 'QUILT_CODE_REFUSED',
+    message: 'checking this scenario would run its code, which only a user who may start runs can do',
+    hint: "open the console with the operator's link",
+  });
+
+/** For a user who may not run code on this machine. Deriving a file runs a script, a plug-in or a program. */
+export const NO_DERIVED_FILES: DerivedFiles = { derive: refusal, compile: refusal };
+
 export function derivedFilesOf(files: Pick<ValidationEnvironment, 'read'>, builder?: Builder): DerivedFiles {
   const results = new Map<string, Result<Uint8Array>>();
   const derive = (name: string, build: (builder: Builder) => Result<Uint8Array>): Result<Uint8Array> => {
@@ -47,10 +58,11 @@ export function derivedFilesOf(files: Pick<ValidationEnvironment, 'read'>, build
   };
   return {
     derive,
-    compile(specifier, kind) {
+    compile(specifier, kind, input) {
       const name = compiledName(specifier, kind);
-      const json = derive(`${name}.json`, ({ compile, built }) => {
-        const output = compile({ specifier, kind, name });
+      const variant = input === undefined ? '' : `.${sha256(JSON.stringify(input)).slice(0, 16)}`;
+      const json = derive(`${name}${variant}.json`, ({ compile, built }) => {
+        const output = compile({ specifier, kind, name, input });
         if (!output.ok) return output;
         const { code, sourceMap, exports, description } = output.value;
         built.set(derivedPath(name), Buffer.from(code)).set(`${derivedPath(name)}.map`, Buffer.from(sourceMap));

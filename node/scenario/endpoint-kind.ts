@@ -11,6 +11,8 @@ import type { MetricDeclaration } from '../stats/stats-types.ts';
 
 export interface EndpointKind {
   readonly type: string;
+  /** Set if `type` names a plug-in, whose resolved options are a PluginBehavior. */
+  readonly isPlugin?: true;
   readonly options: ZodType;
   // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
   check?(options: any, environment: ValidationEnvironment): Problem[];

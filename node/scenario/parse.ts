@@ -39,6 +39,7 @@ import { checkHook } from './validate/hooks.ts';
 import { checkNamedValues } from './validate/named-values.ts';
 import { namesAt } from './validate/names-at.ts';
 import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.ts';
+import { metricConflictsOf } from './validate/plugins.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
@@ -183,7 +184,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
   if (loadMs !== null && warmUpMs) checkWarmUp(warmUpMs, loadMs, state.findings);
   const faultSchedule =
-    inputs.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: inputs.faultTypes, metrics, loadMs, policies });
+    inputs.faultTypes &&
+    checkFaultSchedule(state, state.tree, faults, { types: inputs.faultTypes, derived: inputs.derived, metrics, loadMs, policies });
   if (state.findings.length > 0) return null;
   const scenario = {
     name: name ?? '',
@@ -245,7 +247,7 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
         message: 'must be a name: letters, digits, _ and -, at most 63 characters',
       });
     const raw = mappingOf(mappingOf(rawSection)[name]);
-    const kind = kindOfGroup(raw.type, path, context.kinds, state.findings);
+    const kind = kindOfGroup(raw.type, path, context, state.findings);
     const behavior = kind === null ? null : behaviorOfGroup(state, kind, raw, path, context);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
@@ -266,6 +268,8 @@ function groupsOf(state: ParseState, context: GroupCheckContext): { groups: Vali
     const valid = group === undefined ? null : checkGroup(name, index, group, behavior, context, state.findings);
     if (valid !== null) groups.push(valid);
   }
+  for (const each of groupMetrics)
+    if (groups.some(({ name, isPlugin }) => isPlugin && name === each.group)) state.findings.push(...metricConflictsOf(each, groupMetrics));
   return { groups, emitted: { groups: names, groupMetrics, isIncomplete } };
 }
 
@@ -283,7 +287,7 @@ function behaviorOfGroup(
   if (behavior === null || declared.length === 0) return behavior;
   const clients = declared.flatMap(([name, { type, ...options }]) => {
     const clientPath = [...path, key, 'clients', name];
-    const clientKind = kindOfGroup(type, clientPath, context.kinds, state.findings);
+    const clientKind = kindOfGroup(type, clientPath, context, state.findings);
     const client = clientKind && behaviorOf(state, clientKind, options, clientPath, context);
     return client === null ? [] : { ...client, name };
   });

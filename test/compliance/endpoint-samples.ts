@@ -5,19 +5,10 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
+import type { EndpointSubject } from '../../node/library/compliance/endpoint-cases.ts';
 import type { SystemProgram } from '../support/prerequisites.ts';
 
-export interface EndpointSample {
-  /** `port` is the misbehaving test server on 127.0.0.1. */
-  readonly behavior: (port: number) => object;
-  /** A metric that must be recorded against a healthy target. */
-  readonly expectedMetric: string;
-  /** Set if the type ignores what the target sends, so garbage is not a failure. */
-  readonly isConnectOnly?: boolean;
-  /** Set if the type sends only datagrams, so a missing server looks like silence instead of a refused connection. */
-  readonly isDatagram?: boolean;
-  /** Targets in addition to the test server's port. */
-  readonly targets?: readonly string[];
+export interface EndpointSample extends Omit<EndpointSubject, 'type' | 'startServer'> {
   readonly needs?: readonly SystemProgram[];
 }
 
@@ -96,6 +87,8 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
       metrics: { echo_rtt: { kind: 'trend', unit: 'ms' }, echo_lines: { kind: 'counter' } },
     }),
     expectedMetric: 'echo_rtt',
+    // A plain echo client may mistake garbage for its echo.
+    unnoticedModes: ['garbage', 'half'],
     needs: ['python3'],
   },
   sip: {

@@ -3,7 +3,7 @@
 // test/long/results/metric-sources.test.ts.
 
 import { describe, expect, it } from 'vitest';
-import type { MetricSourceData } from '../../node/results/schemas/analysis-types.ts';
+import { gapsOf, sourceCases, timesOf } from '../../node/library/compliance/source-cases.ts';
 import type { NodeSummary } from '../../node/results/schemas/summary-types.ts';
 import { beginReading } from '../../node/results/sources/shared/reading-builder.ts';
 import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
@@ -11,69 +11,26 @@ import { loadMetricSources } from '../../node/runtime/registry/metric-registry.t
 import type { Window } from '../../node/stats/stats-types.ts';
 import {
   APIS,
-  KEY,
   nerdGraphRows,
   openSourceHarness,
   pulledSources,
   RUN,
   SAMPLE_MS,
-  type SourceHarnessInit,
   sensuEvent,
+  sourceSubjectOf,
   T0_MS,
 } from '../support/results/metric-source-harness.ts';
 import { makeWindow } from '../support/results/windows.ts';
 
 const T0_S = T0_MS / 1000;
-const gapsOf = ({ missing }: MetricSourceData): string => missing.map(({ text }) => text).join('\n');
-const timesOf = ({ series }: MetricSourceData): number[] => [...new Set(series.flatMap(({ atMs }) => atMs))];
 
 describe.each(pulledSources)('the source $name', ({ name }) => {
-  it("reports the host's data in run time, also with a configured clock offset", async () => {
-    const reading = await (await openSourceHarness(name, { aheadMs: -90_000 })).pull({ clockAhead: -90_000 });
-    expect(reading.missing).toEqual([]);
-    expect(timesOf(reading)).toEqual([SAMPLE_MS]);
-    for (const { tags } of reading.series) expect(Object.values(tags)).toContain('web-1');
-  });
+  for (const each of sourceCases(sourceSubjectOf(name), name in APIS)) it(each.name, each.run);
 
-  it('reports that it has no data for another day', async () => {
-    const reading = await (await openSourceHarness(name)).pull({ clockAhead: 86_400_000 });
-    expect(reading).toMatchObject({ series: [], markers: [], missing: [{ text: 'no data for the time range of the run' }] });
-  });
-});
-
-describe.each(Object.keys(APIS))('the server of %s', (name) => {
-  it('has its clock measured', async () => {
-    const reading = await (await openSourceHarness(name, { aheadMs: 300_000 })).pull();
-    expect(timesOf(reading)).toEqual([SAMPLE_MS]);
-    expect(gapsOf(reading)).toContain('its clock is 5m ahead');
-  });
-
-  it.each<[string, Required<SourceHarnessInit>['instead'], number]>([
-    ['no response', (response) => response.destroy(), 1],
-    ['rejected (HTTP 401): bad [secret]', (response) => response.writeHead(401).end(`{"message":"bad ${KEY}"}`), 1],
-    ['rate-limited', (response) => response.writeHead(429).end(), 3],
-    ['HTTP 429', (response) => response.writeHead(429, { 'retry-after': '3600' }).end(), 1],
-    ['redirects', (response) => response.writeHead(307, { location: '/login' }).end(), 1],
-    ['the response is not a valid', (response) => response.end('<html>'), 1],
-  ])('reports the gap "%s"', async (expectedText, instead, requestCount) => {
-    const harness = await openSourceHarness(name, { instead });
-    expect(gapsOf(await harness.pull())).toContain(expectedText);
-    expect(harness.asked).toHaveLength(requestCount);
-  });
-
-  it('is retried after the time in Retry-After', async () => {
-    const harness = await openSourceHarness(name, {
-      instead: (response, count) => count === 2 && response.writeHead(429, { 'retry-after': '7' }).end(),
-    });
-    expect((await harness.pull()).missing).toEqual([]);
-    expect(harness.waitsMs).toEqual([7000]);
-  });
-
-  it('is abandoned at the deadline', async () => {
-    const harness = await openSourceHarness(name, {
-      instead: (response, count): unknown => count === 2 && response.write('[', () => harness.endTime()),
-    });
-    expect(gapsOf(await harness.pull())).toMatch(/^too slow: did not finish within 1m.*$/);
+  it('tags its series with the host', async () => {
+    const { series } = await (await openSourceHarness(name)).pull();
+    expect(series).not.toEqual([]);
+    for (const { tags } of series) expect(Object.values(tags)).toContain('web-1');
   });
 });
 

@@ -11,7 +11,9 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
+import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { createPluginProject } from '../support/plugin-project.ts';
 import { declarePrograms } from '../support/program-gate.ts';
 import { expectPassed, readSummaryText } from '../support/results/verdicts.ts';
 import { linkProgram } from '../support/shared-build.ts';
@@ -144,6 +146,27 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     target = `target=${JSON.parse(await serve(node, folder, command, 'target', '--port', '0')).url}`;
     const { thresholds } = JSON.parse((await quilt('run', 'mine.yaml', '--nodes', '2', '-e', target, '--json')).stdout) as Summary;
     expect(thresholds.map(({ state }) => state)).toEqual(['pass', 'pass', 'pass', 'pass']);
+  });
+
+  it('type-checks, tests and runs a plug-in of each kind', async () => {
+    const project = join(folder, 'plugins');
+    const graphite = await createPluginProject(project);
+    await run(process.execPath, project, process.execPath, join(rootPath, 'node_modules', 'typescript', 'bin', 'tsc'));
+    const [tests, { stdout }] = await Promise.all([
+      run(process.execPath, project, process.execPath, '--test-reporter=tap', 'plugins.test.ts'),
+      run(node, project, node, 'run.mjs'),
+    ]);
+    expect(tests.stdout).toMatch(/# pass 39\n# fail 0\n/);
+    const { exitCode, summary, stderr } = JSON.parse(stdout) as RunResult;
+    expectPassed(exitCode, stderr, stderr);
+    expect(summary?.thresholds.map(({ state }) => state)).toEqual(['pass']);
+    expect(JSON.stringify(summary?.faults)).toContain('is in maintenance mode');
+    const { lines, sawMaintenance } = graphite.close();
+    expect([sawMaintenance, readdirSync(join(project, 'site'))]).toEqual([true, []]);
+    const nodes = lines.flatMap((line) => /^tcp_connect_duration;.*node=([^; ]+)/.exec(line)?.[1] ?? []);
+    expect(new Set(nodes).size).toBe(2);
+    expect(lines.at(-1)).toBe(`exit_code ${exitCode} -1`);
+    expect(readFileSync(join(project, 'runs', 'latest', 'report.html'), 'utf8')).toContain('graphite-web-1');
   });
 
   it('serves the page', async () => {

@@ -34,10 +34,12 @@ function runCompiler(folder: string, request: CompileRequest): CompilerOutput {
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-compile-'));
   try {
     const input: CompilerInput = { ...request, folder, workFolder };
-    const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, COMPILER_COMMAND, JSON.stringify(input)]);
+    const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, COMPILER_COMMAND]);
     const child = spawnSync(command, args, {
       cwd: workFolder,
-      stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+      // The options of a plug-in may hold secrets, which must not be on a command line.
+      input: JSON.stringify(input),
+      stdio: ['pipe', 'ignore', 'pipe', 'pipe'],
       timeout: COMPILER_MS_MAX,
       killSignal: 'SIGKILL',
       maxBuffer: 4 * BUNDLE_BYTES_MAX,
@@ -56,6 +58,8 @@ function runCompiler(folder: string, request: CompileRequest): CompilerOutput {
 
 const versionOf = (paths: readonly string[]): string => paths.map((path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0).join();
 
+const CACHE_SIZE_MAX = 64;
+
 /** Successful results. The console plans a scenario after every edit, and a capacity search reads it several times. */
 const cache = new Map<string, { readonly output: CompilerOutput; readonly version: string }>();
 
@@ -68,6 +72,7 @@ export function compileModule(folder: string, request: CompileRequest): Result<C
   for (const path of output.inputs) noteInput(path);
   if (!output.result.ok)
     return fail(...output.result.problems.map((problem) => ({ ...problem, ...(problem.file && { file: join(folder, problem.file) }) })));
+  if (cache.size >= CACHE_SIZE_MAX) cache.clear();
   cache.set(key, { output, version: versionOf(output.inputs) });
   return output.result;
 }

@@ -1,7 +1,7 @@
 // The child process of compile-module.ts. It bundles a module, loads the result in an empty folder as a node would, and
 // writes what the module exports and declares.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { derivedPath, importCompiled, type ModuleKind, type ProvidedModules, positionInStack } from '../../api/user-code.ts';
@@ -14,7 +14,7 @@ import { type CompilerInput, type CompilerOutput, OUTPUT_FD } from './compile-mo
 interface KindSupport {
   readonly provided: ProvidedModules;
   /** Returns what the loaded module declares, as JSON. */
-  readonly describe: (module: Record<string, unknown>) => unknown;
+  readonly describe: (module: Record<string, unknown>, input: unknown) => unknown;
 }
 
 const SUPPORT: Readonly<Record<ModuleKind, () => Promise<KindSupport>>> = {
@@ -25,7 +25,7 @@ const SUPPORT: Readonly<Record<ModuleKind, () => Promise<KindSupport>>> = {
     const provided = { 'quilt-swarm/script': await import('../../endpoints/script/public.ts') };
     return { provided, describe: (module) => describeScript(module, declared, endpointType.metrics) };
   },
-  plugin: async () => ({ provided: {}, describe: () => null }),
+  plugin: async () => (await import('./describe-plugin.ts')).pluginSupport(),
 };
 
 /** Rejects when the module throws in a timer or a callback. */
@@ -46,7 +46,7 @@ async function load(input: CompilerInput, { code, sourceMap }: BundledSource, su
   writeFileSync(`${path}.map`, sourceMap);
   try {
     const module = await Promise.race([importCompiled(workFolder, { name }, support.provided), uncaughtError()]);
-    const description = JSON.parse(JSON.stringify(support.describe(module) ?? null));
+    const description = JSON.parse(JSON.stringify(support.describe(module, input.input) ?? null));
     return ok({ code, sourceMap, exports: Object.keys(module), description });
   } catch (error) {
     const { stack = '', code: errorCode } = error instanceof Error ? (error as NodeJS.ErrnoException) : {};
@@ -64,8 +64,8 @@ function writeOutput(output: CompilerOutput): number {
   return EXIT.pass;
 }
 
-export async function run([json = '']: readonly string[]): Promise<number> {
-  const input: CompilerInput = JSON.parse(json);
+export async function run(): Promise<number> {
+  const input: CompilerInput = JSON.parse(readFileSync(0, 'utf8'));
   const support = await SUPPORT[input.kind]();
   const bundled = await bundleSource(input.folder, input.specifier, support.provided);
   if (!bundled.ok) return writeOutput({ result: bundled, inputs: [] });

@@ -20,6 +20,7 @@ import { createMessageCodec } from '../../core/codec/message-codec.ts';
 import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
+import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import type { MachinePrice } from '../../results/aggregate/spending.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
 import type { RuntimeMeshHandlers, SpawnWorker } from '../../runtime/dependencies.ts';
@@ -119,7 +120,7 @@ function nextIncarnation(folder: string): number {
 async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise<Capabilities> {
   const memoryMb = Math.round(totalmem() / BYTES_PER_MB);
   if (role !== 'load') return { types: [], cores: 0, memoryMb, capacityMillicores: 0, labels };
-  return { types: await endpointTypeNames(), cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
+  return { types: [...(await endpointTypeNames()), PLUGIN_TYPE], cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
 }
 
 /** Buffers mesh events until the node exists. Only connections occur in that time. */

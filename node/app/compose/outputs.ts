@@ -6,6 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { Option } from 'commander';
 import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
+import { isPluginName } from '../../api/plugin-names.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
@@ -16,9 +17,11 @@ import type { OpenNodeOutput, OutputType, SummaryOutput } from '../../results/ou
 import { prometheusRemoteWrite } from '../../results/outputs/prometheus-rw.ts';
 import { openRowFile, type RowFile } from '../../results/outputs/row-file.ts';
 import { startScrapeServer } from '../../results/outputs/scrape.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { listenArgument } from '../finish.ts';
 import { outFlagPaths, outputPathProblems } from '../output-paths.ts';
+import type { OutputProcess, OutputStart } from '../plugins/output-process.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 
 /** To add an output, add a row here and a module in node/results/outputs. */
@@ -43,7 +46,7 @@ const OUTPUT_DESCRIPTIONS = Object.entries(OUTPUTS)
   .join(', ');
 
 export const outputOptions = (): readonly Option[] => [
-  new Option('--out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}; repeatable`)
+  new Option('--out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}, or a plug-in; repeatable`)
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], ''),
   new Option(
@@ -69,6 +72,27 @@ function parseOut(text: string): Result<NamedOutput> {
     return fail({ code: 'QUILT_OUT', message: `--out ${name} needs a destination`, hint: `--out ${name}=..., ${type.about}` });
   return ok({ name, argument: text.slice(separatorIndex + 1), type });
 }
+
+/** Returns the plug-in that an `--out` names, or null. Its argument is optional. */
+function pluginOfOut(text: string): OutputStart | null {
+  const [specifier = '', ...rest] = text.split('=');
+  if (Object.hasOwn(OUTPUTS, specifier) || !isPluginName(specifier, '.')) return null;
+  return { specifier, argument: rest.join('='), takenNames: Object.keys(OUTPUTS) };
+}
+
+/** The output plug-ins that this process has started. */
+const pluginOutputs: OutputProcess[] = [];
+
+async function openPluginOutput(start: OutputStart): Promise<Result<RowFile>> {
+  const started = await (await import('../plugins/output-process.ts')).startOutputProcess(start);
+  if (!started.ok) return started;
+  pluginOutputs.push(started.value);
+  return ok(started.value.rows);
+}
+
+/** Waits until the plug-ins have received the last samples and the summary. */
+export const finishPluginOutputs = (summary: Summary | null): Promise<unknown> =>
+  Promise.all(pluginOutputs.splice(0).map((output) => output.finish(summary)));
 
 const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
 
@@ -100,6 +124,11 @@ export async function openOutputs(
     else problems.push(...result.problems);
   };
   for (const text of out) {
+    const plugin = pluginOfOut(text);
+    if (plugin !== null) {
+      collect(keepsRun ? await openPluginOutput(plugin) : fail(needsRunFolderProblem(plugin.specifier)), run);
+      continue;
+    }
     const parsed = parseOut(text);
     if (!parsed.ok) {
       problems.push(...parsed.problems);

@@ -3,13 +3,14 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { out, print } from '../../adapters/terminal.ts';
+import type { FaultRegistry } from '../../faults/fault.ts';
 import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
-import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { inspectHost } from '../faults/host-faults.ts';
 import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
 import { finish, finishWithProblems } from '../finish.ts';
+import { loadScoutFaultTypes } from '../plugins/scout-plugins.ts';
 
 interface FaultFinding {
   readonly type: string;
@@ -49,10 +50,10 @@ async function checkMeters(file: ScoutFile) {
   return { meters, errors, seriesCount: series.length };
 }
 
-async function checkFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
+async function checkFaults(types: FaultRegistry, allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
   const host = inspectHost();
   const findings: FaultFinding[] = [];
-  for (const each of (await loadFaultTypes()).values()) {
+  for (const each of types.values()) {
     if (each.actor !== 'scout') continue;
     const { type, summary, options, example } = each;
     const lacks = process.platform === 'linux' ? await each.missingPrerequisite(host, options.parse(example)) : 'needs Linux';
@@ -67,9 +68,11 @@ const printRow = (state: string, name: string, detail: string): void => print(`$
 export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
   const host = readScoutHost(path);
   if (!host.ok) return finishWithProblems(host.problems);
+  const types = await loadScoutFaultTypes(host.value, path);
+  if (!types.ok) return finishWithProblems(types.problems);
   const { labels, allow } = host.value;
   const { meters, errors, seriesCount } = await checkMeters(host.value);
-  const faults = await checkFaults(path === undefined ? null : allow.faults);
+  const faults = await checkFaults(types.value, path === undefined ? null : allow.faults);
   const unsupportedFaults = faults
     .filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null)
     .map(({ type }) => type);

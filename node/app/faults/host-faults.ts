@@ -21,8 +21,8 @@ export function journalFolder(): string {
   return environmentVariable('QUILT_JOURNAL') ?? join(state ?? '/var/lib/quilt-swarm', 'faults');
 }
 
-export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder()): FaultExecutor =>
-  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes: loadFaultTypes });
+export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder(), loadTypes = loadFaultTypes): FaultExecutor =>
+  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes });
 
 /** Also reverts faults that are still active. */
 export const healHost = (folder = journalFolder(), onWait?: OnShutdownWait): Promise<Result<LeftoverFault[]>> =>

@@ -2,7 +2,7 @@
 // anything starts. The scouts join before the run is submitted, regardless of the scenario, so that its first second is
 // measured too.
 
-import { parse } from 'node:path';
+import { dirname, parse, resolve } from 'node:path';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
@@ -35,6 +35,8 @@ function filesOf({ processes, watch, allow }: ScoutFile): string[] {
     ...commands.flatMap((command) => (command?.[0]?.includes('/') ? command[0] : [])),
   ];
 }
+
+const pluginPathsOf = ({ path, file }: KnownHost): string[] => file.plugins.map((plugin) => resolve(dirname(path), plugin));
 
 /** Several scouts on one machine are named after their files, unless a file sets the host label. */
 function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
@@ -85,7 +87,7 @@ export async function resolveLocalScouts(
 ): Promise<Result<KnownHost[]>> {
   const hosts = readLocalHosts(scout);
   if (!hosts.ok) return hosts;
-  for (const input of hosts.value.flatMap((host) => [host.path, ...filesOf(host.file)])) noteInput(input);
+  for (const input of hosts.value.flatMap((host) => [host.path, ...filesOf(host.file), ...pluginPathsOf(host)])) noteInput(input);
   if (timetable === undefined) return hosts;
   const { problems: planProblems } = await planFaults(
     timetable,

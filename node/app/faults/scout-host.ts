@@ -72,5 +72,6 @@ export const scoutHostLines = (file: ScoutFile): string[] => [
   ...row('processes', Object.keys(file.processes)),
   ...row('exporters', Object.keys(file.watch.exporters)),
   ...row('logs', Object.keys(file.watch.logs)),
+  ...row('plug-ins', file.plugins),
   ...allowedLines(file),
 ];

@@ -13,7 +13,7 @@ import type { Hook, PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
 import { isClient } from '../../protocols/clients/types.ts';
-import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { loadWorkerTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { closeParts } from '../../runtime/worker/group.ts';
 import { HookRun } from '../../runtime/worker/hooks.ts';
 import type { ToWorker } from '../../runtime/worker/protocol.ts';
@@ -50,7 +50,7 @@ const GRACE_MS = 5000;
 export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
   const { setup, timers, log, redactor, interruption, runs } = init;
   const statistics = createStatistics();
-  const plainTypes = await loadEndpointTypes();
+  const plainTypes = await loadWorkerTypes();
   const types = new Map([...plainTypes].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
   const ready = await setUpWorker(setup, { types, statistics, redactor, clock: timers, wallNowMs, health, onGeneratorError: () => {} });

@@ -4,7 +4,7 @@
 
 import { parseEnv } from 'node:util';
 import { InvalidArgumentError, Option } from 'commander';
-import { environmentVariable, scenarioVariables } from '../../adapters/environment.ts';
+import { environmentVariable, SCENARIO_VARIABLE_PREFIX, scenarioVariables } from '../../adapters/environment.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -26,6 +26,9 @@ const FILE_BYTES_MAX = 1024 * 1024;
 
 function variableArgument(text: string, previous: StringRecord = {}): StringRecord {
   if (!/^[A-Za-z_][\w-]*$/.test(text)) return nameValue(text, previous);
+  const unprefixed = text.slice(SCENARIO_VARIABLE_PREFIX.length);
+  const taken = text.startsWith(SCENARIO_VARIABLE_PREFIX) ? scenarioVariables()[unprefixed] : undefined;
+  if (taken !== undefined) return { ...previous, [unprefixed]: taken };
   const upperCase = text.replace(/(?<=[a-z\d])(?=[A-Z])|-/g, '_').toUpperCase();
   const value = environmentVariable(text) ?? environmentVariable(upperCase);
   if (value === undefined) throw new InvalidArgumentError(`Expected NAME=VALUE, or set the environment variable ${upperCase}.`);

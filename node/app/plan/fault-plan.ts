@@ -8,7 +8,8 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { FaultRegistry, FaultScope, HostFaultType } from '../../faults/fault.ts';
-import { policyViolationOf } from '../../faults/scout/fault-policy.ts';
+import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
+import { policyViolationOf, unknownTypeMessage } from '../../faults/scout/fault-policy.ts';
 import { processTargetOf } from '../../faults/scout/fault-targets.ts';
 import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
@@ -102,9 +103,9 @@ function overlappingFaults(fault: PlannedFault, allFaults: readonly PlannedFault
 }
 
 function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
-  const type = types.get(fault.type);
+  const type = types.get(fault.type) ?? uninspectedFaultType(fault.type);
   const row = { ...fault, earliestMs: earliestMsOf(fault, allFaults) ?? 0 };
-  if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
+  if (type.actor !== 'scout') return { ...row, reach: null, hosts: [] };
   const longestVariant = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
   const reach = type.scope(type.options.parse(fault.options));
   const verdictOf = (host: KnownHost): HostFaultVerdict => {
@@ -113,6 +114,7 @@ function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: r
     const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
     const ambiguity = localAmbiguityOf(host, type, reach);
     const refusal =
+      (types.has(fault.type) || host.file.plugins.length > 0 ? null : unknownTypeMessage(fault.type)) ??
       policyViolationOf(host.file, longestVariant, type) ??
       (host.isHere === 'maybe' ? null : ambiguity) ??
       (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);

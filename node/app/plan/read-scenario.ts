@@ -20,7 +20,7 @@ import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { encodingGuessNote } from '../../scenario/data/read-table.ts';
-import { type Builder, derivedFilesOf } from '../../scenario/derived-files.ts';
+import { type Builder, derivedFilesOf, NO_DERIVED_FILES } from '../../scenario/derived-files.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenario/endpoint-kind.ts';
 import { isK6Script } from '../../scenario/import/other-tools.ts';
 import { parseScenario } from '../../scenario/parse.ts';
@@ -28,6 +28,7 @@ import { isAddress, type QuickInit, quickRun } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
 import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
+import { pluginKindOf } from '../../scenario/validate/plugins.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
@@ -98,12 +99,12 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
   };
 }
 
-export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, isUnpacked }) => {
+export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, isUnpacked, mayRunCode = true }) => {
   // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
   const files = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
   const builder = folder === null || isUnpacked ? undefined : builderIn(folder, extrasFolder);
-  const derived = derivedFilesOf(files, builder);
+  const derived = mayRunCode ? derivedFilesOf(files, builder) : NO_DERIVED_FILES;
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
   let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
   if (!parsed.ok && parsed.problems.some(({ code }) => code === UNKNOWN_TYPE)) {
@@ -113,7 +114,8 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
   if (!parsed.ok) return parsed;
   const { groups } = parsed.value;
   const used = new Set(groups.flatMap(({ type, clients = [] }) => [type, ...clients.map((client) => client.type)]));
-  const types = endpointTypes
+  const plugins = [...new Set(groups.filter(({ isPlugin }) => isPlugin).map(({ type }) => type))].map(pluginKindOf);
+  const types = [...endpointTypes, ...plugins]
     .filter(({ type }) => used.has(type))
     .map(({ type, metrics, metricsOf }) => {
       const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);

@@ -2,10 +2,14 @@
 // that read the run's windows, those that the flags name, and the readings cached in the run folder. It also implements
 // `doctor --source`.
 
+import { dirname } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
+import type { MetricSourcePlugin } from '../../api/plugin.ts';
+import { pluginProblem } from '../../api/plugin-exports.ts';
+import { isPluginName } from '../../api/plugin-names.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -22,11 +26,13 @@ import {
 import { gapOf } from '../../results/sources/shared/reading-builder.ts';
 import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/sources/shared/saved-readings.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/sources/shared/source-config.ts';
+import { sourceOfPlugin } from '../../results/sources/shared/source-plugin.ts';
 import { loadMetricSources } from '../../runtime/registry/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { formatClock } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { SourceFlags } from '../options/source-flags.ts';
+import { importPlugin } from '../plugins/import-plugin.ts';
 import { isNotEvaluatedMessage } from './rebuild-report.ts';
 import { windowReadings } from './window-readings.ts';
 
@@ -68,8 +74,29 @@ async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
 async function resolveSources({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {
   const listed = sources === undefined ? ok([]) : await readEntries(sources);
   if (!listed.ok) return listed;
-  const known = (await loadMetricSources()).filter((each) => each.kind === 'pulled');
-  return chooseSources([...listed.value, ...source.map(entryOfFlag)], known, components.env);
+  const builtIn = await loadMetricSources();
+  const known = builtIn.filter((each) => each.kind === 'pulled');
+  const builtInNames = builtIn.map(({ name }) => name);
+  const named = [
+    ...listed.value.map((entry) => ({ entry, folder: dirname(sources ?? '') })),
+    ...source.map((text) => ({ entry: entryOfFlag(text), folder: '.' })),
+  ];
+  const entries: SourceEntry[] = [];
+  const loaded = new Set<MetricSourcePlugin>();
+  for (const { entry, folder } of named) {
+    if (builtInNames.includes(entry.source) || !isPluginName(entry.source, folder)) {
+      entries.push(entry);
+      continue;
+    }
+    const plugin = await importPlugin(entry.source, folder, 'metricSource', builtInNames);
+    if (!plugin.ok) return plugin;
+    const { name } = plugin.value;
+    if ([...loaded].some((other) => other !== plugin.value && other.name === name))
+      return fail(pluginProblem(`two metric sources are named ${name}`, 'rename one of the plug-ins'));
+    loaded.add(plugin.value);
+    entries.push({ ...entry, source: name });
+  }
+  return chooseSources(entries, [...known, ...[...loaded].map(sourceOfPlugin)], components.env);
 }
 
 async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<MetricSourceData> {

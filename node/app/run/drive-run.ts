@@ -17,7 +17,7 @@ import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { summaryOutputs } from '../compose/outputs.ts';
+import { finishPluginOutputs, summaryOutputs } from '../compose/outputs.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
 import { finish } from '../finish.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
@@ -143,6 +143,7 @@ export async function driveRun(
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
     if (summary !== null) writeSummaryOutputs(summary, flags);
+    await finishPluginOutputs(summary);
   };
   // Start terminating billed instances first, and print the result without waiting for that.
   await Promise.all([managed?.end({ phase: node.status().phase, interrupts: runStopper?.count() ?? 0 }), printResult()]);

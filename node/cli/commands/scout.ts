@@ -85,6 +85,12 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   if (!(await healBeforeJoining(flags.journal))) return;
   const host = readScoutHost(flags.allow, flags.label);
   if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
+  // Without plug-ins, a scout loads no fault type until it needs one.
+  const types =
+    host.value.plugins.length === 0
+      ? null
+      : await (await import('../../app/plugins/scout-plugins.ts')).loadScoutFaultTypes(host.value, flags.allow);
+  if (types?.ok === false) return finishWithProblems(types.problems);
   const outputs = await openOutputs(flags, { keepsRun: false });
   unsetHeaderVariables();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
@@ -94,7 +100,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   for (const line of scoutHostLines(file)) err(line);
   const meters = openHostMeters({ file, labels: file.labels, reportError: err });
   let isStuck = false;
-  const executor = withLogging(openHostFaultExecutor(file, flags.journal), () => {
+  const executor = withLogging(openHostFaultExecutor(file, flags.journal, types ? async () => types.value : undefined), () => {
     isStuck = true;
   });
   err(`joining swarm ${swarmId}; data in ${dataFolder}`);

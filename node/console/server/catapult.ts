@@ -114,7 +114,8 @@ function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartReques
 
 /**
  * Plans the text in the editor. A reader's editor has the masked text, so the saved one is planned in its place. Any other
- * text of a reader is planned without the folder's files and variables, which its problems could quote.
+ * text of a reader is planned without the folder's files and variables, which its problems could quote. A reader's
+ * request never runs a script or a plug-in.
  */
 async function planEditorText(root: string, files: ScenarioFolder, input: PlanInput, isOperator: boolean): Promise<PlanView> {
   const { path, variables, nodes, machines, total } = input;
@@ -128,7 +129,7 @@ async function planEditorText(root: string, files: ScenarioFolder, input: PlanIn
   const { values, secrets, commandOf } = resolved.value;
   const command = commandOf(['plan', path, ...placementArgs, ...totalLoadArgs(total), ...variableArgs(variables)]);
   const folder = scenarioPath === null ? null : dirname(scenarioPath);
-  const parsed = await readScenario({ text, file: path, folder, variables: values });
+  const parsed = await readScenario({ text, file: path, folder, variables: values, mayRunCode: isOperator });
   const declared = { ...declaredVariables(maskScenario(text)), secretVariables: [...findSecretsInText(text, {}).variables] };
   if (!parsed.ok)
     return { ok: false, problems: parsed.problems.map(problemView).map(dropPositionBeyond(input.text)), command, ...declared };

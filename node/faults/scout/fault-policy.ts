@@ -15,8 +15,11 @@ const deniedMessage = (what: string, key: keyof Allow): string => `scout.yaml do
 const deniedAllMessage = (key: 'ports' | 'peers'): string =>
   `scout.yaml does not allow all ${key}: list specific ones in the fault, or set allow.${key} to all`;
 
+export const unknownTypeMessage = (type: string): string =>
+  `this scout does not support the fault ${type}: add its plug-in to plugins in scout.yaml, or install the same version of quilt-swarm as on the swarm`;
+
 /** Returns why the fault is denied, with a hint, or null if it is allowed. */
-export function policyViolationOf(file: ScoutFile, fault: Fault, type: FaultType): string | null {
+export function policyViolationOf(file: ScoutFile, fault: Pick<Fault, 'options' | 'forMs'>, type: FaultType): string | null {
   const { allow } = file;
   if (type.actor !== 'scout') return `${type.type} is not a fault that scouts apply`;
   if (allow.faults.length === 0) return `this scout only monitors: start it with --allow scout.yaml, and add ${type.type} to allow.faults`;

@@ -10,7 +10,7 @@ import type { Fault } from '../../plan/fault-types.ts';
 import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
 import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import { faultConflict, otherRunConflict } from './admission.ts';
-import { policyViolationOf } from './fault-policy.ts';
+import { policyViolationOf, unknownTypeMessage } from './fault-policy.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
 import { type Keeper, startKeeper } from './keeper.ts';
@@ -152,8 +152,7 @@ class ScoutExecutor implements FaultExecutor {
   async #authorize(fault: Fault, { runId }: PeerContext): Promise<AllowedFault> {
     const { file, journal, loadTypes } = this.#init;
     const type = (await loadTypes()).get(fault.type);
-    if (type === undefined)
-      throw new Error(`this scout does not support the fault ${fault.type}: install the same version of quilt-swarm as on the swarm`);
+    if (type === undefined) throw new Error(unknownTypeMessage(fault.type));
     throwIfRejected(policyViolationOf(file, fault, type));
     assert(type.actor === 'scout', 'faults of other actors were rejected above');
     throwIfRejected(process.platform === 'linux' ? otherRunConflict(journal.records(), runId) : 'faults on a host need Linux');

@@ -119,6 +119,12 @@ const fileSchema = z.strictObject({
   labels: labelsSchema,
   processes: namedMapOf(processSchema),
   watch: orEmpty(watchSchema),
+  /** The paths, relative to this file, or the package names of fault plug-ins. A scout loads no other code. */
+  plugins: z
+    .array(z.string().min(1))
+    .max(NAMES_MAX)
+    .nullish()
+    .transform((input) => input ?? []),
   allow: orEmpty(allowSchema),
 });
 
@@ -152,8 +158,10 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
   const duplicates: ScenarioFinding[] = [];
   const value = withSchemaKeys(fileSchema, root, [], duplicates);
   const parsed = fileSchema.safeParse(value ?? {});
+  // The names of plug-ins are known only once they are loaded.
+  const knownTypes = parsed.data?.plugins.length ? undefined : types;
   const findings = parsed.success
-    ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
+    ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', knownTypes)]
     : findingsOf(parsed.error.issues, fileSchema, value, []);
   const located = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
     const writtenPath = pathAsWritten(root, found);

@@ -11,6 +11,8 @@ export interface RowFile {
   readonly name: string;
   readonly path: string;
   readonly fd: number;
+  /** Set if another process reads the rows as they are written, so that they must not wait in a buffer. */
+  readonly isFollowed?: boolean;
 }
 
 export interface RowWriter {

@@ -3,6 +3,7 @@
 
 import type { EndpointType } from '../../api/endpoint.ts';
 import { builtTypeNames, filesOf, load, type ScannedModule, scan } from '../../api/registry-scan.ts';
+import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 
 /** Sorted by type. */
@@ -26,6 +27,14 @@ export async function loadNamedEndpointTypes(names: readonly string[]): Promise<
   const files = filesOf('endpoints').filter((file) => names.includes(typeOfFile(file)));
   const types = endpointTypesOf(await Promise.all(files.map(async (file) => ({ file, module: await load('endpoints', file) }))));
   return names.every((name) => types.has(name)) ? types : loadEndpointTypes();
+}
+
+/** Loads the types that a worker needs. Any name that is not built in is a plug-in, as the node has validated. */
+export async function loadWorkerTypes(names?: readonly string[]): Promise<EndpointRegistry> {
+  const builtIn = filesOf('endpoints').map(typeOfFile);
+  const types = await (names === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(names.filter((name) => builtIn.includes(name))));
+  if (names?.every((name) => types.has(name))) return types;
+  return new Map([...types, [PLUGIN_TYPE, (await import('./plugin-host.ts')).pluginHost as EndpointType]]);
 }
 
 /** Returns the types that a scenario's text mentions. A type that comes from a variable may be missed. */

@@ -27,7 +27,7 @@ export const COMPLETE_MS_MAX = 60_000;
 
 export class OutputFiles {
   readonly #init: OutputFilesInit;
-  readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput }[];
+  readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput; readonly isFollowed?: boolean }[];
   readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
   /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
@@ -38,7 +38,7 @@ export class OutputFiles {
     this.#init = init;
     this.#files = init.files.map((file) => {
       const writer = createRowWriter(file, init.note);
-      return { writer, output: init.types[file.name]!.start(writer.add) };
+      return { writer, output: init.types[file.name]!.start(writer.add), isFollowed: file.isFollowed };
     });
   }
 
@@ -59,7 +59,10 @@ export class OutputFiles {
       startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };
-    for (const { output } of this.#files) output(outputWindow);
+    for (const { output, writer, isFollowed } of this.#files) {
+      output(outputWindow);
+      if (isFollowed) writer.flush();
+    }
   }
 
   /** Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX. */

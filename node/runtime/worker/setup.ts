@@ -11,7 +11,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { withholdFromPrograms } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
-import type { ValidGroup, ValidScenario } from '../../plan/scenario-types.ts';
+import { runnerTypeOf, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { createTagRedactor } from '../../stats/redact-tags.ts';
 import { createStatistics, type Statistics } from '../../stats/stats.ts';
@@ -89,7 +89,7 @@ export async function setUpWorker(
     onGeneratorError,
   });
   for (const group of parsed.value.groups) {
-    const type = dependencies.types.get(group.type);
+    const type = dependencies.types.get(runnerTypeOf(group));
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
     try {
       groups.push(await prepareGroup(initOf(group, type)));

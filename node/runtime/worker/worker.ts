@@ -4,7 +4,7 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { loadEndpointTypes, loadNamedEndpointTypes } from '../registry/endpoint-registry.ts';
+import { loadWorkerTypes } from '../registry/endpoint-registry.ts';
 import { MEMORY_VARIABLE, problemText, watchUserCode } from './code-watchdog.ts';
 import { createWorkerHost } from './host.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
@@ -29,7 +29,7 @@ const host = createWorkerHost({
   wallNowMs,
   nowMs: monotonicNowMs,
   send,
-  loadTypes: (names) => (names === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(names)),
+  loadTypes: loadWorkerTypes,
   onExit: () => process.exit(0),
 });
 

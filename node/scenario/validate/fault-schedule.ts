@@ -1,6 +1,7 @@
 // Validates `faults:`, `steady:`, `stopConditions:` and `scouts:` and builds the fault schedule: when each fault is due,
 // whether it fits within the load, and the limits of a search. Each single fault is validated in fault.ts.
 
+import type { DerivedFiles } from '../../api/user-code.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { suggestion } from '../../base/suggest.ts';
 import { kindOf } from '../../base/yaml/schema-problems.ts';
@@ -26,6 +27,7 @@ import { checkConditions, type ScenarioMetrics } from './thresholds.ts';
 
 export interface FaultScheduleCheckContext {
   readonly types: FaultRegistry;
+  readonly derived: DerivedFiles;
   readonly metrics: ScenarioMetrics;
   /** Null if a group is invalid. */
   readonly loadMs: number | null;
@@ -77,7 +79,7 @@ export function checkFaultSchedule(
   rawFaults: readonly RawFault[],
   context: FaultScheduleCheckContext,
 ): FaultSchedule | null {
-  const { types, metrics } = context;
+  const { types, derived, metrics } = context;
   const groups = metrics.isIncomplete
     ? null
     : metrics.groupMetrics.map(({ group, type, clientFaults = [] }) => ({ name: group, type, clientFaults }));
@@ -88,7 +90,7 @@ export function checkFaultSchedule(
   const paths = new Map<PlannedFault, KeyPath>();
   for (const rawFault of rawFaults) {
     const { name, path, written } = rawFault;
-    const fault = checkFault(validation, name, written, path, { types, groups });
+    const fault = checkFault(validation, name, written, path, { types, derived, groups });
     const when = timeOf(validation, rawFault, rawFaults, metrics);
     const search = searchOf(validation, rawFault, fault);
     const recoverMsMax = checkValue(validation, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);

@@ -2,18 +2,24 @@
 // console all use this code, so they accept the same input and report the same errors. The start time is validated in
 // fault-schedule.ts.
 
+import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { nearest } from '../../base/suggest.ts';
 import { pathAsWritten, withStandardKeys } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
+import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
 import { affectedGroups, type FaultableGroup } from '../../plan/client-fault.ts';
 import type { Fault, FaultActor, HostPick } from '../../plan/fault-types.ts';
 import { faultFields } from '../schema.ts';
+import { addProblems } from './groups.ts';
+import { askPlugin, namesPlugin, type PluginAnswers } from './plugins.ts';
 import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './schema.ts';
 
 export interface FaultCheckContext {
   readonly types: FaultRegistry;
+  /** If omitted, a fault cannot name a plug-in. */
+  readonly derived?: DerivedFiles;
   /** The scenario's groups, or null if some are unknown. */
   readonly groups: readonly FaultableGroup[] | null;
 }
@@ -57,9 +63,11 @@ export function checkFault(
   const forMs = checkValue(validation, faultFields.for, raw.for, [...path, 'for']);
   const where = checkValue(validation, faultFields.where, raw.where, [...path, 'where']);
   const pick = checkValue(validation, faultFields.pick, raw.pick, [...path, 'pick']);
-  const type = typeOf(validation, raw, path, context.types);
+  const plugins = pluginTypesOf(validation, raw, path, context);
+  const type = plugins && typeOf(validation, raw, path, new Map([...context.types, ...plugins]));
   const options = type && optionsOf(validation, type, raw[type.type], [...path, type.type], context.groups);
   if (type === null || options === null) return null;
+  const plugin = plugins?.get(type.type)?.plugin;
   const isInstantaneous = type.isInstantaneous?.(options.output) === true;
   if (isInstantaneous && raw.for !== undefined)
     reportFaultError(validation, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
@@ -74,14 +82,39 @@ export function checkFault(
   const defaults = ACTOR_DEFAULTS[type.actor];
   return {
     name,
-    type: type.type,
-    options: options.input,
+    type: plugin?.type ?? type.type,
+    options: plugin === undefined ? options.input : plugin.input,
     text: type.describe(options.output),
     actor: defaults.actor,
     where: ownSelectors ?? [where ?? {}].flat(),
     pick: ownSelectors === undefined ? (pick ?? defaults.pick) : PICK_ALL,
     forMs: forMs ?? 0,
   };
+}
+
+/** Stands for a plug-in under its path or package name. The plug-in has already validated and described the options. */
+const describedType = (specifier: string, plugin: PluginAnswers['faultType']) =>
+  ({
+    ...uninspectedFaultType(specifier),
+    describe: () => plugin.text,
+    plugin,
+  }) as const;
+
+/** Returns the types of the plug-ins that the fault's keys name, or null after adding findings. */
+function pluginTypesOf(validation: ValidationContext, raw: Mapping, path: KeyPath, { types, derived }: FaultCheckContext) {
+  const plugins = new Map<string, ReturnType<typeof describedType>>();
+  const keys = Object.keys(raw).filter((key) => !Object.hasOwn(faultFields, key));
+  // Next to a built-in type, any other key is a mistake, even if a package has that name.
+  if (derived === undefined || keys.some((key) => types.has(key))) return plugins;
+  for (const key of keys.filter((each) => namesPlugin(each, derived))) {
+    const answer = askPlugin(derived, key, 'faultType', raw[key] ?? {});
+    if (!answer.ok) {
+      addProblems(answer.problems, [...path, key], validation.findings);
+      return null;
+    }
+    plugins.set(key, describedType(key, answer.value));
+  }
+  return plugins;
 }
 
 const typesHint = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;

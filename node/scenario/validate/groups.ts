@@ -9,7 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
-import { type ClientFaultKind, type DataTable, type MeetingCall, meetingCalls, type ValidGroup } from '../../plan/scenario-types.ts';
+import { type ClientFaultKind, type DataTable, type MeetingCall, meetingCalls, type PluginBehavior, type ValidGroup } from '../../plan/scenario-types.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
@@ -17,6 +17,7 @@ import type { EndpointKind } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
+import { namesPlugin, pluginKindOf } from './plugins.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 
@@ -47,19 +48,20 @@ export interface ParsedBehavior {
 export function kindOfGroup(
   type: unknown,
   path: readonly PropertyKey[],
-  kinds: readonly EndpointKind[],
+  { kinds, derived }: Pick<GroupCheckContext, 'kinds' | 'derived'>,
   findings: ScenarioFinding[],
 ): EndpointKind | null {
   if (typeof type !== 'string') return null;
   const kind = kinds.find((known) => known.type === type);
   if (kind !== undefined) return kind;
+  if (namesPlugin(type, derived)) return pluginKindOf(type);
   const known = kinds.map((candidate) => candidate.type);
   findings.push({
     path: [...path, 'type'],
     part: 'value',
     code: UNKNOWN_TYPE,
     message: `unknown endpoint type ${type}`,
-    hint: suggestion(type, known),
+    hint: /\.[cm]?[jt]s$/.test(type) ? `for a plug-in, write ./${type}` : suggestion(type, known),
   });
   return null;
 }
@@ -137,8 +139,8 @@ export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavio
   ...clients.flatMap(metricsOfBehavior),
 ];
 
-export const clientFaultsOf = ({ kind, clients = [] }: ParsedBehavior): readonly ClientFaultKind[] => [
-  ...new Set([...(kind.clientFaults ?? []), ...clients.flatMap(clientFaultsOf)]),
+export const clientFaultsOf = ({ kind, options, clients = [] }: ParsedBehavior): readonly ClientFaultKind[] => [
+  ...new Set([...((kind.isPlugin ? (options as PluginBehavior) : kind).clientFaults ?? []), ...clients.flatMap(clientFaultsOf)]),
 ];
 
 /** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
@@ -165,6 +167,7 @@ export function checkGroup(
     name,
     index,
     type: raw.type,
+    ...(behavior.kind.isPlugin && { isPlugin: true }),
     description: raw.description,
     behavior: behavior.options,
     ...(behavior.clients && { clients: behavior.clients.map(({ name, kind, options }) => ({ name, type: kind.type, behavior: options })) }),

@@ -2,31 +2,22 @@
 // may be skewed. They validate requests against the published documentation: Prometheus's "HTTP API"; Sensu Go's
 // "core/v2/events" and "API: pagination"; New Relic's "NerdGraph tutorial: NRQL" and "Query your change tracking data".
 
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { type PullComponents, pullSource } from '../../../node/results/sources/shared/pull.ts';
-import { chooseSources, type SourceEntry } from '../../../node/results/sources/shared/source-config.ts';
+import {
+  KEY,
+  type RecordedSourceRequest,
+  type SourceHarnessInit,
+  type SourceSubject,
+  startSourceHarness,
+} from '../../../node/library/compliance/source-harness.ts';
 import { loadMetricSources } from '../../../node/runtime/registry/metric-registry.ts';
 
-export const T0_MS = Date.UTC(2026, 0, 31, 12);
-export const RUN = { fromMs: T0_MS, toMs: T0_MS + 60_000 };
-export const SAMPLE_MS = 20_000;
-export const KEY = 'key-of-the-lab';
-const NOW_MS = T0_MS + 3_600_500;
+export { KEY, RUN, SAMPLE_MS, T0_MS } from '../../../node/library/compliance/source-harness.ts';
 
 export const pulledSources = (await loadMetricSources()).filter((source) => source.kind === 'pulled');
-
-export interface RecordedSourceRequest {
-  readonly url: URL;
-  readonly headers: IncomingMessage['headers'];
-  readonly body: string;
-}
 
 /** Returns the response body, or null for a request that violates the documentation. `atS` is the time of the sample. */
 type Api = (recorded: RecordedSourceRequest, atS: number, nowS: number) => unknown;
@@ -89,53 +80,24 @@ export function scratchFolder(): string {
   return folder;
 }
 
-export interface SourceHarnessInit {
-  readonly aheadMs?: number;
-  /** Intercepts a request. The mock responds only if this returns false. `count` starts at 1. */
-  readonly instead?: (response: ServerResponse, count: number, recorded: RecordedSourceRequest) => unknown;
+function atopLog(sampleMs: number): string {
+  const log = join(scratchFolder(), 'atop.txt');
+  writeFileSync(log, atopText(sampleMs / 1000));
+  return log;
 }
 
-/** Starts a mock source. Retry delays elapse immediately, and the deadline expires when `endTime` is called. */
-export async function openSourceHarness(name: string, { aheadMs = 0, instead = () => false }: SourceHarnessInit = {}) {
-  const atS = (T0_MS + SAMPLE_MS + aheadMs) / 1000;
-  const recorded: RecordedSourceRequest[] = [];
-  const server = createServer(async (request, response) => {
-    const incoming = { url: new URL(request.url!, origin), headers: request.headers, body: await text(request) };
-    response.setHeader('date', new Date(NOW_MS + aheadMs).toUTCString());
-    if (instead(response, recorded.push(incoming), incoming) !== false) return;
-    const json = APIS[name]!(incoming, atS, (NOW_MS + aheadMs) / 1000);
-    response.writeHead(json === null ? 400 : 200).end(JSON.stringify(json));
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  onTestFinished(() => server.close().closeAllConnections());
-  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const log = join(scratchFolder(), 'atop.txt');
-  writeFileSync(log, atopText(atS));
-  const from = { atop: log, newrelic: '42' }[name] ?? origin;
-  const variables: Record<string, string> = {
-    PROMETHEUS_TOKEN: KEY,
-    SENSU_API_KEY: KEY,
-    NEW_RELIC_API_KEY: KEY,
-    NEW_RELIC_NERDGRAPH_URL: `${origin}/graphql`,
+export function sourceSubjectOf(name: string): SourceSubject {
+  const api = APIS[name];
+  return {
+    source: pulledSources.find((source) => source.name === name)!,
+    respond: api && ((request, sampleMs, nowMs) => api(request, sampleMs / 1000, nowMs / 1000)),
+    from: (origin, sampleMs) => (name === 'atop' ? atopLog(sampleMs) : name === 'newrelic' ? '42' : origin),
+    env: (origin) => ({ NEW_RELIC_NERDGRAPH_URL: `${origin}/graphql` }),
   };
-  const waitsMs: number[] = [];
-  let deadline = (): void => {};
-  const components: PullComponents = {
-    env: (variable) => variables[variable],
-    wallNowMs: () => NOW_MS,
-    after(ms, callback) {
-      if (ms >= 60_000) deadline = callback;
-      else {
-        waitsMs.push(ms);
-        callback();
-      }
-      return () => {};
-    },
-  };
-  const pull = (entry: Partial<SourceEntry> = {}, run = RUN) => {
-    const chosen = chooseSources([{ source: name, from, ...entry }], pulledSources, components.env);
-    if (!chosen.ok) throw new Error(chosen.problems[0]?.message);
-    return pullSource(chosen.value[0]!, run, components);
-  };
-  return { from, asked: recorded, waitsMs, pull, endTime: () => deadline() };
+}
+
+export async function openSourceHarness(name: string, init?: SourceHarnessInit) {
+  const harness = await startSourceHarness(sourceSubjectOf(name), init);
+  onTestFinished(harness.close);
+  return harness;
 }

@@ -20,6 +20,7 @@ export const LAYERS: readonly string[] = [
   'node/app',
   'node/console',
   'node/target',
+  'node/library',
   'node/cli',
   'node/main.ts',
   'tools',
