@@ -59,7 +59,10 @@ export function libraryDeclarations(): Map<string, string> {
     const settings = ['--target', 'es2024', '--module', 'nodenext', '--types', 'node', '--rootDir', '.', '--outDir', outDir];
     const tsc = join(rootPath, 'node_modules', 'typescript', 'bin', 'tsc');
     // The exit code is ignored, because tsc also emits for internal files, whose inferred types need not have names.
-    const { stdout, stderr } = spawnSync(process.execPath, [tsc, ...flags, ...settings, ...Object.values(LIBRARY_ENTRIES)], { cwd: rootPath, encoding: 'utf8' });
+    const { stdout, stderr } = spawnSync(process.execPath, [tsc, ...flags, ...settings, ...Object.values(LIBRARY_ENTRIES)], {
+      cwd: rootPath,
+      encoding: 'utf8',
+    });
     const declarations = new Map([[SUMMARY_TYPES, summaryDeclaration()]]);
     const sources = new Set<string>(Object.values(LIBRARY_ENTRIES));
     for (const source of sources) {

@@ -162,11 +162,13 @@ function copyAddons(): void {
 }
 
 /**
- * Packages that a worker loads on demand, with the files that they need. The node-datachannel addon is distributed like
- * koffi's; without it, data channels are rejected.
+ * Packages that are loaded on demand, with the files that they need. The node-datachannel addon and the esbuild binary are
+ * distributed like koffi's addon, which needs no install script. Without them, data channels and user code are rejected.
  */
 const onDemandPackages: Readonly<Record<string, readonly string[]>> = {
   'node-datachannel': ['package.json', 'LICENSE', 'dist/cjs/lib/*.cjs'],
+  esbuild: ['package.json', 'LICENSE.md', 'lib/main.js'],
+  '@esbuild': [`${process.platform}-${process.arch}/{package.json,bin/esbuild}`],
   'detect-libc': ['package.json', 'LICENSE', 'lib/*.js'],
   '@node-datachannel': [`${process.platform}-${process.arch}*/*`],
   'playwright-core': [

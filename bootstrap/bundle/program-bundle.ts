@@ -79,7 +79,8 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
   if (missing.length > 0) return fail(...missing);
   const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
   try {
-    cpSync(distFolder, join(staging, 'dist'), { recursive: true });
+    // Instances receive user code already compiled, so they need not download the compiler.
+    cpSync(distFolder, join(staging, 'dist'), { recursive: true, filter: (path) => !/\/node_modules\/@?esbuild$/.test(path) });
     addMediaAddons(distFolder, join(staging, 'dist'));
     writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));

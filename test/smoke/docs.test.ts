@@ -20,6 +20,8 @@ import { parseScenario } from '../../node/scenario/parse.ts';
 import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
 import { parseManualFault } from '../../node/scenario/validate/fault.ts';
 import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
+import * as maintenance from '../../scenarios/plugins/maintenance.ts';
+import * as tcpConnect from '../../scenarios/plugins/tcp-connect.ts';
 import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
   anchorsOf,
@@ -36,6 +38,7 @@ import {
 } from '../support/docs/docs.ts';
 import { commandLineErrors, inlineCommands } from '../support/docs/docs-commands.ts';
 import { completeScenario } from '../support/docs/docs-scenarios.ts';
+import { derivedFromModules } from '../support/plugin-modules.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
@@ -156,6 +159,8 @@ const derived: DerivedFiles = {
   ...derivedFilesOf(files),
   compile: (name) => ok({ name, hash: '', exports: ['default'], description: { metrics: [] } }),
 };
+const plugins = derivedFromModules({ './tcp-connect.ts': tcpConnect, './maintenance.ts': maintenance });
+const derivedFor = (page: string): DerivedFiles => (page === 'docs/plugins.md' ? plugins : derived);
 /** Pages whose YAML is not a scenario: a GCE role, and a file of metric sources. Other tests check both. */
 const OTHER_YAML_PAGES = ['docs/cloud-permissions.md', 'docs/monitoring-sources.md'];
 const yamlBlocks = pages
@@ -192,7 +197,7 @@ describe('scenarios in the pages', () => {
       faultTypes,
       files,
       variables: passed,
-      derived,
+      derived: derivedFor(page),
     });
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
   });
@@ -200,7 +205,12 @@ describe('scenarios in the pages', () => {
   const faultExamples = yamlBlocks.filter(({ text }) => /^faults:/m.test(text));
 
   it.each(faultExamples)('$place has faults that the nearest scout file of its page allows', async ({ text, page, line, heading }) => {
-    const parsed = parseScenario(stringify(completeScenario(parse(text), heading)), page, { endpointTypes, faultTypes, files });
+    const parsed = parseScenario(stringify(completeScenario(parse(text), heading)), page, {
+      endpointTypes,
+      faultTypes,
+      files,
+      derived: derivedFor(page),
+    });
     if (!parsed.ok || parsed.value.timetable === undefined) throw new Error('the example has no valid faults');
     const [nearest] = yamlBlocks
       .filter((block) => block.page === page && /^allow:/m.test(block.text))

@@ -23,7 +23,7 @@ import { lowerTestPriority } from '../support/test-priority.ts';
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
 const pathTo = (...names: string[]): string => join(scratchPath, ...names);
-const { version } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as { version: string };
+const { version, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as { version: string; optionalDependencies: Record<string, string> };
 const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
 const TIMEOUT_MS = 300_000;
@@ -131,11 +131,12 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
   let target: string;
 
   beforeAll(async () => {
-    // With Node 24 installed, the optional runtime is not needed.
-    const flags = node === olderNodePath ? [] : ['--omit=optional'];
+    // With Node 24 installed, the optional runtime is not needed, but the compiler is.
+    const compiler = `@esbuild/${process.platform}-${process.arch}`;
+    const flags = node === olderNodePath ? [] : ['--omit=optional', `${compiler}@${optionalDependencies[compiler]}`];
     const { stderr } = await run(node, folder, 'npm', 'install', '--prefer-offline', ...flags, archive);
     expect(stderr).toBe('');
-    expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(7);
+    expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(8);
   }, TIMEOUT_MS);
 
   it('creates, validates and runs a scenario', async () => {
@@ -161,12 +162,13 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expectPassed(exitCode, stderr, stderr);
     expect(summary?.thresholds.map(({ state }) => state)).toEqual(['pass']);
     expect(JSON.stringify(summary?.faults)).toContain('is in maintenance mode');
+    await run(node, project, command, 'report', '--source', `./graphite-source.ts=${graphite.apiUrl}`, '--out', 'html=report.html');
     const { lines, sawMaintenance } = graphite.close();
     expect([sawMaintenance, readdirSync(join(project, 'site'))]).toEqual([true, []]);
     const nodes = lines.flatMap((line) => /^tcp_connect_duration;.*node=([^; ]+)/.exec(line)?.[1] ?? []);
     expect(new Set(nodes).size).toBe(2);
     expect(lines.at(-1)).toBe(`exit_code ${exitCode} -1`);
-    expect(readFileSync(join(project, 'runs', 'latest', 'report.html'), 'utf8')).toContain('graphite-web-1');
+    expect(readFileSync(join(project, 'report.html'), 'utf8')).toContain('graphite-web-1');
   });
 
   it('serves the page', async () => {

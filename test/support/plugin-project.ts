@@ -48,7 +48,7 @@ variables: { target: { type: string } }
 groups:
   probes:
     type: tcp-connect
-    load: { endpoints: 8, hold: 7s }
+    load: { endpoints: 8, shape: [{ step: 100%, for: 7s }] }
     behavior: { target: '\${vars.target}', every: 200ms }
 faults:
   closed: { at: 3s, for: 1s, ./maintenance.ts: { folder: ${site} } }
@@ -75,8 +75,6 @@ export async function createPluginProject(folder: string) {
     'scout.yaml',
     '--out',
     `./graphite.ts=${carbonAddress}`,
-    '--source',
-    `./graphite-source.ts=http://${apiAddress}`,
   ];
   const options = { nodes: 2, variables: { target: carbonAddress }, args };
   const files = {
@@ -102,6 +100,7 @@ console.log(JSON.stringify(await run('scenario.yaml', ${JSON.stringify(options)}
   let sawMaintenance = false;
   const watcher = watch(site, (_, name) => (sawMaintenance ||= name === '.maintenance'));
   return {
+    apiUrl: `http://${apiAddress}`,
     close() {
       for (const each of [watcher, carbon, api]) each.close();
       return { lines: received.trimEnd().split('\n'), sawMaintenance };

@@ -126,11 +126,13 @@ function problemOf({ text, detail, location }: Esbuild.Message): Problem {
   };
 }
 
-/** esbuild has a binary for each platform, so it is an optional dependency and is not part of the build. */
+/** esbuild has a binary for each platform, which is an optional dependency. */
 function loadEsbuild(folder: string): typeof Esbuild | null {
   for (const base of [import.meta.url, join(folder, 'package.json')]) {
     try {
-      return createRequire(base)('esbuild');
+      const require = createRequire(base);
+      createRequire(require.resolve('esbuild')).resolve(`@esbuild/${process.platform}-${process.arch}/bin/esbuild`);
+      return require('esbuild');
     } catch {
       // The user's project may have it.
     }

@@ -9,7 +9,14 @@ import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
-import { type ClientFaultKind, type DataTable, type MeetingCall, meetingCalls, type PluginBehavior, type ValidGroup } from '../../plan/scenario-types.ts';
+import {
+  type ClientFaultKind,
+  type DataTable,
+  type MeetingCall,
+  meetingCalls,
+  type PluginBehavior,
+  type ValidGroup,
+} from '../../plan/scenario-types.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';

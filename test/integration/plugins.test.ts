@@ -1,0 +1,100 @@
+// Runs the built program with plug-ins that fail, and checks who can make a plug-in run: not a console's reader, and on
+// a scout only its own file. test/smoke/package.test.ts runs working plug-ins in a swarm.
+
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { openHostFaultExecutor } from '../../node/app/faults/host-faults.ts';
+import { createCatapult } from '../../node/console/server/catapult.ts';
+import { faultOf, PEER_CONTEXT, scoutFileOf } from '../support/faults/fault-harness.ts';
+import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'quilt-plugins-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+cpSync(new URL('../../scenarios/plugins', import.meta.url), folder, { recursive: true });
+let program: string;
+beforeAll(async () => {
+  program = await builtProgram();
+}, BUILD_MS_MAX);
+
+const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
+const quilt = (...args: string[]) =>
+  new Promise<{ code: unknown; text: string }>((resolve) =>
+    execFile(process.execPath, [program, ...args], { cwd: folder }, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, text: out + err }),
+    ),
+  );
+
+/** Writes NAME.ts, a variant of the example whose `members` are on line 3, and a scenario for it. Returns the scenario's text. */
+function writeEndpoint(name: string, members: string): string {
+  write(`${name}.ts`, `import { endpointType as base } from './tcp-connect.ts';\nexport const endpointType = { ...base,\n${members} };`);
+  const text = `name: a\ngroups: { g: { type: ./${name}.ts, load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, behavior: { target: 127.0.0.1:1 } } }\n`;
+  write(`${name}.yaml`, text);
+  return text;
+}
+
+const IDLE = 'prepare: async () => ({ close() {}, create: (context) => ({ run: async () => context.joined() }) })';
+
+describe.concurrent('a plug-in that fails', () => {
+  it('in targets() is reported by validate with its position', async () => {
+    writeEndpoint('targets', "targets() { throw new Error('no targets'); }");
+    expect(await quilt('validate', 'targets.yaml')).toEqual({ code: 104, text: expect.stringMatching(/targets\.ts:3:\d+ .*no targets/) });
+  });
+
+  it('in run() is an error of the generator with its position', async () => {
+    writeEndpoint('throws', "prepare: async () => ({ close() {}, create: () => ({ run() { throw new Error('oops'); } }) })");
+    const { code, text } = await quilt('run', 'throws.yaml', '--once');
+    expect(code).not.toBe(0);
+    expect(text).toMatch(/plugin-error.*throws\.ts:3:\d+: oops/);
+  });
+
+  it('to start as an output stops the command', async () => {
+    writeEndpoint('idle', IDLE);
+    write('refuses.ts', "export const output = { apiVersion: 1, name: 'a',\nasync start() { throw new Error('no key'); } };");
+    const result = await quilt('run', 'idle.yaml', '--out', './refuses.ts=secret');
+    expect(result).toEqual({ code: 104, text: expect.stringMatching(/--out \.\/refuses\.ts failed: no key \(refuses\.ts:2:\d+\)/) });
+  });
+
+  it('later as an output or a source leaves the run its summary', async () => {
+    writeEndpoint('quiet', IDLE);
+    write(
+      'exits.ts',
+      "export const output = { apiVersion: 1, name: 'a', start: async () => ({ write: () => process.exit(3), finish() {} }) };",
+    );
+    write(
+      'hangs.ts',
+      "export const metricSource = { apiVersion: 1, name: 'a', example: '', secrets: [], check: () => new Promise(() => {}), pull() {} };",
+    );
+    write('sources.yaml', 'sources: [{ source: ./hangs.ts, from: here, timeout: 100ms }]');
+    const { text } = await quilt('run', 'quiet.yaml', '--out', './exits.ts', '--json');
+    for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"']) expect(text).toContain(part);
+    expect((await quilt('report', '--sources', 'sources.yaml', '--out', 'html=a.html')).text).toContain('a here: too slow');
+  });
+
+  it('to load on a scout is reported with the scout file', async () => {
+    write('scout.yaml', 'plugins: [./maintenance.ts, ./graphite.ts]');
+    const result = await quilt('doctor', '--scout', 'scout.yaml');
+    expect(result).toEqual({ code: 104, text: expect.stringMatching(/scout\.yaml.*graphite\.ts: the plug-in does not export faultType/) });
+  });
+});
+
+it('a scout refuses a plug-in that its file does not name, even if it allows all faults', async () => {
+  const executor = openHostFaultExecutor(scoutFileOf({ allow: { faults: 'all', paths: [folder] } }), join(folder, 'journal'));
+  for (const type of ['maintenance', join(folder, 'maintenance.ts')])
+    expect(await executor.preflight(faultOf(type, { folder }), PEER_CONTEXT)).toContain('add its plug-in to plugins in scout.yaml');
+  await executor.close();
+});
+
+it("the console runs a saved scenario's plug-in for the operator only", async () => {
+  const marker = join(folder, 'loaded');
+  const text = writeEndpoint('marks', `marker: process.getBuiltinModule('fs').writeFileSync(${JSON.stringify(marker)}, '')`);
+  const plan = (isOperator: boolean, edited = text) =>
+    createCatapult(folder).plan({ path: 'marks.yaml', text: edited, variables: {}, nodes: 1 }, isOperator);
+  for (const edited of [text, text.replace('./', `${folder}/`)])
+    expect(await plan(false, edited)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CODE_REFUSED' }] });
+  expect(existsSync(marker)).toBe(false);
+  expect(await plan(true)).toMatchObject({ ok: true });
+  expect(existsSync(marker)).toBe(true);
+});
