@@ -91,7 +91,7 @@ it("the console runs a saved scenario's plug-in for the operator only", async ()
   const marker = join(folder, 'loaded');
   const text = writeEndpoint('marks', `marker: process.getBuiltinModule('fs').writeFileSync(${JSON.stringify(marker)}, '')`);
   const plan = (isOperator: boolean, edited = text) =>
-    createCatapult(folder).plan({ path: 'marks.yaml', text: edited, variables: {}, nodes: 1 }, isOperator);
+    createCatapult(folder).plan({ path: 'marks.yaml', text: edited, variables: {}, nodes: 1, machines: undefined }, isOperator);
   for (const edited of [text, text.replace('./', `${folder}/`)])
     expect(await plan(false, edited)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CODE_REFUSED' }] });
   expect(existsSync(marker)).toBe(false);

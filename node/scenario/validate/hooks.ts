@@ -19,7 +19,7 @@ const OPTIONS: Readonly<Record<Hook, object>> = {
 /** Returns undefined if the section is missing or invalid. */
 export function checkHook(validation: ValidationContext, hook: Hook, raw: unknown, context: GroupCheckContext): HookCalls | undefined {
   if (checkValue(validation, scalarSections[hook], raw ?? undefined, [hook]) === undefined) return undefined;
-  const kind = kindOfGroup('http', [hook], context.kinds, validation.findings);
+  const kind = kindOfGroup('http', [hook], context, validation.findings);
   if (kind === null) return undefined;
   const rawOptions = { ...(Array.isArray(raw) ? { requests: raw } : mappingOf(raw)), ...OPTIONS[hook] };
   const asWritten = (path: KeyPath): KeyPath => [hook, ...path.slice(Array.isArray(raw) ? 1 : 0)];

@@ -24,7 +24,7 @@ function parse(text: string, changes: object = {}, faultChanges: object = {}) {
     './f.ts': { faultType: { ...faultType, ...faultChanges } },
   });
   const result = parseScenario(text, 's.yaml', { endpointTypes: mockEndpointKinds, faultTypes, derived });
-  return { scenario: result.ok ? result.value : null, problems: result.ok ? [] : result.problems.map(renderProblem) };
+  return { scenario: result.ok ? result.value : null, problems: result.ok ? [] : result.problems.map((each) => renderProblem(each)) };
 }
 
 const metricNamed = (name: string) => ({ metrics: [{ name, kind: 'counter', unit: 'count', help: 'a count' }] });
