@@ -103,7 +103,7 @@ lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
     const allowedPath =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !allowedPath.test(path))).toEqual([]);
     expect(paths).toEqual(
@@ -159,7 +159,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     ]);
     expect(tests.stdout).toMatch(/# pass 39\n# fail 0\n/);
     const { exitCode, summary, stderr } = JSON.parse(stdout) as RunResult;
-    expectPassed(exitCode, stderr, stderr);
+    expectPassed(exitCode, JSON.stringify(summary), stderr);
     expect(summary?.thresholds.map(({ state }) => state)).toEqual(['pass']);
     expect(JSON.stringify(summary?.faults)).toContain('is in maintenance mode');
     await run(node, project, command, 'report', '--source', `./graphite-source.ts=${graphite.apiUrl}`, '--out', 'html=report.html');
