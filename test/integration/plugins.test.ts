@@ -69,7 +69,8 @@ describe.concurrent('a plug-in that fails', () => {
     );
     write('sources.yaml', 'sources: [{ source: ./hangs.ts, from: here, timeout: 100ms }]');
     const { text } = await quilt('run', 'quiet.yaml', '--out', './exits.ts', '--json');
-    for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"']) expect(text).toContain(part);
+    for (const part of ['./exits.ts ended early with exit code 3; its data is incomplete', '"summaryVersion"'])
+      expect(text).toContain(part);
     expect((await quilt('report', '--sources', 'sources.yaml', '--out', 'html=a.html')).text).toContain('a here: too slow');
   });
 

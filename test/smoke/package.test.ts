@@ -23,7 +23,10 @@ import { lowerTestPriority } from '../support/test-priority.ts';
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
 const pathTo = (...names: string[]): string => join(scratchPath, ...names);
-const { version, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as { version: string; optionalDependencies: Record<string, string> };
+const { version, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
+  version: string;
+  optionalDependencies: Record<string, string>;
+};
 const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
 const TIMEOUT_MS = 300_000;

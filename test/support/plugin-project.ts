@@ -70,12 +70,7 @@ export async function createPluginProject(folder: string) {
   });
   const [carbonAddress, apiAddress] = await Promise.all([addressOf(carbon), addressOf(api)]);
   const site = join(folder, 'site');
-  const args = [
-    '--scout',
-    'scout.yaml',
-    '--out',
-    `./graphite.ts=${carbonAddress}`,
-  ];
+  const args = ['--scout', 'scout.yaml', '--out', `./graphite.ts=${carbonAddress}`];
   const options = { nodes: 2, variables: { target: carbonAddress }, args };
   const files = {
     'package.json': '{ "type": "module" }',
