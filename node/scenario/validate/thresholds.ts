@@ -174,11 +174,11 @@ function checkSelector(
   const { metric, tags } = selector;
   const builtin = BUILTIN_METRICS.find(({ name }) => name === metric);
   const declared = scenarioMetrics.groupMetrics.flatMap(({ metrics }) => metrics);
-  const matches = metricsNamed(metric, declared);
+  const matches = metricsNamed(metric, mergedMetrics(declared));
   const emitters = scenarioMetrics.groupMetrics.filter(({ metrics }) =>
     metrics.some(({ name }) => matches.some((each) => each.name === name)),
   );
-  const declaration = builtin ?? mergedMetrics(matches)[0];
+  const declaration = builtin ?? matches[0];
   if (declaration === undefined) {
     const ungrouped = checkUngrouped(selector, scenarioMetrics.faults, reportError);
     if (ungrouped !== null) return ungrouped;
