@@ -215,7 +215,9 @@ test('gives shared iterations their own numbers, rows and random values, whichev
 });
 
 test('runs one iteration for each arrival', async () => {
-  const { server, counts } = await runCase('values', { group: { load: { rate: 100, shape: [{ step: '100%', for: '100ms' }] }, stay: '40s' } });
+  const { server, counts } = await runCase('values', {
+    group: { load: { rate: 100, shape: [{ step: '100%', for: '100ms' }] }, stay: '40s' },
+  });
   expect([new Set(server.reports().map(({ iteration }) => iteration)).size, counts().finished]).toEqual([10, 10]);
 });
 
@@ -228,7 +230,9 @@ test('counts an exception at its line, and does not charge it to the target', as
   const { errors, causes, metric } = await runCase('throws', { behavior: { repeat: 2 } });
   expect(causes()).toEqual([`generator script-error:${locationOf('THROWS')}`]);
   expect(errors()[0]?.example).toMatch(/^cases\.ts:\d+:\d+: TypeError: Cannot read properties of undefined/);
-  expect([counterOf(metric('script_exceptions')), counterOf(metric('iterations')), rateOf(metric('http_req_failed')).pass]).toEqual([2, 0, 0]);
+  expect([counterOf(metric('script_exceptions')), counterOf(metric('iterations')), rateOf(metric('http_req_failed')).pass]).toEqual([
+    2, 0, 0,
+  ]);
 });
 
 test.each([
@@ -250,12 +254,23 @@ test('refuses an address that is not a target, even if the script catches the er
   const other = await startServer();
   const { server, causes } = await runCase('elsewhere', { scenario: { variables: { case: 'elsewhere', other: other.url } } });
   expect([other.connections(), server.requests]).toEqual([0, []]);
-  expect(causes()).toEqual([`generator script-error:${locationOf('ELSEWHERE')}`, expect.stringContaining('generator script-error:cases.ts')]);
+  expect(causes()).toEqual([
+    `generator script-error:${locationOf('ELSEWHERE')}`,
+    expect.stringContaining('generator script-error:cases.ts'),
+  ]);
 });
 
 test('explains invalid arguments', async () => {
   const { server } = await runCase('mistakes');
-  const expected = ['the option json', 'unknown option data', 'requestTags', 'invalid duration soon', 'needs a number', 'top level', 'a promise'];
+  const expected = [
+    'the option json',
+    'unknown option data',
+    'requestTags',
+    'invalid duration soon',
+    'needs a number',
+    'top level',
+    'a promise',
+  ];
   expect(server.reports()).toEqual([expected.map((text) => expect.stringContaining(text))]);
 });
 
@@ -305,7 +320,10 @@ test('measures latency from the schedule, but not the time that the script takes
 test('reads streams to their end, to a break, and to a failure', async () => {
   const { server, metric, causes } = await runCase('streams');
   expect(server.reports()).toEqual([['message:a', 'end:b', 3, 'c', 'TargetError', 'status-500']]);
-  expect([counterOf(metric('http_stream_events', { name: 'events' })), rateOf(metric('http_req_failed'))]).toMatchObject([2, { pass: 2, total: 5 }]);
+  expect([counterOf(metric('http_stream_events', { name: 'events' })), rateOf(metric('http_req_failed'))]).toMatchObject([
+    2,
+    { pass: 2, total: 5 },
+  ]);
   expect(causes()).toEqual(['target status-500', 'target stream-truncated']);
 });
 

@@ -65,7 +65,11 @@ test('two nodes share the iterations and one setup, whose secret is masked', asy
     }`;
   const { failures, messages, rows, text } = await run(written('shared.js', source), server.url, '--nodes', '2', '-e', 'build=7');
   const work = [...Array(40).keys()].map((iteration) => `/work/${iteration}?ticket=opaque-4711&build=7`);
-  expect([server.urls()[0], server.urls().slice(1, -1).sort(), server.urls().at(-1)]).toEqual(['/setup', work.sort(), '/teardown/opaque-4711']);
+  expect([server.urls()[0], server.urls().slice(1, -1).sort(), server.urls().at(-1)]).toEqual([
+    '/setup',
+    work.sort(),
+    '/teardown/opaque-4711',
+  ]);
   expect([failures, rows['GET /work/:id']]).toEqual([[], { count: 40, failed: 0 }]);
   expect(messages).toContain('the script logged 40 lines to the node logs: "using ..."');
   expect(text).not.toContain('opaque-4711');
@@ -117,7 +121,9 @@ test('the gRPC recipe counts what the server served and refused', async () => {
   };
   const server = new Server();
   server.addService(fromJSON(protobuf.parse(proto).root.toJSON())['helloworld.Greeter'] as ServiceDefinition, { sayHello });
-  const port = await new Promise((resolve) => server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)));
+  const port = await new Promise((resolve) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, bound) => resolve(bound)),
+  );
   onTestFinished(() => server.forceShutdown());
   const { code, rows, causes } = await run(exampleOf('grpc.ts'), `127.0.0.1:${port}`, ...SHORT);
   expect([code, rows.SayHello, causes]).toEqual([99, served, ['target code-8']]);

@@ -3,7 +3,7 @@
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,6 +12,7 @@ import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
+import { derivedFilesIn } from './derived-files.ts';
 
 const workerPath = fileURLToPath(new URL('../../../node/runtime/worker/worker.ts', import.meta.url));
 const GRANT_MS = 3_600_000;
@@ -23,14 +24,25 @@ export interface StandaloneWorker {
   readonly close: () => Promise<void>;
 }
 
+export interface StandaloneInit {
+  /** The scenario's files, by name. */
+  readonly files?: Readonly<Record<string, string>>;
+  readonly nodeFlags?: readonly string[];
+}
+
 /** `targets` are host:port pairs, as the manifest would list them. */
-export async function startStandaloneWorker(scenario: object, targets: readonly string[]): Promise<StandaloneWorker> {
+export async function startStandaloneWorker(
+  scenario: object,
+  targets: readonly string[],
+  { files = {}, nodeFlags = [] }: StandaloneInit = {},
+): Promise<StandaloneWorker> {
   const scenarioText = JSON.stringify(scenario);
   const types = await loadEndpointTypes();
-  const parsed = parseScenario(scenarioText, 'bench.yaml', { endpointTypes: [...types.values()] });
-  if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
-  const child = fork(workerPath, { serialization: 'advanced' });
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const parsed = parseScenario(scenarioText, 'bench.yaml', { endpointTypes: [...types.values()], derived: derivedFilesIn(folder) });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
+  const child = fork(workerPath, { serialization: 'advanced', execArgv: [...process.execArgv, ...nodeFlags] });
   const send = (message: ToWorker): boolean => child.send(message);
   const listeners: ((delta: Extract<FromWorker, { type: 'delta' }>) => void)[] = [];
   const ready = new Promise<void>((resolve, reject) => {

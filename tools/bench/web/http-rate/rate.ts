@@ -45,7 +45,7 @@ export interface RequestRate {
   readonly perSecond: number;
 }
 
-async function measure(server: CountingServer, pid: number, forMs: number): Promise<RequestRate> {
+export async function measure(server: CountingServer, pid: number, forMs: number): Promise<RequestRate> {
   await sleep(WARM_UP_MS);
   const startMs = monotonicNowMs();
   const startCpu = cpuSecondsOf(pid);
@@ -57,7 +57,7 @@ async function measure(server: CountingServer, pid: number, forMs: number): Prom
   return { perCoreSecond: count / cpu, perSecond: (count * 1000) / elapsedMs };
 }
 
-async function killChild(child: ChildProcess): Promise<void> {
+export async function killChild(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   child.kill('SIGKILL');
   await once(child, 'exit');
