@@ -19,7 +19,7 @@ import type { Extras } from '../options/extras.ts';
 import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
 import { type PreparedRun, prepareParsedRun, type ScenarioFlags } from '../run/prepare-run.ts';
 
-export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
+export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag' | 'target'> {
   readonly upTo: number;
   readonly from?: number;
   readonly precision: number;

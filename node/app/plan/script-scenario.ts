@@ -59,7 +59,7 @@ export const SCRIPT_TABLE = 'rows';
 /** Refers to the key in the script's `options`, instead of a position in the generated text. */
 export function atOptionsKey(problem: Problem): Problem {
   const { line: _line, column: _column, key, ...rest } = problem;
-  if (key === undefined || key.startsWith('-e ')) return withoutGeneratedPosition(problem);
+  if (key === undefined || /^(-e |total\.)/.test(key)) return withoutGeneratedPosition(problem);
   const own = key.replace(new RegExp(`^groups\\.${SCRIPT_GROUP}\\.(behavior\\.)?|(?<=^data)\\.${SCRIPT_TABLE}`), '');
   return { ...rest, key: `options.${own}` };
 }

@@ -98,6 +98,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
     file,
     ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`]),
     ...Object.entries(flags.variableFile ?? {}).flatMap(([name, path]) => ['--variable-file', `${name}=${path}`]),
+    ...(flags.target ?? []).flatMap((address) => ['--target', address]),
     ...(flags.envFile ?? []).flatMap((path) => ['--env-file', path]),
   ];
   const drive = async (init: DriveRunOptions): Promise<ExitName> => {
@@ -185,6 +186,7 @@ export function command(): Command {
         .default([], 'one region per cloud provider'),
     )
     .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
+    .addOption(shared.target.option)
     .addOption(shared.variable.option)
     .addOption(shared.variableFile.option)
     .addOption(shared.envFile.option)

@@ -9,6 +9,7 @@ import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import type { User } from './public.ts';
 import { ScriptSession } from './session.ts';
+import { countUnawaitedSleep } from './sleep.ts';
 import { ScriptUser } from './user.ts';
 
 export type ScriptFunction = (user: User, setupData: unknown) => unknown;
@@ -188,6 +189,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     count.add(1);
     duration.record(elapsedMs);
     recentMaxDuration.record(elapsedMs, endMs);
+    countUnawaitedSleep(this.session);
     this.session.completeIteration();
   }
 

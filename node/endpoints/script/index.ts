@@ -142,7 +142,9 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
   resolve(options, environment) {
     const compiled = environment.compile(/^\.{0,2}\//.test(options.file) ? options.file : `./${options.file}`, 'script');
     if (!compiled.ok) return { ...compiled, problems: compiled.problems.map((problem) => ({ key: 'file', ...problem })) };
-    return ok({ ...options, module: compiled.value });
+    // The script's `options` may hold secrets, and the hash of its code covers them.
+    const description = { metrics: descriptionOf(compiled.value).metrics };
+    return ok({ ...options, module: { ...compiled.value, description } });
   },
   check: (options, environment) => [...check(options), ...connectionSettingsProblems(options, environment)],
   targets: ({ baseUrl, proxy }) => [baseUrl ?? [], proxy ?? []].flat(),

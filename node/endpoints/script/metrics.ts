@@ -31,6 +31,14 @@ export const scriptMetrics: readonly MetricDeclaration[] = [
     remark: { of: METRIC.started, text: 'users lost a background task to an exception; catch TargetError in its loop' },
   },
   { name: SCRIPT_METRIC.namesDropped, kind: 'counter', unit: 'count', help: 'requests and operations beyond the limit on distinct names' },
+  {
+    name: SCRIPT_METRIC.oddSleeps,
+    kind: 'counter',
+    unit: 'count',
+    help: 'sleeps of at most 10 ms that were given without a unit, and sleeps that an iteration did not await',
+    tags: ['kind'],
+    tagValues: { kind: ['short', 'unawaited'] },
+  },
   { name: SCRIPT_METRIC.logLines, kind: 'counter', unit: 'count', help: 'calls of console.log and its siblings', tags: ['line'] },
 ];
 

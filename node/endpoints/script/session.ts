@@ -112,6 +112,7 @@ export class ScriptSession {
   /** Stands for the requests of iterations that never began. */
   firstRequest: { readonly name: string; readonly metrics: RequestMetrics } | null = null;
   operationCount = 0;
+  lastSleep: { readonly isAwaited: boolean } | null = null;
   cleanups: (() => unknown)[] | null = null;
   /** Called when the script keeps starting operations although its user has left. */
   onSpin: (() => void) | null = null;
@@ -166,7 +167,11 @@ export class ScriptSession {
 
   /** Always yields to the event loop. Resolves to false if the user leaves first. */
   waitUntil(atMs: number): Promise<boolean> {
-    return new Promise((resolve) => this.hold(new Wait(this, atMs, resolve)));
+    return new Promise((resolve) => this.wakeAt(atMs, resolve));
+  }
+
+  wakeAt(atMs: number, wake: (isDue: boolean) => void): void {
+    this.hold(new Wait(this, atMs, wake));
   }
 
   beginIteration(): void {

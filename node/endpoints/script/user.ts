@@ -5,9 +5,10 @@ import { check } from './checks.ts';
 import { fetchResponse, openStream } from './http/fetch.ts';
 import { measure } from './measure.ts';
 import type { Duration, MeasureOptions, Random, RequestOptions, Response, StreamedResponse, StreamOptions, User } from './public.ts';
-import { durationMs, type ScriptSession, userLeft } from './session.ts';
+import type { ScriptSession } from './session.ts';
 import { startPhoneCall, startPlayer, startWebrtcCall } from './sessions/calls.ts';
 import type { ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+import { sleep } from './sleep.ts';
 import { openSocket } from './sockets/open.ts';
 import type { Socket, SocketOptions } from './sockets/types.ts';
 
@@ -121,13 +122,8 @@ export class ScriptUser implements User {
     return check(this.#session, value, conditions);
   }
 
-  async sleep(duration: Duration, max?: Duration): Promise<void> {
-    const session = this.#session;
-    const { clock, options } = session.group.context;
-    const minMs = durationMs(duration);
-    const ms = max === undefined ? minMs : minMs + (durationMs(max) - minMs) * session.context.rng.float();
-    if (!session.isActive) return session.refuse();
-    if (!(await session.waitUntil(clock.nowMs() + Math.min(ms, options.sleepMsMax ?? ms)))) throw userLeft();
+  sleep(duration: Duration, max?: Duration): Promise<void> {
+    return sleep(this.#session, duration, max);
   }
 
   background(task: () => Promise<unknown>): void {

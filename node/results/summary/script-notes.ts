@@ -36,7 +36,18 @@ export function scriptNotes(aggregate: Aggregate, group: string): string[] {
     ...noteOf(
       SCRIPT_METRIC.namesDropped,
       {},
-      (count) => `${plural(count, 'request')} had no row, because there were too many names: give similar requests one \`name\` (${group})`,
+      (count) =>
+        `${plural(count, 'request')} had no row of their own, because there were too many names: give similar requests one \`name\` (${group})`,
+    ),
+    ...noteOf(
+      SCRIPT_METRIC.oddSleeps,
+      { kind: 'short' },
+      (count) => `${plural(count, 'sleep')} took a few milliseconds: for seconds, write user.sleep('1s') (${group})`,
+    ),
+    ...noteOf(
+      SCRIPT_METRIC.oddSleeps,
+      { kind: 'unawaited' },
+      (count) => `${plural(count, 'iteration')} did not wait for user.sleep, which needs await (${group})`,
     ),
     ...noteOf(SCRIPT_METRIC.logLines, {}, (count, valuesOf) => {
       const lines = valuesOf('line').map((line) => `"${line}"`);

@@ -14,6 +14,7 @@ export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#
 export const SCRIPT_METRIC = {
   exceptions: 'script_exceptions',
   logLines: 'script_log_lines',
+  oddSleeps: 'script_odd_sleeps',
   namesDropped: 'script_names_dropped',
 } as const;
 /** The cause of a generator error that is an exception in a script. A colon and its location follow. */

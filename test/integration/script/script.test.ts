@@ -125,6 +125,12 @@ const cases = {
     ];
     await report(user, [...results, signal.aborted]);
   },
+  async sleeps(user) {
+    await user.sleep(1);
+    await user.sleep('1ms', '2ms');
+    if (user.iteration === 0) user.sleep('1ms');
+  },
+  hangs: (user) => user.fetch('/hang'),
   logs(user) {
     console.log('value %s', user.secret('opaque-4711'), { n: 1 });
     for (let line = 0; line < 5000; line++) console.warn(line);
@@ -339,4 +345,19 @@ test('masks and limits what the script logs', async () => {
   expect(logged().slice(0, 2)).toEqual(['value ... { n: 1 }', '0']);
   expect(logged().length).toBeLessThan(1000);
   expect([counterOf(metric('script_log_lines')), counterOf(metric('script_log_lines', { line: 'value ... { n: 1 }' }))]).toEqual([5001, 1]);
+});
+
+test('counts the sleeps that look like those of k6', async () => {
+  const { metric } = await runCase('sleeps', { behavior: { repeat: 3 } });
+  expect(['short', 'unawaited'].map((kind) => counterOf(metric('script_odd_sleeps', { kind })))).toEqual([3, 1]);
+});
+
+test('counts the iterations that a slow target kept from starting', async () => {
+  const server = await startServer();
+  const run = await start('hangs', { url: server.url, behavior: { repeat: 4, every: '1ms' } });
+  await until('the request is pending', () => server.requests.length === 1);
+  const lateAtMs = run.nowMs() + 600;
+  await until('the other iterations are late', () => run.nowMs() > lateAtMs);
+  await run.drain(100);
+  expect([run.causes(), rateOf(run.metric('http_req_failed')).pass]).toEqual([['target never-sent', 'target unanswered'], 4]);
 });
