@@ -15,7 +15,7 @@ const createCounters = ({ context: { recorder } }: ScriptGroup) => ({
 });
 
 /** `await` calls the `then` of a subclass, but not that of a plain promise. */
-class Sleep extends Promise<void> {
+class Sleep extends Promise<undefined> {
   isAwaited = false;
 
   static override get [Symbol.species](): PromiseConstructor {
@@ -23,8 +23,8 @@ class Sleep extends Promise<void> {
   }
 
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
-  override then<Fulfilled = void, Rejected = never>(
-    onFulfilled?: (() => Fulfilled | PromiseLike<Fulfilled>) | null,
+  override then<Fulfilled = undefined, Rejected = never>(
+    onFulfilled?: ((value: undefined) => Fulfilled | PromiseLike<Fulfilled>) | null,
     onRejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null,
   ): Promise<Fulfilled | Rejected> {
     this.isAwaited = true;
@@ -39,7 +39,7 @@ export function sleep(session: ScriptSession, duration: Duration, max = duration
   if (typeof max === 'number' && max > 0 && max <= SUSPECT_MS_MAX) session.group.service(createCounters).short.add(1);
   const ms = minMs === maxMs ? minMs : minMs + (maxMs - minMs) * session.context.rng.float();
   const atMs = clock.nowMs() + Math.min(ms, options.sleepMsMax ?? ms);
-  const sleeping = new Sleep((resolve, reject) => session.wakeAt(atMs, (isDue) => (isDue ? resolve() : reject(userLeft()))));
+  const sleeping = new Sleep((resolve, reject) => session.wakeAt(atMs, (isDue) => (isDue ? resolve(undefined) : reject(userLeft()))));
   session.lastSleep = sleeping;
   return sleeping;
 }

@@ -180,7 +180,9 @@ test('sends each kind of body, keeps cookies, and reads responses after later re
     'a=%C3%A4',
   ]);
   expect([bytes?.method, bytes?.body]).toEqual(['PUT', Buffer.from([0, 255])]);
-  const parts = await new Response(multipart?.body, { headers: { 'content-type': multipart?.headers['content-type'] ?? '' } }).formData();
+  const parts = await new Response(String(multipart?.body), {
+    headers: { 'content-type': multipart?.headers['content-type'] ?? '' },
+  }).formData();
   expect(await (parts.get('file') as File).text()).toBe('content');
   expect(server.reports()).toEqual([[true, { ok: true }, ['sid=crumb'], 'hi', [104, 105]]]);
   expect([server.requests.at(-1)?.headers.cookie, server.connections(), causes()]).toEqual(['sid=crumb', 1, []]);
