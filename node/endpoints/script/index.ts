@@ -20,8 +20,9 @@ import { bindMetric, collectDeclarations, scriptMetrics, stopDeclarations } from
 import { optionsSchema, type ScriptOptions } from './options.ts';
 import * as publicModule from './public.ts';
 import { countException, describeException, isCounted } from './session.ts';
+import { socketMetrics } from './sockets/open.ts';
 
-const METRICS: readonly MetricDeclaration[] = [...httpMetrics, ...scriptMetrics];
+const METRICS: readonly MetricDeclaration[] = [...httpMetrics, ...socketMetrics, ...scriptMetrics];
 
 type ScriptModule = Readonly<Record<'default' | 'setup' | 'teardown', ScriptFunction>>;
 

@@ -293,8 +293,12 @@ export class ScriptSession {
   review(nowMs: number): number {
     let count = 0;
     for (const resource of this.#resources) if (resource.isOverdue?.(nowMs)) count++;
-    if (count > 0) this.#responses?.set(false);
+    if (count > 0) this.reportOverdue();
     return count;
+  }
+
+  reportOverdue(): void {
+    this.#responses?.set(false);
   }
 
   holdSecret(value: string): void {

@@ -15,7 +15,7 @@ import { LATE_MS } from './socket-account.ts';
 export interface MessageWaitsInit {
   readonly clock: Clock;
   readonly series: WebsocketSeries;
-  readonly responses: ResponseAccount;
+  readonly responses: Pick<ResponseAccount, 'begin' | 'attempt'> & { set(isDelivered: false): void };
   readonly redactor: Redactor | undefined;
   /** Counts an error of the target. */
   readonly fail: (cause: string, example: string, fields: ErrorFields) => void;
@@ -97,7 +97,11 @@ export class MessageWaits<Message extends { readonly text: string }> {
       const overdueMs = isReply ? Math.min(timeoutMs, step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS) : timeoutMs;
       responses.begin(overdueMs);
       if (early !== undefined) return this.#succeed(pending, early, clock.nowMs());
-      if (this.#isClosed) return this.#giveUp(pending, { end: 'closed' });
+      if (this.#isClosed) {
+        // A wait that fails at once would flatter the latency.
+        this.#record(pending, null, false);
+        return resolve({ end: 'closed' });
+      }
       this.#pending.add(pending);
       pending.timer = clock.at(dueMs + overdueMs, () => {
         if (overdueMs < timeoutMs) responses.set(false);
@@ -143,9 +147,9 @@ export class MessageWaits<Message extends { readonly text: string }> {
     pending.resolve(result);
   }
 
-  #record(pending: PendingWait<Message>, waitedMs: number, isOk: boolean): void {
+  #record(pending: PendingWait<Message>, waitedMs: number | null, isOk: boolean): void {
     this.#remove(pending);
-    pending.step?.duration.record(waitedMs);
+    if (waitedMs !== null) pending.step?.duration.record(waitedMs);
     pending.step?.failed.add(!isOk);
     this.#init.responses.attempt(isOk, pending.step);
   }

@@ -66,16 +66,17 @@ it.each([false, true])('reads events in every encoding before the body ends (HTT
   expect(rateOf(harness.metric('http_req_failed', { name: 'chat' }))).toMatchObject({ pass: 0, total: 5 });
 });
 
-it('reads NDJSON to its end or to a count, and reports the event that fails a check', async () => {
+it.each([false, true])('reads NDJSON to a count or to its end, and reports the event that fails a check (HTTP/2: %s)', async (isHttp2) => {
   const harness = await run(
     ({ url }, response) => {
       if (url === '/all') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('{"n":1}\n{"error":"busy"}\n{"n":3}'));
       else response.write('1\n2\n3\n');
     },
     [
-      { name: 'all', url: '/all', stream: { format: 'lines', checks: [{ name: 'n', json: '$.n' }] } },
       { name: 'two', url: '/two', stream: { format: 'lines', count: 2 } },
+      { name: 'all', url: '/all', stream: { format: 'lines', checks: [{ name: 'n', json: '$.n' }] } },
     ],
+    isHttp2,
   );
   expect(harness.errors()).toMatchObject([{ cause: 'check-failed:n', example: 'all sent the event: {"error":"busy"}' }]);
   expect(['all', 'two'].map((name) => counterOf(harness.metric('http_stream_events', { name })))).toEqual([3, 2]);

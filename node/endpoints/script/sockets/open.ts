@@ -3,14 +3,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCookies } from '../../../protocols/http/cookies.ts';
-import { ResponseAccount } from '../../../protocols/http/response-account.ts';
+import { requestHeaders } from '../../../protocols/http/trace.ts';
 import { loadConnectionSettings } from '../../../protocols/http/transport/connection-settings.ts';
 import { connectorFor } from '../../../protocols/websocket/connect.ts';
 import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../protocols/websocket/metrics.ts';
 import { socketIoUrl } from '../../../protocols/websocket/protocols.ts';
 import type { ScriptGroup } from '../group.ts';
-import { durationMs, type Resource, type ScriptSession } from '../session.ts';
+import { createHttpService } from '../http/service.ts';
+import { durationMs, type ScriptSession } from '../session.ts';
 import { ScriptSocket, type UserSockets } from './socket.ts';
 import type { Socket, SocketOptions } from './types.ts';
 
@@ -29,37 +30,29 @@ const createSocketService = ({ context: { recorder, options, scenarioFolder } }:
   users: new WeakMap<ScriptSession, UserSockets>(),
 });
 
-function createUserSockets(session: ScriptSession): UserSockets {
-  const responses = new ResponseAccount(session.context);
-  // A script that has ended expects nothing more. That of a leaving user is judged as it stands.
-  const account: Resource = { close: () => session.context.leaving === null && responses.suspend() };
-  session.hold(account);
-  return { responses, count: 0 };
-}
-
-/** As in a browser, an http(s) URL means ws(s), and a path is relative to the base URL. */
-function socketUrlOf(address: string | URL, baseUrl = ''): string {
-  const text = String(address);
-  const url = URL.parse((text.startsWith('/') ? baseUrl.replace(/\/$/, '') + text : text).replace(/^http/i, 'ws'));
+/** As in a browser, an http(s) URL means ws(s). */
+function socketUrlOf(text: string): string {
+  const url = URL.parse(text.replace(/^http/i, 'ws'));
   if (url !== null && /^wss?:$/.test(url.protocol)) return url.href;
   throw new TypeError(`not a WebSocket URL: ${text}; use ws://host:port/path, or a path together with the option baseUrl`);
 }
 
 export async function openSocket(session: ScriptSession, address: string | URL, options: SocketOptions = {}): Promise<Socket> {
   if (!session.isActive) return session.refuse();
-  const { clock, trace, admitTarget, options: behavior } = session.group.context;
+  const { clock, trace, options: behavior } = session.group.context;
   const { series, link, users } = session.group.service(createSocketService);
   const { socketIo = false, subprotocols = [], compression = false } = options;
   const timeoutMs = durationMs(options.timeout ?? behavior.timeout);
-  const plainUrl = socketUrlOf(address, behavior.baseUrl);
+  const http = session.group.service(createHttpService);
+  const plainUrl = socketUrlOf(http.urlFor(session.context, String(address)));
   const url = socketIo === false ? plainUrl : socketIoUrl(plainUrl);
-  admitTarget(url);
-  if (behavior.proxy !== undefined) admitTarget(behavior.proxy);
-  const user = users.get(session) ?? createUserSockets(session);
+  session.admit(url);
+  const user = users.get(session) ?? { count: 0 };
   users.set(session, user);
   if (user.count >= OPEN_SOCKETS_MAX)
     throw new TypeError(`the user has ${user.count} open sockets; close each one, or keep it in user.state`);
-  const named = [...Object.entries(behavior.headers), ...Object.entries(options.headers ?? {})];
+  const defaults = requestHeaders(http.fieldsFor(session.context)).filter(([name]) => name !== 'connection');
+  const named = [...defaults, ...Object.entries(options.headers ?? {})];
   const fields = [...new Map(named.map(([name, value]) => [name.toLowerCase(), String(value)]))].flat();
   const { cookies } = session;
   const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, clock.nowMs());

@@ -7,7 +7,6 @@ import type { ErrorFields } from '../../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
 import type { CookieFields } from '../../../protocols/http/cookies.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../../../protocols/http/excerpt.ts';
-import type { ResponseAccount } from '../../../protocols/http/response-account.ts';
 import { formatPacket, PACKET, parsePacket, type SocketIoPacket } from '../../../protocols/websocket/codec/socket-io.ts';
 import { isCloseCode } from '../../../protocols/websocket/codec/websocket.ts';
 import {
@@ -29,7 +28,6 @@ import type { MessageData, MessageMatch, Socket, SocketMessage, SocketOptions, W
 
 /** What the sockets of one user share. */
 export interface UserSockets {
-  readonly responses: ResponseAccount;
   count: number;
 }
 
@@ -59,15 +57,15 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #state: 'opening' | 'open' | 'closing' | 'closed' = 'opening';
   #opening: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null = null;
   #closed: PromiseWithResolvers<void> | null = null;
-  /** The limit of the Socket.IO handshake, of a leaving user's waits, or of the closing handshake. */
+  /** The limit of the Socket.IO handshake, or of the closing handshake. */
   #timer: TimerEntry | null = null;
   #openMs = Number.NaN;
   #ackId = 0;
   /** Why the target ended the connection. An accepted close is counted only if the script still needs the socket. */
-  #loss: { readonly cause: string; readonly example: string; isCounted: boolean } | null = null;
+  #loss: (ConnectFailure & { isCounted: boolean }) | null = null;
 
   constructor(init: ScriptSocketInit) {
-    const { session, series, user, options } = init;
+    const { session, series, options } = init;
     const { socketIo = false } = options;
     this.#init = init;
     this.#dueMs = session.dueMs();
@@ -75,7 +73,12 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#namespace = socketIo === false ? null : namespace && `/${namespace}`;
     const { clock } = session.group.context;
     const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
-    this.#waits = new MessageWaits({ clock, series, responses: user.responses, redactor: session.context.redactor, fail });
+    const responses = {
+      begin: (withinMs: number) => session.expectResponse(withinMs),
+      attempt: (isOk: boolean, step: unknown) => session.account(isOk, step),
+      set: () => session.reportOverdue(),
+    };
+    this.#waits = new MessageWaits({ clock, series, responses, redactor: session.context.redactor, fail });
   }
 
   /** The script's view, without the methods that the connection and the session call. */
@@ -137,7 +140,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const { session, series } = this.#init;
     if (this.#state === 'opening') series.connectFailed.add(true);
     this.#count(cause, example, fields, side);
-    this.#loss = { cause, example, isCounted: true };
+    this.#loss = { side, cause, example, isCounted: true };
     if (side === 'target') session.context.session?.('lost');
     this.#end();
   }
@@ -147,7 +150,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const cause = isOutOfMemory ? 'memory-exhausted' : `closed-${code}`;
     const isAccepted = this.#state === 'open' && this.#init.options.peerClose === 'ok' && (code === 1000 || code === 1001);
     if (!isAccepted) return this.onRefused({ side: isOutOfMemory ? 'generator' : 'target', cause, example, ...(fields && { fields }) });
-    this.#loss = { cause, example, isCounted: false };
+    this.#loss = { side: 'target', cause, example, isCounted: false };
     this.#reportOver();
     this.#end();
   }
@@ -195,10 +198,11 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #on(matches: Matcher, handler: (message: SocketMessage) => unknown): () => void {
     if (typeof handler !== 'function') throw new TypeError('socket.on needs a match and a function, as in on({ type: "chat" }, handler)');
     // The script's code runs outside the connection's call stack, which an exception must not unwind.
+    const { session } = this.#init;
     const listener = (message: ScriptMessage): void =>
-      void Promise.resolve().then(
-        () => this.#handlers.has(listener) && this.#init.session.isActive && matches(message) && handler(message),
-      );
+      void Promise.resolve()
+        .then(() => this.#handlers.has(listener) && session.isActive && matches(message) && handler(message))
+        .catch((error) => session.reportException(error));
     this.#handlers.add(listener);
     for (const message of this.#waits.inbox.items) listener(message);
     return () => void this.#handlers.delete(listener);
@@ -210,11 +214,13 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const timeoutMs = timeout === undefined ? this.#init.timeoutMs : durationMs(timeout);
     const dueMs = session.dueMs();
     if (this.#isClosedByScript) throw this.#closedError();
-    send?.();
+    if (this.#state === 'open') send?.();
     const result = await this.#waits.wait({ name, dueMs, timeoutMs, matches, isReply: send !== null });
     session.resume();
     if (result.end === 'matched') return result.message;
     if (result.end === 'timeout') throw session.failed('timeout', result.example);
+    // A loop that catches the error must not keep the event loop from running.
+    if (result.end === 'closed' && session.isActive) await session.waitUntil(this.#nowMs() + 1);
     throw result.end === 'left' ? userLeft() : this.#closedError();
   }
 
@@ -262,14 +268,13 @@ export class ScriptSocket implements WebSocketListener, Resource {
       return session.isActive && this.#state !== 'opening' ? new TypeError('the script has closed this socket') : userLeft();
     if (!loss.isCounted) this.#count(loss.cause, loss.example);
     loss.isCounted = true;
-    return session.failed(loss.cause, loss.example);
+    return loss.side === 'target' ? session.failed(loss.cause, loss.example) : session.counted(new Error(loss.example));
   }
 
-  leave(byMs: number): void {
-    if (this.#state === 'opening') return this.#abandonHandshake();
-    this.#waits.interrupt();
-    // The socket stays open for the script's `onLeave` functions.
-    if (this.#state === 'open') this.#setTimer(byMs, () => this.#close(1000, byMs));
+  /** An open socket stays open for the script's `onLeave` functions. */
+  leave(): void {
+    if (this.#state === 'opening') this.#abandonHandshake();
+    else this.#waits.interrupt();
   }
 
   #abandonHandshake(): void {
@@ -325,7 +330,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #count(cause: string, example: string, fields?: ErrorFields, side: ConnectFailure['side'] = 'target'): void {
     const { session, series } = this.#init;
     series.error(cause);
-    if (side === 'target') session.context.fail(cause, example, fields);
+    if (side === 'target') session.countFailure(cause, example, fields);
     else session.context.reportGeneratorError(cause, example);
   }
 

@@ -2,7 +2,6 @@
 
 import { expect, it } from 'vitest';
 import { INBOX_LIMITS } from '../../../../node/base/inbox.ts';
-import type { ResponseAccount } from '../../../../node/protocols/http/response-account.ts';
 import { createWebsocketSeries } from '../../../../node/protocols/websocket/metrics.ts';
 import { MessageWaits } from '../../../../node/protocols/websocket/waits.ts';
 import type { Recorder } from '../../../../node/stats/stats-types.ts';
@@ -17,7 +16,7 @@ function createWaits() {
   const waits = new MessageWaits<{ text: string }>({
     clock,
     series: createWebsocketSeries({ trend: seriesOf, rate: seriesOf, counter: seriesOf } as unknown as Recorder),
-    responses: { begin() {}, set: note('delivered'), attempt: note('delivered') } as unknown as ResponseAccount,
+    responses: { begin() {}, set: note('delivered'), attempt: note('delivered') },
     redactor: undefined,
     fail: (cause, example) => note(cause)(example),
   });
