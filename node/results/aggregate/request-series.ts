@@ -28,6 +28,7 @@ export const REQUEST_SERIES: readonly RequestSeries[] = [
   { latency: 'ws_http_req_duration' },
   withFailureRate('webrtc_req_duration', 'webrtc_req_failed'),
   withFailureRate('browser_step_duration', 'browser_step_failed'),
+  withFailureRate('operation_duration', 'operation_failed'),
   ...['sip', 'h323'].flatMap((prefix) => [
     // The call counters include incoming calls, which would count a call between two endpoints twice.
     { latency: `${prefix}_call_setup`, failed: `${prefix}_call_failed` },
