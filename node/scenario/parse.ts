@@ -176,9 +176,10 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
   checkOwnTotal(groups, total ?? {}, state.findings);
+  const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
   const run = checkRun(
     withTotal(groups, total ?? {}, state.findings),
-    { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown },
+    { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown, iteratingTypes },
     state.findings,
   );
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;

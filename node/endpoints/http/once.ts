@@ -14,7 +14,7 @@ const FEED_MS_MAX = 3000;
 function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime | undefined, isInLoop: boolean): HttpOptions['requests'] {
   return steps.map((step) => {
     const isPolling = isInLoop || step.until !== undefined;
-    const isRequest = step.url !== undefined;
+    const isRequest = (step.url ?? step.parallel) !== undefined;
     const think = step.think ?? (isRequest ? defaultThink : undefined);
     return {
       ...step,

@@ -31,7 +31,8 @@ export interface RunnerOwner {
 /** One branch of `parallel`, or one round of `forEach`. */
 interface Task {
   readonly program: JourneyProgram;
-  readonly item: TemplateValues;
+  /** Called when the task starts, so that a secret item is known to the redactor while it is in use. */
+  readonly item?: () => TemplateValues;
 }
 
 export class JourneyRunner {
@@ -127,7 +128,7 @@ export class JourneyRunner {
       while (next < tasks.length && end === 'complete') {
         const index = next++;
         const { program, item } = tasks[index] as Task;
-        const start = { ...(step.concurrency === 1 ? merged : before), ...item };
+        const start = { ...(step.concurrency === 1 ? merged : before), ...item?.() };
         runner.#session.captured = start;
         const taskEnd = await runner.run(program);
         if (taskEnd === 'session-ended' || end === 'complete') end = taskEnd;
@@ -152,10 +153,11 @@ export class JourneyRunner {
 
   /** Returns null after it has reported that a list is missing or invalid. */
   #tasksOf({ programs, list }: FanOut): Task[] | null {
-    if (list === null) return programs.map((program) => ({ program, item: {} }));
+    if (list === null) return programs.map((program) => ({ program }));
     const { context } = this.#owner;
     const items = list.render(context.values, this.#session.captured);
-    if (Array.isArray(items)) return items.map((item) => ({ program: programs[0] ?? [], item: itemValues(list.name, item, context) }));
+    if (Array.isArray(items))
+      return items.map((item) => ({ program: programs[0] ?? [], item: () => itemValues(list.name, item, context) }));
     if (items === undefined) context.reportGeneratorError('cannot-render', `forEach: no value for ${list.source}`);
     else context.fail('not-a-list', `forEach: ${list.source} is not a JSON array`);
     return null;

@@ -20,6 +20,8 @@ export interface RunCheckContext {
   readonly setupMsMax: number;
   readonly gracefulStopMs: number;
   readonly teardown?: HookCalls | undefined;
+  /** The endpoint types whose options `iterations` and `repeat` count iterations. */
+  readonly iteratingTypes: readonly string[];
 }
 
 export function checkRun(
@@ -46,7 +48,7 @@ export function checkRun(
   const gracefulStopMs = Math.max(context.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
   const teardownMs = hasTeardown({ groups, teardown: context.teardown }) ? context.setupMsMax : 0;
   return {
-    groups: allocateRows(groups, findings),
+    groups: allocateRows(groups, context.iteratingTypes, findings),
     endMs,
     deadlineMs: context.deadlineMs ?? context.setupMsMax + endMs + gracefulStopMs + teardownMs + DEADLINE_MARGIN_MS,
   };
@@ -67,13 +69,14 @@ export function checkWarmUp(warmUpMs: number, loadMs: number, findings: Scenario
 }
 
 /** Groups that share a unique table get consecutive ranges of rows. */
-function allocateRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]): ValidGroup[] {
+function allocateRows(groups: readonly ValidGroup[], iteratingTypes: readonly string[], findings: ScenarioFinding[]): ValidGroup[] {
+  const fixedOf: FixedRows = (group) => (iteratingTypes.includes(group.type) ? fixedIterationsOf(group) : null);
   const used = new Map<string, number>();
   return groups.map((group) => {
     if (group.data === null || !group.data.unique) return group;
     const first = used.get(group.data.name) ?? 0;
-    const needed = rowsNeededBy(group);
-    const dataRowCount = group.data.perIteration && needed + spareRowsOf(group, groups);
+    const needed = fixedOf(group) ?? slotsOf(group);
+    const dataRowCount = group.data.perIteration && needed + spareRowsOf(group, groups, fixedOf);
     used.set(group.data.name, first + (dataRowCount ?? needed));
     const remaining = Math.max(0, group.data.rows.length - first);
     if (needed > remaining) {
@@ -94,13 +97,13 @@ function fixedIterationsOf(group: ValidGroup): number | null {
   return typeof repeat === 'number' && !hasChurn ? repeat * slotsOf(group) : null;
 }
 
-const rowsNeededBy = (group: ValidGroup): number => fixedIterationsOf(group) ?? slotsOf(group);
+type FixedRows = (group: ValidGroup) => number | null;
 
 /** The rows that no group is known to need go to the groups whose iterations are not fixed, in proportion to their sizes. */
-function spareRowsOf(group: ValidGroup, groups: readonly ValidGroup[]): number {
+function spareRowsOf(group: ValidGroup, groups: readonly ValidGroup[], fixedOf: FixedRows): number {
   const sharing = groups.filter(({ data }) => data?.name === group.data?.name);
-  const spare = (group.data?.rows.length ?? 0) - sharing.reduce((sum, each) => sum + rowsNeededBy(each), 0);
-  const open = sharing.filter((each) => fixedIterationsOf(each) === null);
+  const spare = (group.data?.rows.length ?? 0) - sharing.reduce((sum, each) => sum + (fixedOf(each) ?? slotsOf(each)), 0);
+  const open = sharing.filter((each) => fixedOf(each) === null);
   const takers = open.length > 0 ? open : sharing;
   const slots = takers.reduce((sum, each) => sum + slotsOf(each), 0);
   return takers.includes(group) && spare > 0 ? Math.floor((spare * slotsOf(group)) / Math.max(1, slots)) : 0;

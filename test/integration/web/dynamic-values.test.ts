@@ -250,6 +250,22 @@ describe('parallel steps', () => {
     ]);
   });
 
+  it.each([false, true])('all fail when the connection is cut (HTTP/2: %s)', async (isHttp2) => {
+    const pending = Promise.withResolvers<void>();
+    const { target, received } = await serve(() => received.length === 3 && pending.resolve(), isHttp2);
+    const requests = [{ forEach: 3, concurrency: 3, url: '/a' }];
+    const harness = await start(target, { repeat: 1, requests, ...(isHttp2 && { http2: 'prior-knowledge' }) });
+    const running = harness.runAll();
+    await pending.promise;
+    const atMs = harness.nowMs();
+    harness.host.handle({
+      type: 'client-fault',
+      fault: { id: 'f', seed: 1, groups: ['users'], share: 1, what: 'cut', atMs, untilMs: atMs + 1000 },
+    });
+    await running;
+    expect([causesOf(harness), rateOf(harness.metric('http_req_failed'))]).toMatchObject([['target:cut'], { pass: 3, total: 3 }]);
+  });
+
   it('are all interrupted when the endpoint must stop', async () => {
     const pending = Promise.withResolvers<void>();
     const { target, received } = await serve(() => received.length === 4 && pending.resolve());

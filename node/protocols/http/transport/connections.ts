@@ -22,7 +22,7 @@ export interface HttpConnectionsOptions {
 export interface HttpConnections {
   /** Returns an endpoint's dispatcher for an origin. `endpoint` holds that endpoint's connections. */
   readonly dispatcherOf: (endpoint: EndpointConnections, origin: string) => RequestDispatcher;
-  /** Closes an endpoint's connection to an origin immediately. A pool is not affected. */
+  /** Closes the connection that an endpoint was opening to an origin for an abandoned request. A shared pool is not affected. */
   readonly discard: (endpoint: EndpointConnections, origin: string) => void;
   readonly release: (endpoint: EndpointConnections) => void;
   readonly close: () => Promise<void>;
@@ -30,6 +30,7 @@ export interface HttpConnections {
 
 interface Connection extends RequestDispatcher {
   destroy(): unknown;
+  discardAbandoned?(): void;
 }
 
 interface AdoptsSocket {
@@ -83,7 +84,7 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   const perEndpoint: HttpConnections = {
     dispatcherOf: (endpoint, origin) => clientOf(endpoint, origin, createClient),
     discard(endpoint, origin) {
-      if (isParallel) return;
+      if (isParallel) return (endpoint.origin === origin ? endpoint.client : endpoint.others?.get(origin))?.discardAbandoned?.();
       if (endpoint.origin === origin) {
         drop(endpoint.client);
         endpoint.client = null;

@@ -114,6 +114,11 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     this.destroy();
   }
 
+  /** True while the client is still connecting for a request that nothing waits for. */
+  get isAbandoned(): boolean {
+    return this.#exchange?.isAbandoned === true;
+  }
+
   destroy(): void {
     const wasBusy = this.#exchange !== null;
     this.#exchange = null;

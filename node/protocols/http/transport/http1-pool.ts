@@ -1,5 +1,5 @@
-// A pool of HTTP/1.1 connections to one origin, shared by all endpoints of a group. A request takes a free connection,
-// opens a new one if the pool is below its limit, or waits in a queue.
+// A pool of HTTP/1.1 connections to one origin, shared by all endpoints of a group or by the parallel requests of one.
+// A request takes a free connection, opens a new one if the pool is below its limit, or waits in a queue.
 
 import type { Socket } from 'node:net';
 import type { HttpExchange, RequestDispatcher } from '../exchange.ts';
@@ -38,6 +38,11 @@ export class Http1Pool implements RequestDispatcher {
     if (client === undefined) return void socket.destroy();
     client.adoptSocket(socket, reader);
     this.#free.push(client);
+  }
+
+  /** Gives up the connection attempts of abandoned requests, which could otherwise last for minutes. */
+  discardAbandoned(): void {
+    for (const client of this.#clients) if (client.isAbandoned) client.destroy();
   }
 
   destroy(): void {
