@@ -13,7 +13,10 @@ import { samples, scenarioFolder } from './endpoint-samples.ts';
 
 const types = await loadEndpointTypes();
 
-/** Its suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it. k6 has test/long/k6. */
+/**
+ * The browser's suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it.
+ * The endpoints of k6 share one process and cannot leave singly, so test/long/k6 tests that type.
+ */
 const TESTED_ELSEWHERE = ['browser', 'k6'];
 
 it('has a sample for every endpoint type', () => {

@@ -8,7 +8,7 @@ import type { K6Options } from '../../endpoints/k6/options.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 
 /** `extrasFolder` holds the folders of --with. */
-export function missingRemotePrograms({ groups }: Pick<ValidScenario, 'groups'>, extrasFolder: string | null): Problem[] {
+export function missingInstancePrograms({ groups }: Pick<ValidScenario, 'groups'>, extrasFolder: string | null): Problem[] {
   const needsK6 = groups.some(({ type, behavior }) => type === 'k6' && !(behavior as K6Options).preinstalled);
   if (!needsK6 || (extrasFolder !== null && existsSync(join(extrasFolder, SENT_K6.replace('extras/', ''))))) return [];
   const hint =

@@ -38,7 +38,7 @@ import {
   loadRequestsOf,
   planLayout,
 } from '../../app/launch/layout.ts';
-import { missingRemotePrograms } from '../../app/launch/missing-programs.ts';
+import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
@@ -82,7 +82,7 @@ export async function launch(
   const clouds = await openClouds(requested.map(({ cloud }) => cloud));
   const platformProblems = [
     ...(await checkInstancePlatforms(requested)),
-    ...(prepared.ok && hasRemoteInstances(requested) ? missingRemotePrograms(prepared.value.scenario, extras.folder) : []),
+    ...(prepared.ok ? missingInstancePrograms(prepared.value.scenario, extras.folder) : []),
   ];
   const outputProblems = outFileProblems(rawFlags);
   if (outputProblems.length > 0) return finishWithProblems(outputProblems);

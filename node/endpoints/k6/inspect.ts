@@ -3,17 +3,17 @@
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, relative, resolve } from 'node:path';
-import type { DeriveContext, DerivedFiles } from '../../api/user-code.ts';
+import type { DeriveContext, DerivedFiles, SourcePosition } from '../../api/user-code.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { inheritedVariables } from '../../base/programs/program.ts';
 import type { MetricDeclaration, MetricKind } from '../../stats/stats-types.ts';
-import { hashOfSources, sourcesOf, withOptions, withoutValues } from './archive.ts';
+import { type ArchiveOptions, hashOfSources, sourcesOf, withOptions, withoutValues } from './archive.ts';
 import { INHERITED_VARIABLES, k6Environment, k6Program, LOG_FLAGS, SENT_K6 } from './command.ts';
-import { firstLineOf, parseLogLine, positionOf } from './log.ts';
+import { parseLogLine, positionOf, summaryOf } from './log.ts';
 import { customMetric, isK6Metric } from './metrics.ts';
 import type { K6Options, K6Test } from './options.ts';
 import { convertThresholds, type K6Thresholds } from './thresholds.ts';
@@ -69,6 +69,15 @@ export function archiveName({ script, environment }: K6Options): string {
   return `k6-${createHash('sha256').update(canonicalJson({ script, environment })).digest('hex').slice(0, 12)}.tar`;
 }
 
+/** k6 names a module that it cannot find, but not the line that imports it. */
+function importPosition(message: string, file: string): SourcePosition | null {
+  const specifier = /(?:moduleSpecifier "|unknown module: )([^"\s]+)/.exec(message)?.[1];
+  const lines = specifier === undefined ? [] : readFileSync(file, 'utf8').split('\n');
+  const columns = lines.map((line) => line.replaceAll('"', "'").indexOf(`'${specifier}'`) + 1);
+  const index = columns.findIndex((column) => column > 0);
+  return index < 0 ? null : { file, line: index + 1, column: columns[index]! };
+}
+
 function runnerOf(options: K6Options, { pathOf }: DeriveContext): RunK6 {
   const program = k6Program(resolve(pathOf(SENT_K6)));
   const cwd = dirname(pathOf(options.script));
@@ -90,9 +99,9 @@ function runnerOf(options: K6Options, { pathOf }: DeriveContext): RunK6 {
       .filter(Boolean)
       .map(parseLogLine);
     const message = entries.findLast(({ level }) => level === 'error')?.msg ?? error?.message ?? `k6 ${args[0]} failed`;
-    const position = positionOf(message);
+    const position = positionOf(message) ?? importPosition(message, pathOf(options.script));
     const located = position && { ...position, file: relative('.', position.file) };
-    return fail({ ...scriptProblem(`k6: ${firstLineOf(message).replace(/ Make sure that you.*/, '')}`), ...located });
+    return fail({ ...scriptProblem(`k6: ${summaryOf(message).replace(/ Make sure that you.*/, '')}`), ...located });
   };
 }
 
@@ -126,8 +135,12 @@ function unsupportedOption({ scenarios, executionSegment, maxVUs, totalDuration 
   return parseDuration(totalDuration) === null ? scriptProblem(`the script lasts ${totalDuration}, and a run at most 7 days`) : null;
 }
 
+/** `k6 run` assumes one virtual user with these options, but `k6 inspect` rejects them. */
+const withDefaultVus = (options: ArchiveOptions): ArchiveOptions =>
+  (options.duration ?? options.iterations) == null ? options : { ...options, vus: options.vus ?? 1 };
+
 function describe(options: K6Options, archive: Buffer, run: RunK6): Result<K6Test> {
-  const output = run(['inspect', '--execution-requirements', '-'], archive);
+  const output = run(['inspect', '--execution-requirements', '-'], withOptions(archive, withDefaultVus));
   if (!output.ok) return output;
   const inspected: InspectedOptions = JSON.parse(output.value.toString());
   const problem = unsupportedOption(inspected);

@@ -30,12 +30,17 @@ export function positionOf(message: string): SourcePosition | null {
   return match && { file: fileURLToPath(match[1]!), line: Number(match[2]), column: Number(match[3]) };
 }
 
-export const firstLineOf = (message: string): string => message.replace(/\n[\s\S]*/, '').replace(/^GoError: /, '');
+/** Returns a message on one line, without its stack trace and position. */
+export const summaryOf = (message: string): string =>
+  message
+    .replace(/\n\tat [\s\S]*/, '')
+    .replace(/^GoError: |file:\/\/\S+ Line \d+:\d+ | at (\S+ \()?file:.*/g, '')
+    .replace(/\s+/g, ' ');
 
 /** Returns an exception as `test.js:7:11: Error: text`. */
 export function describeException(message: string): string {
   const position = positionOf(message);
-  const text = firstLineOf(message).replace(/ at \S+ \(file:.*| at file:.*/, '');
+  const text = summaryOf(message);
   return position === null ? text : `${position.file.replace(/.*\//, '')}:${position.line}:${position.column}: ${text}`;
 }
 

@@ -31,8 +31,11 @@ const generatorCause = (cause: string): NetworkCause => ({ side: 'generator', ca
 const withoutQuery = (name: string): string => (WEB_URL.test(name) ? name.replace(/[?#].*/s, '') : name);
 
 export class SampleRecorder implements SampleHandlers {
-  /** Whether the script has produced any sample. k6 reports its virtual users in any case. */
+  /** Whether the script has completed anything that k6 measures. */
   hasSamples = false;
+  /** Interrupted iterations since the last complete one that sent data and received none. k6 reports nothing else about them. */
+  silentIterations = 0;
+  #hasSent = false;
   readonly #group: SampleGroup;
   readonly #events: SampleEvents;
   readonly #source: string;
@@ -60,7 +63,7 @@ export class SampleRecorder implements SampleHandlers {
   readonly resolve: SampleHandlers['resolve'] = (name, k6Tags) => {
     const metric = this.#metrics.get(metricNameOf(name));
     if (metric === undefined) return () => this.onUnreadable(`the metric ${name} was not described`);
-    this.hasSamples ||= name !== 'vus' && name !== 'vus_max';
+    this.hasSamples ||= !/^(vus|vus_max|data_sent|data_received)$/.test(name);
     if (name === 'http_reqs' || name === 'ws_sessions') this.#admit(k6Tags.url);
     const tags = this.#keptTags(metric, k6Tags);
     const record = this.#recorderOf(metric, tags);
@@ -147,6 +150,9 @@ export class SampleRecorder implements SampleHandlers {
     if (name === 'http_req_failed') return this.#responseObserver(k6Tags, tags);
     // Without a response callback, k6 does not judge responses.
     if (name === 'http_reqs' && k6Tags.expected_response === undefined) return () => onResponse(k6Tags.status !== '0');
+    if (name === METRIC.dataSent) return (bytes) => (this.#hasSent = bytes > 0);
+    if (name === METRIC.dataReceived) return (bytes) => (this.silentIterations += Number(this.#hasSent && bytes === 0));
+    if (name === 'iterations') return () => (this.silentIterations = 0);
     if (name === 'dropped_iterations') {
       const example = `scenario ${k6Tags.scenario} had no free virtual user, or reached its maxDuration`;
       return (count) => {

@@ -6,12 +6,12 @@ import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import type { ProgramEnd } from '../../base/programs/program.ts';
-import type { Expectation } from '../../stats/delivery-account.ts';
+import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
 import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import { causeOfMessage, TARGET_REFUSED } from './causes.ts';
 import { segmentFlags } from './command.ts';
-import { describeException, firstLineOf } from './log.ts';
+import { describeException, summaryOf } from './log.ts';
 import type { K6Options } from './options.ts';
 import { K6Process } from './process.ts';
 import { SampleRecorder } from './samples.ts';
@@ -37,6 +37,7 @@ export class Segment {
   #responses: Expectation | null = null;
   #pollTimer: TimerEntry | null = null;
   #killTimer: TimerEntry | null = null;
+  #respondedMs = Number.NEGATIVE_INFINITY;
   #hadVus = false;
   #isStopping = false;
   #hasEnded = false;
@@ -118,10 +119,19 @@ export class Segment {
     const { stripe, stripes } = this.#partition;
     const name = `segment ${stripe + 1} of ${stripes}`;
     if (end.code !== 0) return context.reportGeneratorError('simulator-crashed', `${name}: ${this.#k6.describeEnd(end)}`);
-    // k6 records nothing about an interrupted request, and thresholds without samples pass.
-    if (!this.#hadVus || this.#samples.hasSamples) return;
-    context.fail(UNANSWERED, `${name} ended before any request or iteration was complete`);
-    this.#onResponse(false);
+    this.#reportUnanswered(context, name);
+  }
+
+  /** k6 has no sample of a request that the end of the test interrupts, so a target that hangs would otherwise pass. */
+  #reportUnanswered(context: EndpointContext, name: string): void {
+    const { hasSamples, silentIterations } = this.#samples;
+    const isEmpty = this.#hadVus && !hasSamples;
+    const isSilent = this.#group.clock.nowMs() - this.#respondedMs >= DELIVERY_LIMITS.stoppedAfterMs;
+    const count = Math.max(isSilent ? silentIterations : 0, Number(isEmpty));
+    for (let user = 0; user < count; user++) {
+      context.fail(UNANSWERED, `${name} ended while its iterations were waiting for a response`);
+      this.#onResponse(false);
+    }
   }
 
   #stop(): void {
@@ -149,13 +159,14 @@ export class Segment {
 
   /** Samples do not say which virtual user they belong to, so the segment has one stream of responses. */
   readonly #onResponse = (isExpected: boolean): void => {
+    this.#respondedMs = this.#group.clock.nowMs();
     this.#responses ??= this.#first?.expect('response') ?? null;
     this.#responses?.attempt(isExpected);
   };
 
   /** `fail()` is the script's judgment of a response, and k6's socket clients throw network errors. */
   readonly #onException = (message: string): void => {
-    const network = /^(Uncaught \(in promise\) )?GoError: /.test(message) ? causeOfMessage(firstLineOf(message)) : null;
+    const network = /^(Uncaught \(in promise\) )?GoError: /.test(message) ? causeOfMessage(summaryOf(message)) : null;
     const isJudgment = message.includes('(*K6).Fail');
     const cause = network ?? (isJudgment ? { side: 'target', cause: 'script-failed' } : { side: 'generator', cause: 'script-error' });
     this.#onError(cause, describeException(message));

@@ -73,12 +73,22 @@ export function observedValue(selected: SelectedValues | null, aggregation: Aggr
   }
 }
 
+/**
+ * Returns the sample at an index of the sorted samples. A histogram reads 50 as 49.999, which would fail `med>=50`, so a round
+ * number within its resolution is preferred.
+ */
+function sampleAt(histogram: Histogram, index: number): number {
+  const value = valueAtPercentile(histogram, ((index + 0.5) / histogram.count) * 100);
+  const round = Number(value.toPrecision(3));
+  const isExact = index === 0 || index === histogram.count - 1;
+  return !isExact && Math.abs(round - value) <= value / 2048 ? round : value;
+}
+
 /** k6 interpolates linearly between the two nearest samples. */
 function interpolatedPercentile(histogram: Histogram, percentile: number): number {
   const position = (percentile / 100) * (histogram.count - 1);
-  const valueAt = (index: number): number => valueAtPercentile(histogram, ((index + 0.5) / histogram.count) * 100);
-  const below = valueAt(Math.floor(position));
-  return below + (valueAt(Math.ceil(position)) - below) * (position % 1);
+  const below = sampleAt(histogram, Math.floor(position));
+  return below + (sampleAt(histogram, Math.ceil(position)) - below) * (position % 1);
 }
 
 /** Returns how long k6 ran, with its graceful stop and without any idle time after it. Undefined until all segments have ended. */
