@@ -131,6 +131,9 @@ const cases = {
     if (user.iteration === 0) user.sleep('1ms');
   },
   hangs: (user) => user.fetch('/hang'),
+  async feed(user) {
+    for await (const event of await user.stream(user.iteration === 0 ? '/status/500' : '/endless', { format: 'chunks', feed: true }));
+  },
   logs(user) {
     console.log('value %s', user.secret('opaque-4711'), { n: 1 });
     for (let line = 0; line < 5000; line++) console.warn(line);
@@ -362,4 +365,14 @@ test('counts the iterations that a slow target kept from starting', async () => 
   await until('the other iterations are late', () => run.nowMs() > lateAtMs);
   await run.drain(100);
   expect([run.causes(), rateOf(run.metric('http_req_failed')).pass]).toEqual([['target never-sent', 'target unanswered'], 4]);
+});
+
+test('counts a feed as delivered once it has reopened after a failure', async () => {
+  const run = await start('feed', { url: (await startServer()).url, behavior: { repeat: 2 } });
+  await until('it is delivered', () => {
+    run.host.handle({ type: 'flush' });
+    return rateOf(run.metric('ep_delivered')).pass > 0;
+  });
+  await run.drain();
+  expect([run.causes(), counterOf(run.metric('ep_streams', { outcome: 'delivered' }))]).toEqual([['target status-500'], 1]);
 });

@@ -18,6 +18,7 @@ export interface PreparedRequest extends HttpSendOptions {
   /** A wait that the script declares to be normal, or 0. */
   readonly allowedMs: number;
   readonly dueMs: number;
+  readonly isFeed?: boolean;
 }
 
 /** A script that starts requests without awaiting them would otherwise use up the worker's sockets. */
@@ -34,6 +35,7 @@ export class HttpChannel implements RequestObserver, Resource {
   #current: PreparedRequest | null = null;
   #reader: StreamReader | null = null;
   #startedMs = 0;
+  #hasFlowed = false;
   #onFree: (() => void) | null = null;
 
   private constructor(session: ScriptSession, { transport }: HttpService) {
@@ -55,6 +57,7 @@ export class HttpChannel implements RequestObserver, Resource {
     this.#current = prepared;
     this.#reader = reader;
     this.#startedMs = Number.NaN;
+    this.#hasFlowed = false;
     this.failure = null;
     session.expectResponse(this.#overdueAfterMs(prepared, OVERDUE_MS_MIN));
     session.firstRequest ??= prepared.route;
@@ -125,8 +128,12 @@ export class HttpChannel implements RequestObserver, Resource {
     const prepared = this.#current;
     if (prepared === null) return false;
     if (this.#reader?.isOpen !== true) return nowMs - this.#client.progress.dispatchedMs > this.#overdueAfterMs(prepared, OVERDUE_MS_MIN);
-    if (this.#reader.isFlowing(nowMs)) this.#session.reportFlowing();
-    return this.#reader.isOverdue(nowMs);
+    if (!this.#reader.isFlowing(nowMs)) return this.#reader.isOverdue(nowMs);
+    // A feed never completes, so its opening shows that the target has recovered.
+    if (prepared.isFeed === true && !this.#hasFlowed) this.#session.account(true, prepared.route);
+    else this.#session.reportFlowing();
+    this.#hasFlowed = true;
+    return false;
   }
 
   /** Nothing waits for a long poll. */

@@ -86,7 +86,7 @@ export async function openStream(
       onEvent: (event, atMs) => queue.add(event, atMs),
     },
   );
-  void channel.send({ ...prepared, request: { ...request, headers } }, reader).then((exchange) => {
+  void channel.send({ ...prepared, isFeed, request: { ...request, headers } }, reader).then((exchange) => {
     const error = channel.finish(exchange) ?? (channel.isExpected ? null : channel.error());
     queue.end(error);
     if (error !== null) opened.reject(error);
