@@ -2,6 +2,7 @@
 // A blocked thread cannot check itself, so a second thread interrupts it through the inspector, which opens no port.
 // The thread starts only in a process that loads user code.
 
+import { closeSync } from 'node:fs';
 import { url as debuggerUrl } from 'node:inspector';
 import { availableParallelism, totalmem } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -82,6 +83,8 @@ function start({ blockedMsMax, memoryMbText, onProblem }: CodeWatchdogInit): voi
     const exitCode = onProblem({ kind, message: messages[kind], position });
     if (exitCode === undefined) return;
     isExiting = true;
+    // Node would print that it is waiting for a debugger.
+    closeSync(2);
     process.exit(exitCode);
   };
   Object.assign(globalThis, { [Symbol.for(INTERRUPT_KEY)]: report });
