@@ -191,9 +191,9 @@ describe.concurrent('sessions', () => {
   it('a player that cannot play reports its errors, without a secret parameter', async (context) => {
     const { target } = await serve(context);
     const player = { type: 'hls', url: `${target.url}/vod-token/\${params.accessToken}/master.m3u8` };
-    const run = await prepare(context, `await user.hls('player', { accessToken: 'Zq8wXk31' }).playing();`, { clients: { player } });
-    run.start();
-    await until('the player has failed', () => run.errors().length > 0);
+    const body = `saw(user, await codeOf(user.hls('player', { accessToken: 'Zq8wXk31' }).playing()));`;
+    const run = await (await prepare(context, body, { timeout: '100ms', clients: { player } })).run();
+    expect([run.saw(), run.counts().failed]).toEqual([[run.errors()[0]?.cause], 1]);
     expect(run.errors()[0]).toMatchObject({ side: 'target', example: expect.stringContaining('/vod-token/.../master.m3u8') });
   });
 

@@ -10,6 +10,8 @@ import type { ClientOptions, ClientParams } from './types.ts';
 
 /** A script that forgets to hang up would otherwise multiply the planned load with every iteration. */
 const OPEN_SESSIONS_MAX = 8;
+/** The interval at which an overdue join is checked for an error. */
+const RECHECK_MS = 250;
 
 function checkedParams(session: ScriptSession, type: ClientOptions['type'], name: string, params: ClientParams): Record<string, string> {
   const { clients = {} } = session.group.context.options;
@@ -114,7 +116,24 @@ export class ClientHandle<Controls> implements Resource {
   }
 
   async joined(): Promise<void> {
-    await this.expect('it had joined', ({ joined }) => joined);
+    await this.expect('it had joined', (client) => this.#untilJoined(client));
+  }
+
+  /** Players and registrations retry for as long as the user stays, so the script's timeout ends a wait that has had an error. */
+  #untilJoined(client: ClientSession<Controls>): Promise<boolean> {
+    const { clock, options } = this.session.group.context;
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const error = client.latestError();
+        if (error === null) timer = clock.at(clock.nowMs() + RECHECK_MS, check);
+        else reject(this.#rejection(error));
+      };
+      let timer = clock.at(clock.nowMs() + options.timeout, check);
+      void client.joined.then((hasJoined) => {
+        clock.cancel(timer);
+        resolve(hasJoined);
+      });
+    });
   }
 
   ended(): Promise<void> {

@@ -1,0 +1,66 @@
+// Runs scripts with calls through the built program: the shipped example, and the verdict against targets that refuse,
+// silence or drop calls, beside the same calls in groups of their own types.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import type { TargetOptions } from '../../../node/target/options.ts';
+import { startTarget } from '../../../node/target/target.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { writeScenario } from '../../support/web/once-helpers.ts';
+
+let harness: SwarmHarness;
+beforeAll(async () => {
+  harness = await createSwarmHarness();
+}, SWARM_TIMEOUT_MS);
+afterAll(() => harness.close());
+
+test('the example logs in, calls and chats, and its trace hides the token', async () => {
+  const { target } = harness;
+  const example = fileURLToPath(new URL('../../../scenarios/scripts/join-and-chat.ts', import.meta.url));
+  const flags = ['--target', target.url, '-e', `sip=sip:127.0.0.1:${target.sipPort}`, '-e', 'pause=100ms'];
+  const result = await harness.run('run', example, '--once', ...flags);
+  expect([result.code, result.err()]).toEqual([0, '']);
+  expect(result.out()).toMatch(/> INVITE[\s\S]*X-Token: \*\*\*[\s\S]*< WebSocket message.*Goodbye[\s\S]*> BYE/);
+  expect(target.stats()).toMatchObject({ sip: { calls: { answered: 1, active: 0 } }, messages: { in: 3 } });
+});
+
+test('broken calls and players fail a run as they do in groups of their own types', async () => {
+  const serve = async (options: Partial<TargetOptions>) => {
+    const target = await startTarget({ h323Port: 0, ...options });
+    onTestFinished(async () => void (await target.stop()));
+    const media = { firstPacketWithin: '1s' };
+    return {
+      sip: { server: `sip:127.0.0.1:${target.sipPort}`, call: 'sip:echo@127.0.0.1', media },
+      h323: { server: `h323:127.0.0.1:${target.h323Port}`, call: 'echo', media },
+      webrtc: { whep: { url: `${target.url}/whep/stage` }, publish: 'viewer', timeout: '3s' },
+      hls: { url: `${target.url}/live/master.m3u8` },
+    };
+  };
+  const { hls: _, ...silent } = await serve({ sipMedia: 'none', rtpLossRate: 1 });
+  const { sip, h323 } = await serve({ sipDropAfterMs: 1000 });
+  const cases = { refused: await serve({ sipRejectRate: 1, errorRate: 1, hlsMissingRate: 1 }), silent, dropped: { sip, h323 } };
+  const load = { endpoints: 1, shape: [{ step: 1, for: '7s' }] };
+  const groups: Record<string, object> = {};
+  for (const [name, behaviors] of Object.entries(cases)) {
+    for (const [type, behavior] of Object.entries(behaviors)) {
+      writeFileSync(join(harness.folder, `${type}.js`), `export default (user) => user.${type}('client').ended();`);
+      groups[`${name}-${type}`] = { type, load, behavior };
+      groups[`${name}-${type}-script`] = { type: 'script', load, behavior: { file: `${type}.js`, clients: { client: { type, ...behavior } } } };
+    }
+  }
+  const result = await harness.run('run', writeScenario(harness, { groups }));
+  expect(result.out(), result.err()).toContain('DELIVERY');
+  const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
+  writeFileSync('/tmp/w/calls-try/out.txt', result.out() + JSON.stringify([summary.verdict, summary.delivery, summary.errors]));
+  const lostIn = (name: string): string[] =>
+    (summary.delivery ?? []).flatMap(({ group, stream, never, stopped }) => (group === name && never + stopped > 0 ? stream : [])).sort();
+  for (const name of Object.keys(groups).filter((each) => !each.endsWith('-script'))) {
+    expect(lostIn(name), name).not.toEqual([]);
+    expect(lostIn(`${name}-script`), name).toEqual(lostIn(name));
+  }
+  expect(summary.verdict.reasons.map(({ code }) => code)).toContain('stream-lost');
+  expect(summary.categories.map(({ category }) => category)).toEqual(expect.arrayContaining(['sip', 'h323', 'webrtc', 'hls']));
+});
