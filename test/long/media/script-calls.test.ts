@@ -54,7 +54,6 @@ test('broken calls and players fail a run as they do in groups of their own type
   const result = await harness.run('run', writeScenario(harness, { groups }));
   expect(result.out(), result.err()).toContain('DELIVERY');
   const summary: Summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
-  writeFileSync('/tmp/w/calls-try/out.txt', result.out() + JSON.stringify([summary.verdict, summary.delivery, summary.errors]));
   const lostIn = (name: string): string[] =>
     (summary.delivery ?? []).flatMap(({ group, stream, never, stopped }) => (group === name && never + stopped > 0 ? stream : [])).sort();
   for (const name of Object.keys(groups).filter((each) => !each.endsWith('-script'))) {
