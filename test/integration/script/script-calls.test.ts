@@ -92,7 +92,7 @@ describe.concurrent.for(['sip', 'h323'] as const)('%s', (type) => {
 
   it.for([
     ['refused', { sipRejectRate: 1 }, {}, /^(status-503|unavailable)$/, 'connection', 'never', 1],
-    ['silent', { sipMedia: 'none' }, { media: { firstPacketWithin: '300ms' } }, /^media-silent$/, 'audio-in', 'never', 0],
+    ['silent', { sipMedia: 'none' }, { media: { firstPacketTimeout: '300ms' } }, /^media-silent$/, 'audio-in', 'never', 0],
     ['dropped', { sipDropAfterMs: 100 }, {}, /^dropped$/, 'connection', 'stopped', 0],
   ] as const)(
     'a %s call counts against the target, although the script catches it',

@@ -1,9 +1,8 @@
-// Runs scripts with calls through the built program: the shipped example, and the verdict against targets that refuse,
-// silence or drop calls, beside the same calls in groups of their own types.
+// Runs scripts with calls through the built program against targets that refuse, silence or drop calls,
+// beside the same calls in groups of their own types.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
@@ -17,21 +16,11 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-test('the example logs in, calls and chats, and its trace hides the token', async () => {
-  const { target } = harness;
-  const example = fileURLToPath(new URL('../../../scenarios/scripts/join-and-chat.ts', import.meta.url));
-  const flags = ['--target', target.url, '-e', `sip=sip:127.0.0.1:${target.sipPort}`, '-e', 'pause=100ms'];
-  const result = await harness.run('run', example, '--once', ...flags);
-  expect([result.code, result.err()]).toEqual([0, '']);
-  expect(result.out()).toMatch(/> INVITE[\s\S]*X-Token: \*\*\*[\s\S]*< WebSocket message.*Goodbye[\s\S]*> BYE/);
-  expect(target.stats()).toMatchObject({ sip: { calls: { answered: 1, active: 0 } }, messages: { in: 3 } });
-});
-
 test('broken calls and players fail a run as they do in groups of their own types', async () => {
   const serve = async (options: Partial<TargetOptions>) => {
     const target = await startTarget({ h323Port: 0, ...options });
     onTestFinished(async () => void (await target.stop()));
-    const media = { firstPacketWithin: '1s' };
+    const media = { firstPacketTimeout: '1s' };
     return {
       sip: { server: `sip:127.0.0.1:${target.sipPort}`, call: 'sip:echo@127.0.0.1', media },
       h323: { server: `h323:127.0.0.1:${target.h323Port}`, call: 'echo', media },
@@ -48,7 +37,11 @@ test('broken calls and players fail a run as they do in groups of their own type
     for (const [type, behavior] of Object.entries(behaviors)) {
       writeFileSync(join(harness.folder, `${type}.js`), `export default (user) => user.${type}('client').ended();`);
       groups[`${name}-${type}`] = { type, load, behavior };
-      groups[`${name}-${type}-script`] = { type: 'script', load, behavior: { file: `${type}.js`, clients: { client: { type, ...behavior } } } };
+      groups[`${name}-${type}-script`] = {
+        type: 'script',
+        load,
+        behavior: { file: `${type}.js`, clients: { client: { type, ...behavior } } },
+      };
     }
   }
   const result = await harness.run('run', writeScenario(harness, { groups }));

@@ -12,6 +12,7 @@ import { Aedes } from 'aedes';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { startTarget } from '../../../node/target/target.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
 
@@ -143,4 +144,14 @@ test('the MQTT recipe times round trips through a broker, and reports a missing 
   await once(server.close(), 'close');
   const missing = await harness.run('run', exampleOf('mqtt.ts'), '--target', url, '--once');
   expect([missing.code, missing.out()]).toEqual([99, expect.stringContaining('✗ error connect-refused')]);
+});
+
+test('join-and-chat.ts logs in, calls and chats, and its trace hides the token', async () => {
+  const target = await startTarget();
+  onTestFinished(async () => void (await target.stop()));
+  const flags = ['--target', target.url, '-e', `sip=sip:127.0.0.1:${target.sipPort}`, '-e', 'pause=100ms'];
+  const result = await harness.run('run', exampleOf('join-and-chat.ts'), '--once', ...flags);
+  expect([result.code, result.err()]).toEqual([0, '']);
+  expect(result.out()).toMatch(/> INVITE[\s\S]*X-Token: \*\*\*[\s\S]*< WebSocket message.*Goodbye[\s\S]*> BYE/);
+  expect(target.stats()).toMatchObject({ sip: { calls: { answered: 1, active: 0 } }, messages: { in: 3 } });
 });

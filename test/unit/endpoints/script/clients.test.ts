@@ -32,7 +32,11 @@ it('clients add their cost, targets, metrics and faults to the group', () => {
   );
   const [all, ...parts] = parsed.ok ? parsed.value.groups : expect.fail(JSON.stringify(parsed.problems));
   expect(all?.costMillicores).toBeCloseTo(parts.reduce((sum, part) => sum + part.costMillicores, 0));
-  expect(all).toMatchObject({ targets: parts.flatMap(({ targets }) => targets), connections: { each: 3 }, clientFaults: ['cut', 'impairment'] });
+  expect(all).toMatchObject({
+    targets: parts.flatMap(({ targets }) => targets),
+    connections: { each: 3 },
+    clientFaults: ['cut', 'impairment'],
+  });
   expect(parts[0]).not.toHaveProperty('clients');
 });
 
