@@ -2,11 +2,10 @@
 // It is the growth of the resident set from few to many users, each in a fresh process. The worker collects garbage first.
 // k6 cannot be asked to, and is measured with fewer users.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { residentBytesOf } from '../media/harness/harness.ts';
+import { residentBytesOf, sleep } from '../media/harness/harness.ts';
 import { startStandaloneWorker } from '../shared/one-worker.ts';
 import { withK6 } from './http-rate/k6.ts';
 import { type CountingServer, root, startServer } from './http-rate/rate.ts';
