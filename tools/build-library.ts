@@ -13,7 +13,7 @@ import { summarySchema } from '../node/results/schemas/summary.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 
-export const LIBRARY_ENTRIES = {
+const LIBRARY_ENTRIES = {
   index: 'node/library/index.ts',
   compliance: 'node/library/compliance.ts',
   plugin: 'node/api/plugin.ts',
@@ -21,7 +21,7 @@ export const LIBRARY_ENTRIES = {
 } as const;
 
 /** Its types are inferred by zod, so its declaration is generated from the schema instead. */
-const SUMMARY_TYPES = 'node/results/schemas/summary-types.ts';
+export const SUMMARY_TYPES = 'node/results/schemas/summary-types.ts';
 
 type JsonSchema = z.core.JSONSchema.JSONSchema;
 

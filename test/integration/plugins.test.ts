@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openHostFaultExecutor } from '../../node/app/faults/host-faults.ts';
 import { createCatapult } from '../../node/console/server/catapult.ts';
+import { run } from '../../node/library/index.ts';
 import { faultOf, PEER_CONTEXT, scoutFileOf } from '../support/faults/fault-harness.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
 
@@ -79,6 +80,12 @@ describe.concurrent('a plug-in that fails', () => {
     const result = await quilt('doctor', '--scout', 'scout.yaml');
     expect(result).toEqual({ code: 104, text: expect.stringMatching(/scout\.yaml.*graphite\.ts: the plug-in does not export faultType/) });
   });
+});
+
+it('run() returns the problem with a misspelled variable', async () => {
+  write('variable.yaml', 'name: a\nvariables: { token: a }');
+  const result = await run('variable.yaml', { cwd: folder, variables: { tokn: 'b' } });
+  expect(result).toEqual({ exitCode: 104, summary: null, stderr: expect.stringContaining('did you mean token?') });
 });
 
 it('a scout refuses a plug-in that its file does not name, even if it allows all faults', async () => {

@@ -4,6 +4,7 @@
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import type { Shard } from '../../plan/plan-types.ts';
+import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { generatorCores } from '../../results/capacity/results.ts';
 import type { CpuSplit, GeneratorSize, SearchStep } from '../../results/capacity/types.ts';
 import { sum } from '../../stats/numbers.ts';
@@ -47,13 +48,15 @@ export async function generatorSize(
   const { scenario, plan } = scaledPlan(run, load / rules.from);
   const types: GeneratorSize['types'][number][] = [];
   const costFactors = new Map<string, number>();
-  for (const [type, typeShards] of Map.groupBy(plan.shards, (shard) => shard.type)) {
+  // The shards of all plug-ins have one type, whereas the measured shares have each plug-in's own.
+  const typeOf = (shard: Shard): string => (shard.type === PLUGIN_TYPE ? scenario.groups[shard.groupIndex]!.type : shard.type);
+  for (const [type, typeShards] of Map.groupBy(plan.shards, typeOf)) {
     const share = split !== null && 'shares' in split ? split.shares.get(type) : undefined;
     const typeCores = cores * (share?.value ?? costOf(typeShards) / costOf(plan.shards));
     types.push({ type, cores: typeCores, ...(share && { share }) });
     costFactors.set(type, (typeCores * 1000) / costOf(typeShards));
   }
-  const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(shard.type)! }));
+  const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(typeOf(shard))! }));
   const planned = { scenario, plan: { ...plan, shards } };
   const machines: GeneratorSize['machines'][number][] = [];
   for (const regions of mix.length > 0 ? [mix] : defaultRegions().map((place) => [place])) {

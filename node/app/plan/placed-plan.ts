@@ -7,7 +7,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { formatCores } from '../../stats/units.ts';
 import { minEqualNodesProblem } from '../launch/capacity.ts';
@@ -29,7 +29,7 @@ export interface PlacedPlan {
   readonly cost: LaunchCost | null;
 }
 
-const typesOf = ({ groups }: ValidScenario): string[] => [...new Set(['http', ...groups.map(({ type }) => type)])];
+const typesOf = ({ groups }: ValidScenario): string[] => [...new Set(['http', ...groups.map(runnerTypeOf)])];
 
 export interface EqualNodes {
   readonly nodes: number;

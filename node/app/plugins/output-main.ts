@@ -54,7 +54,7 @@ async function feed(output: Output): Promise<void> {
 
 export async function run(): Promise<number> {
   // Ctrl-C reaches the whole process group, but the run still has samples and a summary to send.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
   const disconnected = once(process, 'disconnect');
   const [{ start }] = (await once(process, 'message')) as [{ start: OutputStart }];
   const { specifier, argument, takenNames } = start;

@@ -138,6 +138,7 @@ export async function driveRun(
     await closeConsole();
     if (prepared === null || reported === undefined)
       for (const line of unhealed.flatMap(({ text, commands }) => [text, ...commands])) err(sanitizeLine(line));
+    if (prepared === null) await finishPluginOutputs(null);
     if (prepared === null) return err(`left the swarm: ${message} (${describeExit(exit)})`);
     const summary = reported ?? (await rebuildSummary(folder));
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;

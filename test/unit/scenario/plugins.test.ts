@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { schema } from '../../../node/api/plugin.ts';
+import { placeOnNodes } from '../../../node/app/plan/placed-plan.ts';
 import { renderProblem } from '../../../node/base/yaml/problems.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
@@ -33,7 +34,9 @@ describe('an endpoint plug-in', () => {
   it('gives its group the targets and the cost, and any node can run its shards', () => {
     const { scenario } = parse(HEAD);
     expect(scenario?.groups).toMatchObject([{ type: './a.ts', targets: ['a:1'], costMillicores: 0.02 + 0.1 }]);
-    expect(makePlan(scenario!).shards.map(({ type }) => type)).toEqual(['plugin']);
+    const plan = makePlan(scenario!);
+    expect(plan.shards.map(({ type }) => type)).toEqual(['plugin']);
+    expect(placeOnNodes({ scenario: scenario!, plan }, { nodes: 1, cores: 1 }).unplaceable).toEqual([]);
   });
 
   it('takes a number from a variable', () => {
