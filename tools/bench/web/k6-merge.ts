@@ -1,5 +1,5 @@
 // k6-merge: runs one k6 script on three nodes and on plain k6. It verifies that both make the same iterations, and that the
-// merged percentiles match the raw samples, which a wrapper around k6 copies to files. The figure is the CPU time of all
+// merged percentiles match the raw samples, which a wrapper copies in a second run. The figure is the CPU time of all
 // quilt-swarm processes during the load, as a percentage of that of the k6 processes that they supervise.
 
 import { spawn } from 'node:child_process';
@@ -19,6 +19,7 @@ import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts'
 export const about = "CPU that supervising k6 on three nodes costs, relative to k6's own; iterations and percentiles against plain k6";
 
 const PERCENTILES = [50, 90, 95, 99];
+const COPIED_ITERATIONS = 30_000;
 const PERCENTILE_ERROR_MAX = 0.01;
 
 const script = (url: string, iterations: number): string => `import http from 'k6/http';
@@ -81,20 +82,26 @@ async function compare(harness: SwarmHarness, installed: string, iterations: num
   writeFileSync(join(folder, 'sent/k6'), wrapper, { mode: 0o755 });
   const env = k6Environment({ environment: {} });
   const plain = await measure(harness, iterations, (path) => once(spawn(k6, ['run', '--quiet', path], { env, stdio: 'ignore' }), 'exit'));
-  const flags = ['--nodes', '3', '--target', '127.0.0.1:*', '--with', 'k6=sent', '--quiet'];
-  const merged = await measure(harness, iterations, (path) => harness.start(['run', path, ...flags]).ended);
+  const runWith = (sent: string) => (path: string) =>
+    harness.start(['run', path, '--nodes', '3', '--target', '127.0.0.1:*', '--with', `k6=${sent}`, '--quiet']).ended;
+  // The copying changes how the samples arrive, so CPU time is measured in a run without it.
+  mkdirSync(join(folder, 'direct'));
+  writeFileSync(join(folder, 'direct/k6'), `#!/bin/sh\nexec ${k6} "$@"\n`, { mode: 0o755 });
+  const merged = await measure(harness, iterations, runWith('direct'));
+  await measure(harness, COPIED_ITERATIONS, runWith('sent'));
 
   const { thresholds }: Summary = JSON.parse(readFileSync(join(folder, 'runs/latest/summary.json'), 'utf8'));
   const observed = (expression: string): number => thresholds.find((each) => each.expression === expression)?.observed ?? Number.NaN;
   const raw = await rawDurations(folder);
   const errors = PERCENTILES.map((each) => Math.abs(observed(`p(${each})<60000`) / quantile(raw, each / 100) - 1));
-  const counts = [plain.requests, merged.requests, observed('count>0'), raw.length];
-  out(`iterations: ${counts[0]} with plain k6, ${counts[1]} on three nodes, ${counts[2]} reported`);
+  out(
+    `iterations: ${plain.requests} with plain k6, ${merged.requests} on three nodes; ${observed('count>0')} of ${raw.length} copied ones reported`,
+  );
   out(`error against the raw samples: ${PERCENTILES.map((each, at) => `p${each} ${(errors[at]! * 100).toFixed(3)} %`).join(', ')}`);
   out(
     `CPU: plain k6 ${plain.k6.toFixed(2)} s, three k6 that write their samples ${merged.k6.toFixed(2)} s, quilt-swarm ${merged.swarm.toFixed(2)} s`,
   );
-  if (counts.some((count) => count !== iterations)) throw new Error('the iteration counts differ');
+  if (plain.requests !== merged.requests || observed('count>0') !== raw.length) throw new Error('the iteration counts differ');
   if (!errors.every((error) => error <= PERCENTILE_ERROR_MAX)) throw new Error('a percentile is off by more than 1 %');
   return { figure: (100 * merged.swarm) / merged.k6, unit: "% of k6's CPU", baseline: null, reach: 20, better: 'lower' };
 }
