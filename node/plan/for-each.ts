@@ -38,9 +38,17 @@ export interface ItemList {
   /** The name under which templates see an item. */
   readonly name: string;
   readonly source: string;
-  /** Returns undefined if a name has no value, and null if the result is neither a JSON array nor a count. */
-  readonly render: (values: TemplateValues, captured: TemplateValues) => unknown[] | null | undefined;
+  /** Returns null if the result is neither a JSON array nor a count, and undefined after it has reported a name without a value. */
+  readonly render: (owner: ListOwner, captured: TemplateValues) => unknown[] | null | undefined;
 }
+
+interface ListOwner {
+  readonly values: TemplateValues;
+  reportGeneratorError(cause: string, example: string): void;
+}
+
+/** A list of the setup is the same for all endpoints, so without items, the planned load is never sent. */
+export const EMPTY_SETUP_LIST = 'empty-setup-list';
 
 /** Bounds the recursion on a list from the target. */
 const FIELD_DEPTH_MAX = 8;
@@ -54,11 +62,16 @@ function itemsOf(text: string): unknown[] | null {
 export function compileItemList(list: NonNullable<z.output<typeof forEachFields.forEach>>, name = ITEM_NAME_DEFAULT): ItemList {
   const template = typeof list === 'string' ? compileTemplate(list) : compileJsonTemplate(list);
   const constant = template.constant === undefined ? undefined : itemsOf(template.constant);
-  const render = (values: TemplateValues, captured: TemplateValues): unknown[] | null | undefined => {
-    const text = template.render(values, captured);
-    return text === undefined ? undefined : itemsOf(text);
+  const source = template.source.slice(0, 100);
+  const isFromSetup = template.names.some((used) => used.startsWith('setup.'));
+  const render: ItemList['render'] = (owner, captured) => {
+    const text = template.render(owner.values, captured);
+    if (text === undefined) return void owner.reportGeneratorError('cannot-render', `forEach: no value for ${source}`);
+    const items = itemsOf(text);
+    if (isFromSetup && items?.length === 0) owner.reportGeneratorError(EMPTY_SETUP_LIST, `forEach: ${source} has no items`);
+    return items;
   };
-  return { name, source: template.source.slice(0, 100), render: constant === undefined ? render : () => constant };
+  return { name, source, render: constant === undefined ? render : () => constant };
 }
 
 export function itemValues(name: string, item: unknown, secrets: SecretKeeper): TemplateValues {

@@ -4,15 +4,21 @@ import { z } from 'zod';
 import { captureSchema, checkSchema, type HttpCallOptions } from './http-call-schema.ts';
 import { durationSchema, jsonPathSchema, nameSchema } from './option-schemas.ts';
 
+/** Such a placeholder has a new value at each use, so no message could ever match it. */
+const NEW_EACH_TIME = /(?<!\$)\$\{\s*(?:uuid|random\.(?:string|float))\b/;
+const expectedText = z
+  .string()
+  .refine((text) => !NEW_EACH_TIME.test(text), 'would be a new value that no message has: name it in `values`, or use ${message.id}');
+
 const conditionFields = {
   json: jsonPathSchema.optional(),
   equals: z
-    .union([z.string(), z.number(), z.boolean()])
+    .union([expectedText, z.number(), z.boolean()])
     .optional()
     .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
   not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
-  contains: z.string().optional().describe('Text that the message contains.'),
-  startsWith: z.string().optional().describe('Text that the message begins with.'),
+  contains: expectedText.optional().describe('Text that the message contains.'),
+  startsWith: expectedText.optional().describe('Text that the message begins with.'),
 };
 
 const hasKeys = (condition: object): boolean => Object.keys(condition).length > 0;
@@ -33,6 +39,7 @@ export const streamSchema = z.strictObject({
     .describe('What an event is. sse (default): a server-sent event; lines: a line, as in NDJSON; chunks: the bytes that arrive together.'),
   when: eventConditionSchema.optional().describe('Only matching events are counted, timed and checked.'),
   until: eventConditionSchema.optional().describe('The stream is complete at the first matching event.'),
+  failWhen: eventConditionSchema.optional().describe('A matching event fails the request. Default: { event: error }.'),
   count: z.int().min(1).optional().describe('The stream is complete after this many events.'),
   duration: durationSchema.optional().describe('Reads a feed for this long, or until the endpoint leaves.'),
   checks: z

@@ -3,6 +3,7 @@
 // to its metric series.
 
 import { NETWORK_CAUSES } from '../../base/network-cause.ts';
+import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import { compileCheck } from '../../protocols/http/checks.ts';
 import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
@@ -43,7 +44,7 @@ const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
 /** The causes of a journey, besides those of the network, of statuses, and of its checks and captures. */
 const CAUSES = [
   ...[UNANSWERED, 'never-sent', 'until-unmet', 'not-a-list', 'body-unreadable'],
-  ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render'],
+  ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render', EMPTY_SETUP_LIST],
 ];
 
 /** Returns the values that each tag can have, for the validation of thresholds. */

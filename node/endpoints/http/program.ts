@@ -16,9 +16,16 @@ export interface FanOut {
   readonly programs: readonly JourneyProgram[];
   readonly concurrency: number;
   /** The lists to capture, with one JSON value from each round. */
-  readonly collect: readonly { readonly key: string; readonly template: Template }[];
+  readonly collect: readonly CollectedList[];
   /** The think time after all of them. */
   readonly think: ThinkTime | undefined;
+}
+
+interface CollectedList {
+  readonly key: string;
+  readonly template: Template;
+  /** The names in the template that the loop captures. A round that did not capture them has no value of its own. */
+  readonly needs: readonly string[];
 }
 
 /** As many as a browser has connections to one host. */
@@ -119,14 +126,26 @@ type CompileNested = (step: JourneyStepOptions, think: ThinkTime | undefined) =>
 function compileForEach(step: JourneyStepOptions, list: ItemList, think: ThinkTime | undefined, compile: CompileNested): FanOut {
   const { forEach: _list, if: _condition, concurrency = 1, collect = {}, ...round } = step;
   const isSerial = concurrency === 1;
+  const program = isSerial ? compile(round, think) : compile({ ...round, think: undefined }, undefined);
+  const keys = capturedKeysOf(program);
   return {
     op: 'fan-out',
     list,
-    programs: [isSerial ? compile(round, think) : compile({ ...round, think: undefined }, undefined)],
+    programs: [program],
     concurrency,
-    collect: Object.entries(collect).map(([name, value]) => ({ key: `captured.${name}`, template: compileJsonTemplate(value) })),
+    collect: Object.entries(collect).map(([name, value]) => {
+      const template = compileJsonTemplate(value);
+      return { key: `captured.${name}`, template, needs: template.names.filter((used) => keys.includes(used)) };
+    }),
     think: isSerial ? undefined : (step.think ?? think),
   };
+}
+
+function capturedKeysOf(program: JourneyProgram): string[] {
+  return program.flatMap((step) => {
+    if (step.op === 'fan-out') return [...step.collect.map(({ key }) => key), ...step.programs.flatMap(capturedKeysOf)];
+    return step.op === 'request' ? [...step.call.captures, ...(step.call.stream?.captures ?? [])].map(({ key }) => key) : [];
+  });
 }
 
 /** Returns the most requests that the steps can have in flight, if every list is long enough. */

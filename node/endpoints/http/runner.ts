@@ -9,7 +9,7 @@ import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { HttpSession } from '../../protocols/http/http-session.ts';
 import type { HttpOptions } from './options.ts';
-import { type FanOut, JourneyCursor, type JourneyInstruction, type JourneyProgram } from './program.ts';
+import { type FanOut, JourneyCursor, type JourneyInstruction, type JourneyProgram, listCompiledRequests } from './program.ts';
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
 export const RETRY_PAUSE_MS_MIN = 5;
@@ -118,7 +118,7 @@ export class JourneyRunner {
     const tasks = this.#tasksOf(step);
     if (tasks === null) return this.#endAfterFailure();
     const session = this.#session;
-    const before = session.captured;
+    const { captured: before, newCaptures: outerCaptures } = session;
     const merged = { ...before };
     /** By task, the JSON text of each collected value. */
     const collected: (string | undefined)[][] = [];
@@ -129,12 +129,18 @@ export class JourneyRunner {
         const index = next++;
         const { program, item } = tasks[index] as Task;
         const start = { ...(step.concurrency === 1 ? merged : before), ...item?.() };
+        const newCaptures = new Set<string>();
         runner.#session.captured = start;
+        runner.#session.newCaptures = newCaptures;
         const taskEnd = await runner.run(program);
         if (taskEnd === 'session-ended' || end === 'complete') end = taskEnd;
         const { captured } = runner.#session;
-        if (taskEnd === 'complete')
-          collected[index] = step.collect.map(({ template }) => template.render(this.#owner.context.values, captured));
+        // A round that failed after its capture may have created something that a teardown has to remove.
+        collected[index] = step.collect.map(({ template, needs }) => {
+          const hasValue = needs.length === 0 ? taskEnd === 'complete' : needs.every((name) => newCaptures.has(name));
+          return hasValue ? template.render(this.#owner.context.values, captured) : undefined;
+        });
+        for (const name of newCaptures) outerCaptures?.add(name);
         for (const name of Object.keys(start)) if (captured[name] === undefined) delete merged[name];
         for (const [name, value] of Object.entries(captured)) if (value !== start[name]) merged[name] = value;
       }
@@ -142,12 +148,14 @@ export class JourneyRunner {
     const helpers = Array.from({ length: Math.min(step.concurrency, tasks.length) - 1 }, () => this.#takeSpare());
     await Promise.all([this, ...helpers].map(work));
     for (const helper of helpers) this.#join(helper);
+    session.newCaptures = outerCaptures;
     step.collect.forEach(({ key }, at) => {
       merged[key] = `[${collected.flatMap((texts) => texts[at] ?? []).join(',')}]`;
       session.noteCollected(key, merged[key]);
     });
     session.captured = merged;
-    if (end === 'complete') this.dueMs += this.thinkMs(step.think);
+    // As after a single request, a failure does not skip the think time. Otherwise, a failing target would get more load.
+    this.dueMs += this.thinkMs(step.think);
     return end;
   }
 
@@ -155,11 +163,14 @@ export class JourneyRunner {
   #tasksOf({ programs, list }: FanOut): Task[] | null {
     if (list === null) return programs.map((program) => ({ program }));
     const { context } = this.#owner;
-    const items = list.render(context.values, this.#session.captured);
+    const items = list.render(context, this.#session.captured);
     if (Array.isArray(items))
       return items.map((item) => ({ program: programs[0] ?? [], item: () => itemValues(list.name, item, context) }));
-    if (items === undefined) context.reportGeneratorError('cannot-render', `forEach: no value for ${list.source}`);
-    else context.fail('not-a-list', `forEach: ${list.source} is not a JSON array`);
+    if (items === undefined) return null;
+    const [first] = listCompiledRequests(programs[0] ?? []);
+    const example = `forEach: ${list.source} is not a JSON array`;
+    if (first === undefined) context.fail('not-a-list', example);
+    else this.#session.failUnsent(first, 'not-a-list', example);
     return null;
   }
 

@@ -16,7 +16,7 @@ import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
-import { renderRequest } from './render.ts';
+import { emptyListOf, renderRequest } from './render.ts';
 import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
@@ -60,6 +60,8 @@ const BEFORE_HINT_LENGTH_MAX = 150;
 export class HttpSession implements RequestObserver {
   /** Time at which the last request ended, whatever its outcome. */
   lastEndMs = 0;
+  /** If set, it receives the key of each value that is captured from a response with an expected status. */
+  newCaptures: Set<string> | null = null;
   readonly #transport: HttpTransport;
   readonly #context: HttpSessionContext;
   readonly #cookies: CookieJar | null;
@@ -128,7 +130,12 @@ export class HttpSession implements RequestObserver {
   /** Reports a list that `forEach` collected, as a capture is reported. */
   noteCollected(key: string, list: string): void {
     this.#context.noteValue?.(key, list);
-    this.#context.onCapture?.(key.replace('captured.', ''), list);
+    this.#noteCapture(key, list);
+  }
+
+  #noteCapture(key: string, value: string): void {
+    this.newCaptures?.add(key);
+    this.#context.onCapture?.(key.replace('captured.', ''), value);
   }
 
   /** Makes the current captures and all cookies, including future ones, persist across iterations. */
@@ -190,13 +197,19 @@ export class HttpSession implements RequestObserver {
   }
 
   /** Performs one request, including its redirects and retries. */
-  async perform(compiled: CompiledRequest, dueMs: number): Promise<RequestOutcome> {
+  async perform(compiled: CompiledRequest, scheduledMs: number): Promise<RequestOutcome> {
+    const { clock } = this.#transport;
+    const renderStartMs = compiled.hasNamedValues ? clock.nowMs() : 0;
     const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
-      this.lastEndMs = this.#transport.clock.nowMs();
-      this.#reportGeneratorError('cannot-render', request);
+      this.lastEndMs = clock.nowMs();
+      const list = emptyListOf(compiled, this.#context.values, this.#captured);
+      if (list === undefined) this.#reportGeneratorError('cannot-render', request);
+      else this.failUnsent(compiled, 'not-a-list', `${compiled.name}: random.pick found no item in ${list}`);
       return 'no-answer';
     }
+    // Signing a token can take longer than the request, and is the client's work. Any earlier delay still counts.
+    const dueMs = compiled.hasNamedValues ? scheduledMs + (clock.nowMs() - renderStartMs) : scheduledMs;
     this.#expectation?.begin(compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
     this.#current = compiled;
     this.retryAfterMs = 0;
@@ -204,7 +217,6 @@ export class HttpSession implements RequestObserver {
     this.#isChallenged = false;
     let response = await this.#send(request, dueMs, compiled);
     for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
-      const { clock } = this.#transport;
       if (RETRYABLE_STATUSES.has(response.status)) this.#account(false);
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
         compiled.metrics?.giveUp();
@@ -214,8 +226,9 @@ export class HttpSession implements RequestObserver {
       response = await this.#send(response.request, retryAtMs, compiled);
     }
     // A stream ends at its final event, and the wait for the end of its body must not delay the next request's schedule.
-    this.lastEndMs = this.#stream === null ? response.endMs : this.#transport.clock.nowMs();
+    this.lastEndMs = this.#stream === null ? response.endMs : clock.nowMs();
     this.#waitingSinceMs = Number.NaN;
+    if (response.ended !== 'answered') this.#checkUnfinishedStream(compiled, response);
     switch (response.ended) {
       case 'answered':
         return this.#evaluate(compiled, response);
@@ -229,6 +242,15 @@ export class HttpSession implements RequestObserver {
     }
   }
 
+  /** Counts a request as failed that cannot be sent, because an earlier response lacks what it needs. */
+  failUnsent(compiled: CompiledRequest, cause: string, example: string): void {
+    this.#expectation?.begin(OVERDUE_MS_MIN);
+    this.#current = compiled;
+    compiled.metrics?.giveUp();
+    this.#account(false);
+    this.#context.fail(cause, example, { request: compiled.name });
+  }
+
   #send(request: HttpRequest, dueMs: number, { digest, sendOptions, stream }: CompiledRequest): Promise<HttpResponse> {
     this.#retryAtMs = null;
     this.#redirectsMs = 0;
@@ -238,7 +260,13 @@ export class HttpSession implements RequestObserver {
     this.#stream =
       stream === undefined
         ? null
-        : new CheckedStream(stream, { values, captured: this.#captured, random: rng.float, trace: this.#transport.trace });
+        : new CheckedStream(stream, {
+            values,
+            captured: this.#captured,
+            random: rng.float,
+            trace: this.#transport.trace,
+            excerpt: (data) => this.#excerptEvent(data, this.#client.progress),
+          });
     const authorized = digest === null ? request : (this.#digestAuthenticator?.authorize(request) ?? request);
     return this.#client.send(authorized, dueMs, sendOptions, this.#stream?.reader);
   }
@@ -391,14 +419,7 @@ export class HttpSession implements RequestObserver {
       if (!passed && !(check.needsBody && problem !== null))
         this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, { request: name });
     }
-    for (const [check, { passed, event }] of stream?.checked ?? []) {
-      isRight &&= passed;
-      this.#recordCheck(check, passed, event);
-      if (passed) continue;
-      const secrets = [...secretsSent(response.request), ...cookieSecrets(this.#cookies, response)];
-      const text = excerpt(event.text.slice(0, EXCERPT_SOURCE_BYTES), secrets, this.#context.redactor);
-      this.#context.fail(`check-failed:${check.name}`, `${name} sent the event: ${text}`, { request: name });
-    }
+    if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
     let foundAll = true;
@@ -416,10 +437,36 @@ export class HttpSession implements RequestObserver {
       } else {
         this.#captured[capture.key] = value;
         this.#context.noteValue?.(capture.key, value);
-        if (this.#isExpected) this.#context.onCapture?.(capture.name, value);
+        if (this.#isExpected) this.#noteCapture(capture.key, value);
       }
     }
     return foundAll ? (isRight ? 'right' : 'wrong') : 'incomplete';
+  }
+
+  /** Reports the checks of a stream's events. Returns false if one failed. */
+  #reportEventChecks({ name }: CompiledRequest, response: HttpResponse): boolean {
+    let isRight = true;
+    for (const [check, { passed, event }] of this.#stream?.checked ?? []) {
+      isRight &&= passed;
+      this.#recordCheck(check, passed, event);
+      if (passed) continue;
+      const example = `${name} sent the event: ${this.#excerptEvent(event.text, response)}`;
+      this.#context.fail(`check-failed:${check.name}`, example, { request: name });
+    }
+    return isRight;
+  }
+
+  /** A wrong event stays wrong if its stream breaks off or outlasts the endpoint. */
+  #checkUnfinishedStream(compiled: CompiledRequest, response: HttpResponse): void {
+    // A request that has failed is already accounted for.
+    if (this.#reportEventChecks(compiled, response) || !this.#isExpected) return;
+    compiled.metrics?.addContent?.(false);
+    this.#account(false);
+  }
+
+  #excerptEvent(data: string, response: HttpResponse): string {
+    const secrets = [...secretsSent(response.request), ...cookieSecrets(this.#cookies, response)];
+    return excerpt(data.slice(0, EXCERPT_SOURCE_BYTES), secrets, this.#context.redactor);
   }
 
   #recordCheck(check: ResponseCheck, passed: boolean, checked: CheckedResponse): void {

@@ -1,7 +1,8 @@
 // Renders a compiled request with an endpoint's values, as a pure function. A request without variables was already
 // rendered before the run.
 
-import { missingNames, REQUEST_VALUES, type Template, type TemplateValues } from '../../plan/template.ts';
+import { compileGenerated } from '../../plan/generated-values.ts';
+import { missingNames, REQUEST_VALUES, type TemplateValues } from '../../plan/template.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { HttpRequest, SplitUrl } from './types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from './url.ts';
@@ -18,7 +19,7 @@ export function renderRequest(compiled: CompiledRequest, values: TemplateValues,
   if (compiled.hasNamedValues) addRequestParts(captured, compiled.method, parsedUrl, compiled.body === undefined ? '' : body);
   const headers = withUrlCredentials(compiled.fields ?? renderFields(compiled.headers, values, captured), url);
   if (parsedUrl === undefined || headers === undefined || (compiled.body !== undefined && body === undefined)) {
-    const missing = [...new Set(templatesOf(compiled).flatMap((template) => missingNames(template, values, captured)))];
+    const missing = missingNamesOf(compiled, values, captured);
     return missing.length > 0 ? `${compiled.name}: no value for ${missing.join(', ')}` : `${compiled.name}: not an http(s) URL: ${url}`;
   }
   return { ...parsedUrl, method: compiled.method, headers, body };
@@ -37,8 +38,17 @@ function resolveRelativeLink(baseUrl: string | undefined, link: string): SplitUr
   return base === undefined ? undefined : resolveLocation(base, link);
 }
 
-function templatesOf({ url, headers, body }: CompiledRequest): Pick<Template, 'names'>[] {
-  return [url, ...headers.map(([, template]) => template), ...(body === undefined ? [] : [body])];
+function missingNamesOf({ url, headers, body }: CompiledRequest, values: TemplateValues, captured: TemplateValues): string[] {
+  const templates = [url, ...headers.map(([, template]) => template), ...(body === undefined ? [] : [body])];
+  return [...new Set(templates.flatMap((template) => missingNames(template, values, captured)))];
+}
+
+/** Returns the name of a capture in which the request's `random.pick` finds no item, because the target sent none. */
+export function emptyListOf(compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): string | undefined {
+  return missingNamesOf(compiled, values, captured)
+    .map((name) => compileGenerated(name))
+    .map((generated) => (typeof generated === 'object' ? generated.listName : undefined))
+    .find((list) => list !== undefined && captured[list] !== undefined);
 }
 
 /** Renders header templates to alternating names and values. Returns undefined if a variable has no value. */

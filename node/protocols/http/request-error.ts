@@ -14,7 +14,7 @@ export interface RequestError extends NetworkCause {
   readonly fields: ErrorFields;
 }
 
-export const STREAM_CAUSES = ['stream-stalled', 'stream-truncated', 'stream-invalid'] as const;
+export const STREAM_CAUSES = ['stream-stalled', 'stream-truncated', 'stream-invalid', 'stream-error'] as const;
 
 /** A failure of the target within a streamed response. */
 export class StreamError extends Error {

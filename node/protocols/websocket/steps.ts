@@ -13,7 +13,7 @@ import type { CheckedResponse } from '../http/checks.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import { formatPacket, isAckOf, PACKET, parsePacket } from './codec/socket-io.ts';
-import type { CompiledMessage, CompiledWebsocket, SocketStep } from './compile.ts';
+import { type CompiledMessage, type CompiledWebsocket, MESSAGE_NAMES, type SocketStep } from './compile.ts';
 import type { IncomingWebSocketMessage } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import { MessageWaits } from './waits.ts';
@@ -60,6 +60,8 @@ export class SocketSteps {
   #dueMs = 0;
   #ackId = FIRST_ACK_ID;
   #roundsWithoutWait = 0;
+  /** The values of the latest numbered message, such as its ID, which a later step can wait for. */
+  #lastMessage: TemplateValues = {};
 
   constructor(group: StepsGroup, context: StepsContext, session: StepsSession, responses: ResponseAccount) {
     this.#group = group;
@@ -95,8 +97,7 @@ export class SocketSteps {
   async #runLoop(step: SocketStep, items: TemplateValues): Promise<boolean> {
     const { list, name = 'forEach' } = step;
     for (let round = 0; round < (step.repeat ?? 1) && this.#session.isOpen; round++) {
-      const listed = list === null ? [null] : list.render(this.#context.values, { ...this.#session.captured, ...items });
-      if (listed === undefined) this.#context.reportGeneratorError('cannot-render', `a variable has no value in ${list?.source}`);
+      const listed = list === null ? [null] : list.render(this.#context, { ...this.#session.captured, ...items });
       if (listed === null) this.#session.fail('not-a-list', `${name}: the value of ${list?.source} is not a JSON array`);
       if (!listed || (listed.length === 0 && step.repeat !== null)) await this.#pause(RETRY_PAUSE_MS);
       if (!listed) return false;
@@ -133,7 +134,8 @@ export class SocketSteps {
   async #exchange(step: SocketStep, items: TemplateValues): Promise<boolean> {
     const { name, message, until, ack, timeoutMs } = step;
     const dueMs = this.#dueMs;
-    const local = this.#session.valuesFor(message, dueMs, items);
+    const local = { ...this.#lastMessage, ...this.#session.valuesFor(message, dueMs, items) };
+    if (message?.isNumbered === true) this.#lastMessage = Object.fromEntries(MESSAGE_NAMES.map((key) => [key, local[key] ?? '']));
     const ackId = ack ? String(this.#ackId++) : null;
     if (message !== null && !this.#send(message, local, ackId)) {
       await this.#pause(RETRY_PAUSE_MS);

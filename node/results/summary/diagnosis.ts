@@ -16,7 +16,7 @@ interface DiagnosisText {
 
 const HANG_HINT = 'the target accepts connections but never responds; check whether it is hung';
 const CHECK_LOG = "check the target's log";
-const RECONNECT = 'set `reconnect` to make endpoints reconnect';
+const RECONNECT = 'set `reconnect`, or allow it more `attempts`, to make endpoints reconnect';
 const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
 const NO_CONNECTION: DiagnosisText = {
   text: 'connection timed out',
@@ -191,6 +191,7 @@ export function diagnosisText(error: ErrorCount, total: number): string {
 
 const GENERATOR_ERROR_TEXTS: Readonly<Record<string, string>> = {
   'cannot-render': 'a variable in `${...}` had no value',
+  'empty-setup-list': 'a `forEach` sent nothing because its list from the setup is empty',
   'target-refused': "a host was not among the run's targets",
   'invalid-request': 'a request was invalid and could not be sent',
   'memory-exhausted': 'too many large responses were being read concurrently',

@@ -296,7 +296,13 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     exit: 'storageFailed',
     message: withEndMessage(STORAGE_FAILED),
   },
-  { code: 'setup-failed', when: endedBy('setup-failed'), level: 'fail', exit: 'setupFailed', message: withEndMessage('setup failed') },
+  {
+    code: 'setup-failed',
+    when: endedBy('setup-failed'),
+    level: 'fail',
+    exit: 'setupFailed',
+    message: (facts) => (facts.endMessage.startsWith('the setup ') ? facts.endMessage : withEndMessage('setup failed')(facts)),
+  },
   {
     code: 'unplaceable',
     when: endedBy('unplaceable'),

@@ -5,6 +5,7 @@
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../api/endpoint.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { Trace } from '../../base/trace.ts';
+import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
 import type { Hook } from '../../plan/plan-types.ts';
 import type { HookCalls, ValidGroup } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
@@ -119,7 +120,7 @@ export class HookRun {
     const onError = (cause: string, example: string): void => {
       // After an incomplete setup, a call that lacks a value has nothing to remove.
       const isSkipped = this.#hook === 'teardown' && cause === 'cannot-render' && !setupData.result.isComplete;
-      if (!isSkipped) this.#fail(`failed: ${example}`);
+      if (!isSkipped && cause !== EMPTY_SETUP_LIST) this.#fail(`failed: ${example}`);
     };
     const onCapture = (name: string, value: string): void => {
       this.#result.captures[name] = value;

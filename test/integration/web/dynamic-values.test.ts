@@ -210,6 +210,40 @@ describe('forEach', () => {
     const harness = await start(target, { repeat: 1, requests });
     await harness.runAll();
     expect([paths(), causesOf(harness)]).toEqual([['list'], ['target:not-a-list']]);
+    expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 2 });
+  });
+
+  it('counts a pick from an empty list of the target as a failed request', async () => {
+    const { target } = await serve((_, response) => response.end('{"items":[]}'));
+    const requests = [
+      { url: '/list', captures: { items: '$.items' } },
+      { name: 'item', url: '/${random.pick(captured.items)}' },
+    ];
+    const harness = await start(target, { repeat: 1, requests });
+    await harness.runAll();
+    expect(causesOf(harness)).toEqual(['target:not-a-list']);
+    expect(rateOf(harness.metric('http_req_failed', { name: 'item' }))).toMatchObject({ pass: 1, total: 1 });
+  });
+
+  it.each([1, 3])('collects only what each round has captured itself (concurrency %i)', async (concurrency) => {
+    const { target, received } = await serve((_, response) => response.end('{"id":7}'));
+    const create = { url: '/create', captures: { id: '$.id' } };
+    const requests = [
+      create,
+      { forEach: 4, concurrency, requests: [{ ...create, if: { value: '${item}', below: 3 } }], collect: { ids: '${captured.id}' } },
+      { url: '/done', method: 'POST', text: '${captured.ids}' },
+    ];
+    await (await start(target, { repeat: 1, requests })).runAll();
+    expect(received.at(-1)?.body).toBe('["7","7","7"]');
+  });
+
+  it('collects the capture of a round that fails later, but not its item', async () => {
+    const { target, received } = await serve(({ url }, response) => response.writeHead(url === '/open/1' ? 500 : 200).end('{"id":7}'));
+    const round = [{ url: '/create', captures: { id: '$.id' } }, { url: '/open/${item}' }];
+    const requests = [{ forEach: 3, requests: round, collect: { ids: '${captured.id}', items: '${item}' } }];
+    const after = [{ url: '/done', method: 'POST', text: '${captured.ids}${captured.items}' }];
+    await (await start(target, { repeat: 1, requests, after })).runAll();
+    expect(received.at(-1)?.body).toBe('["7","7"]["0"]');
   });
 });
 
@@ -248,6 +282,15 @@ describe('parallel steps', () => {
       ['wait-also-bad', 'wait-bad'],
       { pass: 2, total: 2 },
     ]);
+  });
+
+  it('keep the think time after a failure', async () => {
+    const { target, paths } = await serve(inBatches(1));
+    const harness = await start(target, { repeat: 2, requests: [{ parallel: [{ url: '/bad' }, { url: '/b' }], think: '200ms' }] });
+    const startMs = harness.nowMs();
+    await harness.runAll();
+    expect(paths()).toHaveLength(4);
+    expect(harness.nowMs() - startMs).toBeGreaterThanOrEqual(200);
   });
 
   it.each([false, true])('all fail when the connection is cut (HTTP/2: %s)', async (isHttp2) => {

@@ -82,6 +82,7 @@ it.each([false, true])('reads NDJSON to a count or to its end, and reports the e
   expect(['all', 'two'].map((name) => counterOf(harness.metric('http_stream_events', { name })))).toEqual([3, 2]);
 });
 
+const TOKENS = { when: { json: '$.text' }, until: { equals: 'z' } };
 const GZIP = { ...SSE, 'content-encoding': 'gzip' };
 it.each<[string, string, object, (response: ServerResponse) => void]>([
   [
@@ -96,12 +97,39 @@ it.each<[string, string, object, (response: ServerResponse) => void]>([
   ['stream-invalid', 'gzip', {}, (to) => to.writeHead(200, GZIP).end('data: a\n\n')],
   ['stream-invalid', 'text/html', {}, (to) => to.writeHead(200, { 'content-type': 'text/html' }).end('<p>')],
   ['stream-invalid', '4 MiB', {}, (to) => to.writeHead(200, SSE).write(`data: ${'x'.repeat(5 << 20)}`)],
+  ['stream-error', 'sent an error: busy', {}, (to) => to.writeHead(200, SSE).end('data: a\n\nevent: error\ndata: busy\n\n')],
+  [
+    'stream-error',
+    '{"error":1}',
+    { ...TOKENS, failWhen: { json: '$.error' } },
+    (to) => to.writeHead(200, SSE).end('data: {"text":1}\n\ndata: {"error":1}\n\ndata: z\n\n'),
+  ],
+  ['stream-truncated', 'before any counted event', TOKENS, (to) => to.writeHead(200, SSE).end('data: {"error":1}\n\ndata: z\n\n')],
+  [
+    'stream-truncated',
+    'before any counted event',
+    { until: TOKENS.until, checks: [{ json: '$.text' }] },
+    (to) => to.writeHead(200, SSE).end('data: z\n\n'),
+  ],
   ['reset', 'GET /', {}, (to) => to.writeHead(200, SSE).write('data: a\n\n', () => to.destroy())],
   ['status-503', 'overloaded', {}, (to) => to.writeHead(503).end('overloaded')],
 ])('counts %s (%s) against the target', async (cause, example, stream, respond) => {
   const harness = await run((_, response) => respond(response), [{ url: '/', stream }]);
   expect(harness.errors()).toMatchObject([{ side: 'target', cause, count: 1, example: expect.stringContaining(example) }]);
   expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
+});
+
+it('accepts an error event that the scenario waits for', async () => {
+  const stream = { until: { event: 'error' } };
+  const harness = await run((_, response) => response.writeHead(200, SSE).end('event: error\ndata: a\n\n'), [{ url: '/', stream }]);
+  expect([harness.errors(), counterOf(harness.metric('http_stream_events'))]).toEqual([[], 1]);
+});
+
+it('reports the checks of a stream that breaks off', async () => {
+  const stream = { ...TOKENS, checks: [{ name: 'text', json: '$.text', equals: 'a' }] };
+  const harness = await run((_, response) => response.writeHead(200, SSE).end('data: {"text":"b"}\n\n'), [{ url: '/', stream }]);
+  expect(harness.errors().map(({ cause }) => cause)).toEqual(expect.arrayContaining(['stream-truncated', 'check-failed:text']));
+  expect(rateOf(harness.metric('checks'))).toMatchObject({ pass: 0, total: 1 });
 });
 
 it('refuses a check of the whole body of a stream', async () => {

@@ -111,6 +111,26 @@ it('ends only the round of a step that times out in a loop, and the connection o
   expect(harness.counts().failed).toBe(1);
 });
 
+it('waits for the ID of an earlier step', async () => {
+  const steps = [{ text: '${message.id}' }, { name: 'echo', until: { equals: '${message.id}' } }, { text: 'bye' }];
+  const harness = await run(
+    plainServer((text, socket) => socket.send(text)),
+    { steps },
+  );
+  expect(outcomesOf(harness, 'echo')).toEqual({ failed: 0, total: 1, timed: 1 });
+});
+
+it('runs the steps again after a reconnect, with new message IDs', async () => {
+  const seen: string[] = [];
+  const steps = [{ name: 'ask', text: '${message.id}', until: { equals: '${message.id}' } }, { text: 'bye' }];
+  const harness = await run(
+    plainServer((text, socket) => (seen.push(text) === 1 ? socket.terminate() : socket.send(text))),
+    { steps, reconnect: { wait: '1ms' } },
+  );
+  expect(new Set(seen).size).toBe(2);
+  expect(outcomesOf(harness, 'ask')).toEqual({ failed: 1, total: 2, timed: 2 });
+});
+
 it('fails the step that was waiting when the connection was lost', async () => {
   const harness = await run(
     plainServer((_, socket) => socket.terminate()),
@@ -123,6 +143,7 @@ it('fails the step that was waiting when the connection was lost', async () => {
 it.each([
   [{ json: ['a'], name: 'a', ack: true }, 'only Socket.IO has acknowledgments'],
   [{ until: { equals: 'a' } }, 'needs a name'],
+  [{ name: 'a', text: '${uuid}', until: { equals: '${uuid}' } }, 'a new value that no message has'],
   [{ text: 'a', repeat: 'until leave' }, 'without any pause'],
   [{ text: 'a', captures: { a: '$.a' } }, 'applies only to a step that waits'],
 ])('refuses the step %j', async (step, message) => {

@@ -19,10 +19,14 @@ export interface CompiledStream {
   readonly settings: StreamSettings;
   readonly when: EventMatcher | null;
   readonly until: EventMatcher | null;
+  readonly failWhen: EventMatcher | null;
   readonly countMax: number;
   readonly checks: readonly ResponseCheck[];
   readonly captures: readonly ResponseCapture[];
 }
+
+/** After the status 200, an event is the only way left for a server to report a failure. */
+const ERROR_EVENT = { event: 'error' };
 
 function compileEventCondition(condition: EventCondition | undefined): EventMatcher | null {
   if (condition === undefined) return null;
@@ -31,11 +35,12 @@ function compileEventCondition(condition: EventCondition | undefined): EventMatc
 }
 
 export function compileStream(
-  { format = 'sse', when, until, count, duration, checks = [], captures = {} }: StreamOptions,
+  { format = 'sse', when, until, failWhen, count, duration, checks = [], captures = {} }: StreamOptions,
   request: { readonly name: string; readonly timeoutMs: number; readonly overdueAfterMs: number | undefined },
   recorder: Recorder,
 ): CompiledStream {
   const ends = [until && 'the event of `until`', count && `event ${count}`, duration && `its duration of ${formatDuration(duration)}`];
+  const isErrorExpected = when?.event === ERROR_EVENT.event || until?.event === ERROR_EVENT.event;
   return {
     settings: {
       format,
@@ -48,6 +53,7 @@ export function compileStream(
     },
     when: compileEventCondition(when),
     until: compileEventCondition(until),
+    failWhen: compileEventCondition(failWhen ?? (isErrorExpected ? undefined : ERROR_EVENT)),
     countMax: count ?? Number.POSITIVE_INFINITY,
     checks: checks.map((check) => compileCheck(check, recorder)),
     captures: Object.entries(captures).map(([name, capture]) => compileCapture(name, capture)),
@@ -59,6 +65,8 @@ export interface CheckedStreamInit {
   readonly captured: TemplateValues;
   readonly random: () => number;
   readonly trace: Trace | undefined;
+  /** Returns the start of an event's data, without secrets. */
+  readonly excerpt: (data: string) => string;
 }
 
 export class CheckedStream implements StreamListener {
@@ -72,6 +80,7 @@ export class CheckedStream implements StreamListener {
   /** The event that `selects` saw last, which is parsed only once. */
   #view: CheckedResponse | null = null;
   #isSelected = false;
+  #isFailure = false;
 
   constructor(compiled: CompiledStream, init: CheckedStreamInit) {
     this.#compiled = compiled;
@@ -90,14 +99,19 @@ export class CheckedStream implements StreamListener {
       random,
       render: (template) => template.constant ?? template.render(values, captured),
     };
-    this.#isSelected = this.#compiled.when?.(type, this.#view, values, captured) ?? true;
+    const { when, failWhen } = this.#compiled;
+    this.#isFailure = failWhen?.(type, this.#view, values, captured) ?? false;
+    this.#isSelected = !this.#isFailure && (when?.(type, this.#view, values, captured) ?? true);
     return this.#isSelected;
   }
 
-  onEvent({ type }: StreamEvent): void {
+  onEvent({ type, data }: StreamEvent): void {
+    if (this.#isFailure) return this.reader.fail('stream-error', `the stream sent an error: ${this.#init.excerpt(data)}`);
     const { until, countMax, checks, captures } = this.#compiled;
     const event = this.#view as CheckedResponse;
     const isFinal = until?.(type, event, this.#init.values, this.#init.captured) ?? false;
+    if (isFinal && (this.reader.count === 0 || (checks.length > 0 && this.checked.size === 0)))
+      return this.reader.fail('stream-truncated', 'the event of `until` arrived before any counted event');
     // A final event such as [DONE] has another form than the events that the checks describe.
     if (this.#isSelected && !isFinal)
       for (const check of checks)

@@ -95,18 +95,18 @@ export class StreamReader implements BodyReader, EventParserListener {
     if (trace !== undefined) traceResponseHead(trace, exchange);
     const type = exchange.headers['content-type'] ?? 'missing';
     if (format === 'sse' && !/^text\/event-stream\s*(;|$)/i.test(type))
-      return this.#fail(
+      return this.fail(
         'stream-invalid',
         `the content type is ${type.slice(0, 60)}, not text/event-stream; for NDJSON, use the format lines`,
       );
     const codings = codingsOf(exchange.headers);
     const coding = codings.join(', ');
-    if (coding !== '' && !canDecompress(coding)) return this.#fail('stream-invalid', `unknown content-encoding ${coding.slice(0, 40)}`);
+    if (coding !== '' && !canDecompress(coding)) return this.fail('stream-invalid', `unknown content-encoding ${coding.slice(0, 40)}`);
     if (coding !== '')
       this.#decompressor = new Decompressor(coding, {
         onData: (bytes, atMs) => this.#parse(bytes, atMs),
         onError: ({ code, message }) =>
-          this.#fail(code === 'Z_BUF_ERROR' ? 'stream-truncated' : 'stream-invalid', `${coding} decompression failed: ${message}`),
+          this.fail(code === 'Z_BUF_ERROR' ? 'stream-truncated' : 'stream-invalid', `${coding} decompression failed: ${message}`),
       });
     this.#listener.onOpen?.(exchange);
   }
@@ -132,7 +132,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     const isOver = nowMs - exchange.firstByteMs >= durationMs || (isFeed === true && exchange.isLeaving);
     const waitedMs = nowMs - this.#waitingSinceMs;
     if (waitedMs >= timeoutMs || (isOver && this.isOverdue(nowMs)))
-      this.#fail('stream-stalled', `no event for ${Math.round(waitedMs)} ms, after ${this.#countText}`);
+      this.fail('stream-stalled', `no event for ${Math.round(waitedMs)} ms, after ${this.#countText}`);
     else if (isOver) this.stop();
   }
 
@@ -180,7 +180,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     if (this.#exchange === null || this.#hasFinalEvent) return;
     this.#atMs = atMs;
     this.#parser.write(bytes);
-    if (this.#parser.heldLength > HELD_BYTES_MAX) this.#fail('stream-invalid', `an event exceeds the limit of ${HELD_BYTES_MAX >> 20} MiB`);
+    if (this.#parser.heldLength > HELD_BYTES_MAX) this.fail('stream-invalid', `an event exceeds the limit of ${HELD_BYTES_MAX >> 20} MiB`);
   }
 
   #endBody(error: Error | null, atMs: number): void {
@@ -188,9 +188,9 @@ export class StreamReader implements BodyReader, EventParserListener {
     const isWhole = error === null && this.#parser.end();
     if (this.#hasFinalEvent) this.#finishAtFinalEvent();
     else if (error !== null) this.#exchange?.finish('failed', error);
-    else if (!isWhole) this.#fail('stream-truncated', `the stream ended within an event, after ${this.#countText}`);
-    else if (awaited !== undefined) this.#fail('stream-truncated', `the stream ended after ${this.#countText}, before ${awaited}`);
-    else if (this.count === 0 && isFeed !== true) this.#fail('stream-truncated', 'the stream ended without an event');
+    else if (!isWhole) this.fail('stream-truncated', `the stream ended within an event, after ${this.#countText}`);
+    else if (awaited !== undefined) this.fail('stream-truncated', `the stream ended after ${this.#countText}, before ${awaited}`);
+    else if (this.count === 0 && isFeed !== true) this.fail('stream-truncated', 'the stream ended without an event');
     else this.#exchange?.finish('answered', null, atMs);
   }
 
@@ -198,8 +198,8 @@ export class StreamReader implements BodyReader, EventParserListener {
     this.#exchange?.finish('answered', null, this.#finalEventMs);
   }
 
-  /** Nothing that follows the final event can fail the stream. */
-  #fail(cause: StreamError['code'], message: string): void {
+  /** Ends the request as failed. Nothing that follows the final event can fail the stream. */
+  fail(cause: StreamError['code'], message: string): void {
     if (this.#hasFinalEvent) this.#finishAtFinalEvent();
     else this.#exchange?.finish('failed', new StreamError(cause, message));
   }
