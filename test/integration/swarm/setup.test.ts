@@ -25,8 +25,10 @@ setup:
   - forEach: [a, b]
     requests: [{ method: POST, url: '${url}/users/\${item}', captures: { user: $.id } }]
     collect: { users: '\${captured.user}' }
+  - { forEach: 0, url: '${url}/never', collect: { none: '\${item}' } }
   - { method: POST, url: '${url}/tenants', captures: { tenant: $.id } }
 teardown:
+  - { forEach: '\${setup.none}', url: '${url}/never' }
   - { forEach: '\${setup.users}', method: DELETE, url: '${url}/users/\${item}' }
   - { method: DELETE, url: '${url}/tenants/\${setup.tenant}' }
   - { method: POST, url: '${url}/logout', auth: { bearer: '\${setup.grant}' } }

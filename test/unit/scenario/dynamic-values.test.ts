@@ -6,6 +6,7 @@ import { createRunValues, withValueSource } from '../../../node/api/value-source
 import { fail, ok } from '../../../node/base/errors.ts';
 import { endpointType } from '../../../node/endpoints/http/index.ts';
 import type { HttpOptions } from '../../../node/endpoints/http/options.ts';
+import { compileItemList } from '../../../node/plan/for-each.ts';
 import { compileJsonTemplate } from '../../../node/plan/template.ts';
 import { maskScenario } from '../../../node/scenario/mask-scenario.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
@@ -172,4 +173,13 @@ it.each<[object, object, string]>([
 ])('rejects %j with %j', (behavior, sections, expected) => {
   const parsed = parse({ groups: { users: groupOf(behavior, 1, 'data' in sections ? { data: 'rows' } : {}) }, ...sections });
   expect(parsed.ok ? '' : parsed.problems.map(({ message, hint }) => `${message}: ${hint}`).join('\n')).toContain(expected);
+});
+
+it.each([
+  ['setup.rooms', ['empty-setup-list']],
+  ['captured.rooms', []],
+])('reports the empty list %s as %j', (name, expected) => {
+  const causes: string[] = [];
+  const owner = { values: { [name]: '[]' }, reportGeneratorError: (cause: string) => void causes.push(cause) };
+  expect([compileItemList(`\${${name}}`).render(owner, {}), causes]).toEqual([[], expected]);
 });
