@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, type TestContext } from 'vitest';
+import { afterAll, describe, expect, it, type TestContext } from 'vitest';
 import { SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
@@ -21,14 +21,16 @@ const PRELUDE = `
   const saw = (user, value) => user.check(true, { [String(value)]: true });
 `;
 
+// Compiling blocks the event loop that the concurrent calls share, so all tests use one script, which runs a variable.
+const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-script-calls-'));
+writeFileSync(join(scenarioFolder, 'test.js'), `export default (user) => (async () => {}).constructor('user', user.vars.body)(user);`);
+afterAll(() => rmSync(scenarioFolder, { recursive: true }));
+
 /** Prepares one user that runs `body` once. */
 async function prepare({ onTestFinished }: TestContext, body: string, behavior: object, group: object = {}) {
-  const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-script-calls-'));
-  onTestFinished(() => rmSync(scenarioFolder, { recursive: true }));
-  writeFileSync(join(scenarioFolder, 'test.js'), `export default async (user) => {\n${body}\n};\n${PRELUDE}`);
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const users = { type: 'script', load, behavior: { file: 'test.js', repeat: 1, ...behavior }, ...group };
-  const scenario = JSON.stringify({ name: 'calls', groups: { users } });
+  const scenario = JSON.stringify({ name: 'calls', variables: { body: PRELUDE + body }, groups: { users } });
   const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'] });
   onTestFinished(() => harness.close());
   const series = () => harness.sent.flatMap((message) => (message.type === 'delta' ? message.series : []));
