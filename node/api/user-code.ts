@@ -86,7 +86,12 @@ export function importCompiled(
     let map: SourceMap | undefined;
     sourceMaps.set(url, () => (map ??= new SourceMap(JSON.parse(bytes.toString()))));
   }
-  return import(`${url}?${++importCount}`);
+  return import(`${url}?${++importCount}`).then(withCommonJsExports);
+}
+
+/** A CommonJS module is bundled with `module.exports` as its only export, whose properties are its named exports. */
+function withCommonJsExports(module: Record<string, unknown>): Record<string, unknown> {
+  return Object.keys(module).join() === 'default' ? { ...module, ...Object(module.default) } : module;
 }
 
 /** Returns the innermost position of a stack trace in the user's own files, or else in a package that they import. */
