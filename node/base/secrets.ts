@@ -68,6 +68,8 @@ const URL_SYNTAX: readonly RegExp[] = [
 const BODY_SYNTAX: readonly RegExp[] = [
   /\\"(?<name>[\w.-]{1,64})\\"\s{0,8}:\s{0,8}(?:\\")?(?=(?<value>(?<=")[^\\]+|\d+))/dg, // JSON that is quoted within JSON
   /'(?<name>[\w.-]{1,64})'\s{0,8}:\s{0,8}['"]?(?=(?<value>(?<=')[^']+|(?<=")[^"]+|\d+))/dg,
+  /[{,]\s+(?<name>\w{1,64}): (['"`])(?=(?<value>(?:(?!\2).)+))/dg, // an object as console.log prints it
+  /'(?<name>[\w.-]{1,64})' => '(?=(?<value>[^']+))/dg, // the same for a Map or URLSearchParams
   /(?<![\w.-])(?<name>[\w.-]{1,64})=["']?(?=(?<value>[^\s&;,"'<]+))/dg,
   /<(?<name>[\w.:-]{1,64})>(?<value>[^<]+)/dg,
   /\bname="(?<name>[^"]{1,64})"\r\n\r\n(?<value>[^\r]+)/dg, // multipart form

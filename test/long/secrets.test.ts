@@ -18,7 +18,8 @@ import { until } from '../support/until.ts';
 
 const KINDS =
   `flag environment prefixed envFile file default column markedColumn capture markedCapture socketCapture meetingPin meetingMarked
-  header basic userInfo body cookie sessionId sip h323 turn liveKit execEnvironment execOwn outputHeader control`.split(/\s+/);
+  header basic userInfo body cookie sessionId sip h323 turn liveKit execEnvironment execOwn outputHeader
+  scriptSource scriptSetup scriptLogin scriptMarked control`.split(/\s+/);
 
 /** Each half is searched for on its own, so that a marker that was cut in two is found. */
 const halvesOf = (kind: string): string[] =>
@@ -74,6 +75,26 @@ createInterface({ input: process.stdin }).on('close', () => process.exit(0)).on(
   send({ type: 'sample', metric: 'own_total', value: 1, tags: { who: values['data.badge'] } });
   send({ type: 'error', side: 'target', cause: 'denied', example: own + ' ' + values['data.password'], endpoint });
 });
+`;
+
+/** It logs in as a user does, and then shows every secret in each way that a script can. */
+const SCRIPT = `const password = '${plain('scriptSource')}';
+const login = async (user, who) => (await user.fetch('/script/' + who, { json: { password } })).json();
+export async function setup(user) {
+  const { auth } = await login(user, 'scriptSetup');
+  console.log(auth);
+  return { admin: auth.access_token };
+}
+export default async function (user, { admin }) {
+  const { auth, entry } = await login(user, 'scriptLogin');
+  const text = [admin, auth.access_token, user.secret(entry), user.vars.apiToken, user.data.password, user.vars.roomKey].join(' ');
+  console.log(text, { password });
+  user.check(auth.access_token, { 'has a token': Boolean, [user.vars.code]: false });
+  await user.fetch('/echo/raw/430', { name: auth.access_token, body: text });
+  user.background(async () => { throw new Error(text); });
+  await user.fetch('/end/script');
+  await user.sleep('10m');
+}
 `;
 
 function scenarioOf(address: string, gatekeeper: string): object {
@@ -151,6 +172,7 @@ function scenarioOf(address: string, gatekeeper: string): object {
         load,
         behavior: { livekit: { url: `ws://${address}`, room: 'r', apiKey: 'devkey', apiSecret: plain('liveKit') }, ice },
       },
+      script: { type: 'script', data: 'people', load, behavior: { file: './script.js' } },
       program: {
         type: 'exec',
         data: 'people',
@@ -193,13 +215,15 @@ function respond({ url = '', headers }: IncomingMessage, bytes: Buffer): [status
   const sent = [headers['x-api-key'], credentials, Buffer.from(credentials, 'base64'), body.split(':')[1], headers.cookie?.split('=')[1]];
   if (route === 'repeat') return [Number(first), sent.join(' ')];
   if (route === 'meetings') return [200, JSON.stringify({ a: plain('meetingPin'), b: plain('meetingMarked') })];
+  if (route === 'script')
+    return [200, JSON.stringify({ auth: { access_token: plain(first) }, entry: first === 'scriptLogin' ? plain('scriptMarked') : '' })];
   if (route === 'redirect') return [302, '', { location: `/home/${first};jsessionid=${plain('sessionId')}` }];
   const login = JSON.stringify({ entry: plain('markedCapture'), access_token: odd('capture') });
   if (route === 'login') return [200, login, { 'set-cookie': `visit=${plain('cookie')}` }];
   return [route === 'missing' ? 404 : 200, `nothing at ${url}`];
 }
 
-const INPUT_FILES = ['markers.yaml', 'people.csv', 'program.mjs', 'values.env', 'code.txt'];
+const INPUT_FILES = ['markers.yaml', 'people.csv', 'program.mjs', 'script.js', 'values.env', 'code.txt'];
 const SOURCES = ['-e', 'dbPassword', '--env-file', 'values.env', '--variable-file', 'code=code.txt'];
 const ARGUMENTS = ['markers.yaml', '-e', `apiToken=${plain('flag')}`, ...SOURCES];
 
@@ -226,6 +250,7 @@ beforeAll(async () => {
   write('markers.yaml', JSON.stringify(scenarioOf(address, `127.0.0.1:${gatekeeper.address().port}`), null, 1));
   write('people.csv', `user,password,badge\nann,"${odd('column').replaceAll('"', '""')}",${plain('markedColumn')}\n`);
   write('program.mjs', EXEC_PROGRAM);
+  write('script.js', SCRIPT);
   write('values.env', Buffer.from(`\ufeffOTHER=1\r\nLICENCE='${odd('envFile')}'\r\n`, 'utf16le'));
   write('code.txt', `${odd('file')}\n`);
   Object.assign(harness.environment, {
@@ -276,7 +301,7 @@ async function runUnderObservation(): Promise<void> {
   const run = harness.start('run', ...ARGUMENTS, '--nodes', '1', '--workers', '1', ...files, ...exports, ...serving);
   const hasLog = (): boolean =>
     existsSync(join(harness.folder, 'runs')) && filesBelow(harness.runFolder()).some((path) => /exec-program.*\.log$/.test(path));
-  const awaited = ['/end/first', '/end/second', '/end/others', plain('socketCapture')];
+  const awaited = ['/end/first', '/end/second', '/end/others', '/end/script', plain('socketCapture')];
   await until(
     'every group has sent its secrets',
     () => run.child.exitCode !== null || (awaited.every((text) => received.includes(text)) && hasLog()),
@@ -314,7 +339,7 @@ async function readResults(): Promise<void> {
 
 async function runOnce(): Promise<void> {
   const run = harness.start('run', ...ARGUMENTS, '--once', '--for', '10m');
-  const awaited = ['/end/first', '/end/second', '/end/others', 'rejected ***', 'denied'];
+  const awaited = ['/end/first', '/end/second', '/end/others', '/end/script', 'rejected ***', 'denied'];
   await until('every group has printed its exchanges', () => awaited.every((text) => run.out().includes(text)), SWARM_TIMEOUT_MS);
   run.child.kill('SIGINT');
   await ended('run --once', run);

@@ -5,12 +5,13 @@ import { excerpt } from '../../protocols/http/excerpt.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { ScriptResponse } from './http/response.ts';
 import { cached } from './metrics.ts';
-import type { ScriptSession } from './session.ts';
+import { isCounted, type ScriptSession } from './session.ts';
 
 type Conditions<Value> = Readonly<Record<string, boolean | ((value: Value) => unknown)>>;
 
 interface CheckSeries {
   readonly rate: ReturnType<Recorder['rate']>;
+  hasPassed: boolean;
   /** The latest example of a failure, which is reused for a second, because masking a body costs as much as a request. */
   example: string;
   exampleAtMs: number;
@@ -32,33 +33,47 @@ function exampleOf(session: ScriptSession, series: CheckSeries, value: unknown):
   return series.example;
 }
 
+/** A condition that has held before is sound, so its exception shows a wrong value, such as a body without the field. */
+function evaluate<Value>(condition: Conditions<Value>[string] | undefined, value: Value, series: CheckSeries): unknown {
+  try {
+    return typeof condition === 'function' ? condition(value) : condition;
+  } catch (error) {
+    if (series.hasPassed && !isCounted(error) && !(error instanceof ReferenceError)) return false;
+    throw error;
+  }
+}
+
 export function check<Value>(session: ScriptSession, value: Value, conditions: Conditions<Value>): boolean {
   if (typeof conditions !== 'object' || conditions === null)
     throw new TypeError("check needs a value and named conditions: user.check(response, { 'is 200': (r) => r.status === 200 })");
+  if (value instanceof Promise) throw new TypeError('check got a promise; await the request first');
   const { recorder, trace } = session.group.context;
   const checks = session.group.service(createChecks);
   const response = value instanceof ScriptResponse ? value : null;
   const route = response && ScriptResponse.routeOf(response);
   let isRight = true;
   for (const fullName in conditions) {
-    const condition = conditions[fullName];
-    const result = typeof condition === 'function' ? condition(value) : condition;
-    if (result instanceof Promise)
-      throw new TypeError(`the check ${fullName} is a promise, which would always pass; await the value first`);
-    const passed = Boolean(result);
     const name = fullName.slice(0, NAME_LENGTH_MAX);
     const series =
       checks.get(name) ??
-      cached(checks, name, () => ({ rate: recorder.rate('checks', { check: name }), example: '', exampleAtMs: Number.NEGATIVE_INFINITY }));
+      cached(checks, name, () => ({
+        rate: recorder.rate('checks', { check: name }),
+        hasPassed: false,
+        example: '',
+        exampleAtMs: Number.NEGATIVE_INFINITY,
+      }));
+    const result = evaluate(conditions[fullName], value, series);
+    if (result instanceof Promise)
+      throw new TypeError(`the check ${fullName} is a promise, which would always pass; await the value first`);
+    const passed = Boolean(result);
+    series.hasPassed ||= passed;
     series.rate.add(passed);
     trace?.({ kind: 'check', name, passed, source: 'value', found: response ? `status ${response.status}` : inspect(value) });
     // The request of an unexpected status has been accounted for.
     if (response?.ok !== false) session.accountCheck(passed, route?.name ?? '', name);
     if (passed) continue;
     isRight = false;
-    const example = exampleOf(session, series, value);
-    if (route === null) session.context.fail(`check-failed:${name}`, example);
-    else session.countFailure(`check-failed:${name}`, example, { request: route.name });
+    session.countFailure(`check-failed:${name}`, exampleOf(session, series, value), route === null ? {} : { request: route.name });
   }
   if (response?.ok) route?.metrics.addContent?.(isRight);
   return isRight;

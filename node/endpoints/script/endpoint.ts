@@ -9,7 +9,6 @@ import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
 import type { User } from './public.ts';
 import { ScriptSession } from './session.ts';
-import { countUnawaitedSleep } from './sleep.ts';
 import { ScriptUser } from './user.ts';
 
 export type ScriptFunction = (user: User, setupData: unknown) => unknown;
@@ -126,6 +125,7 @@ export class ScriptRunner {
       session.interrupt();
       this.#deadline = clock.at(clock.nowMs() + 1, () => {
         if (isScript && atMs - this.leftAtMs >= STUCK_MS_MIN) session.reportException(new Error(STUCK));
+        else if (isScript && session.context.leaving !== 'now') session.group.countMistake('own-wait');
         this.#abandon?.();
       });
     });
@@ -168,7 +168,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       } catch (error) {
         isComplete = false;
         session.reportException(error);
-        for (const resource of [...session.resources]) resource.abortIteration?.();
+        session.abortIteration();
       }
       const endMs = clock.nowMs();
       this.#record(isComplete, endMs - dueMs, endMs);
@@ -189,7 +189,6 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     count.add(1);
     duration.record(elapsedMs);
     recentMaxDuration.record(elapsedMs, endMs);
-    countUnawaitedSleep(this.session);
     this.session.completeIteration();
   }
 

@@ -2,6 +2,8 @@
 // SIP, keeps its part in a service, which is created when the first user needs it.
 
 import type { GroupContext } from '../../api/endpoint.ts';
+import { SCRIPT_METRIC, type SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptOptions } from './options.ts';
 
 export interface GroupService {
@@ -14,7 +16,9 @@ export class ScriptGroup {
   readonly context: GroupContext<ScriptOptions>;
   /** Each returns the number of its overdue responses. */
   readonly sessions = new Set<{ review(nowMs: number): number }>();
+  operationsInFlight = 0;
   #hasHadOverdue = false;
+  readonly #mistakes: Record<string, ReturnType<Recorder['counter']>> = {};
   readonly #services = new Map<unknown, GroupService>();
 
   constructor(context: GroupContext<ScriptOptions>) {
@@ -29,6 +33,11 @@ export class ScriptGroup {
       this.#services.set(create, service);
     }
     return service as Service;
+  }
+
+  countMistake(kind: keyof typeof SCRIPT_MISTAKES): void {
+    this.#mistakes[kind] ??= this.context.recorder.counter(SCRIPT_METRIC.mistakes, { kind });
+    this.#mistakes[kind].add(1);
   }
 
   flush(): void {

@@ -15,6 +15,7 @@ import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
 import { descriptionOf } from './description.ts';
 import { type IterationState, ScriptEndpoint, type ScriptFunction, ScriptRunner } from './endpoint.ts';
+import { countGlobalFetch } from './global-fetch.ts';
 import { ScriptGroup } from './group.ts';
 import { bindMetric, collectDeclarations, scriptMetrics, stopDeclarations } from './metrics.ts';
 import { optionsSchema, type ScriptOptions } from './options.ts';
@@ -82,6 +83,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     throw error;
   });
   const group = new ScriptGroup(context);
+  const stopCounting = countGlobalFetch(group);
   const setupData = (): unknown => (context.setupData?.() as SetupResult | undefined)?.data;
   const createState = (): IterationState => ({
     iterate: script.default,
@@ -108,6 +110,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     flush: () => group.flush(),
     async close() {
       await group.close();
+      stopCounting();
       restoreConsole();
     },
   };

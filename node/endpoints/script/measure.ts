@@ -56,6 +56,7 @@ class Operation<Result> implements Resource {
   async start(operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<void> {
     // A signal costs more than the rest of an operation, so only a function that declares the parameter gets one.
     if (operation.length > 0) this.#controller = new AbortController();
+    this.#session.group.operationsInFlight++;
     let result: Result;
     try {
       result = await operation(this.#controller?.signal as AbortSignal);
@@ -72,6 +73,7 @@ class Operation<Result> implements Resource {
     if (this.#deadline === null) return false;
     this.#session.group.context.clock.cancel(this.#deadline);
     this.#deadline = null;
+    this.#session.group.operationsInFlight--;
     this.#session.release(this);
     this.#session.resume();
     return true;

@@ -1,7 +1,7 @@
 // The metrics of scripts besides those of their clients, and the binding of the metrics that a script declares itself.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
+import { SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration, MetricKind, Recorder, Tags } from '../../stats/stats-types.ts';
 
 export const scriptMetrics: readonly MetricDeclaration[] = [
@@ -32,12 +32,12 @@ export const scriptMetrics: readonly MetricDeclaration[] = [
   },
   { name: SCRIPT_METRIC.namesDropped, kind: 'counter', unit: 'count', help: 'requests and operations beyond the limit on distinct names' },
   {
-    name: SCRIPT_METRIC.oddSleeps,
+    name: SCRIPT_METRIC.mistakes,
     kind: 'counter',
     unit: 'count',
-    help: 'sleeps of at most 10 ms that were given without a unit, and sleeps that an iteration did not await',
+    help: 'probable mistakes of the script that change or hide its load, which the summary points out',
     tags: ['kind'],
-    tagValues: { kind: ['short', 'unawaited'] },
+    tagValues: { kind: Object.keys(SCRIPT_MISTAKES) },
   },
   { name: SCRIPT_METRIC.logLines, kind: 'counter', unit: 'count', help: 'calls of console.log and its siblings', tags: ['line'] },
 ];
@@ -95,6 +95,7 @@ export function bindMetric(metric: DeclaredMetric, recorder: Recorder): void {
     const number = typeof value === 'boolean' ? Number(value) : value;
     if (typeof number !== 'number' || (kind === 'rate' ? number !== 0 && number !== 1 : !Number.isFinite(number)))
       throw new TypeError(`${name} needs ${kind === 'rate' ? 'true or false' : 'a number'}, not ${String(value)}`);
+    if (kind === 'trend' && number < 0) recorder.counter(SCRIPT_METRIC.mistakes, { kind: 'negative-value' }).add(1);
     cached(series, tagsKey(tags, declared, where), () => seriesOf(recorder, kind, name, tags))(number);
   };
 }

@@ -45,8 +45,9 @@ export function durationMs(duration: Duration): number {
 
 /** Minimum time before a pending response counts as overdue, however fast the others were. */
 export const OVERDUE_MS_MIN = 5000;
-/** A user that marks a new token in every iteration keeps only the latest ones masked. */
-const SECRETS_MAX = 100;
+/** A user that gets a new token in every iteration keeps only the latest ones masked. Found ones do not displace marked ones. */
+const SECRETS_MAX = { marked: 100, found: 10 } as const;
+type SecretOrigin = keyof typeof SECRETS_MAX;
 /** Each failing check has its own entry in the delivery account, and a script can invent any number of names. */
 const FAILING_CHECKS_MAX = 20;
 const LOCATION_LENGTH_MAX = 80;
@@ -112,6 +113,8 @@ export class ScriptSession {
   /** Stands for the requests of iterations that never began. */
   firstRequest: { readonly name: string; readonly metrics: RequestMetrics } | null = null;
   operationCount = 0;
+  /** Whether the script has started a background task. */
+  hasTasks = false;
   lastSleep: { readonly isAwaited: boolean } | null = null;
   cleanups: (() => unknown)[] | null = null;
   /** Called when the script keeps starting operations although its user has left. */
@@ -119,6 +122,7 @@ export class ScriptSession {
   /** How far the script is behind its schedule. */
   #lateMs = 0;
   #isJoined = false;
+  #hasRequested = false;
   #hasIterationFailed = false;
   #hasLastFailed = false;
   #refusals = 0;
@@ -126,7 +130,7 @@ export class ScriptSession {
   #controller: AbortController | null = null;
   #responses: ResponseAccount | null = null;
   #failingChecks: Set<string> | null = null;
-  #secrets: string[] | null = null;
+  #secrets: Partial<Record<SecretOrigin, string[]>> | null = null;
   readonly #resources: Resource[] = [];
 
   constructor(group: ScriptGroup, context: EndpointContext) {
@@ -176,13 +180,23 @@ export class ScriptSession {
 
   beginIteration(): void {
     this.hasWaited = false;
+    this.#hasRequested = false;
     this.#hasIterationFailed = false;
   }
 
   completeIteration(): void {
+    if (this.lastSleep?.isAwaited === false) this.group.countMistake('unawaited-sleep');
+    this.lastSleep = null;
+    if (this.#hasRequested && !this.hasWaited && !this.hasTasks) this.group.countMistake('unawaited-request');
     if (this.#hasIterationFailed) return;
     this.failure = null;
     this.join();
+  }
+
+  /** An exception has ended the iteration. If all its requests succeeded, an earlier failure excuses no further exception. */
+  abortIteration(): void {
+    if (this.#hasRequested && !this.#hasIterationFailed && !this.#hasLastFailed) this.failure = null;
+    for (const resource of [...this.#resources]) resource.abortIteration?.();
   }
 
   /** Reports that the target has served this user. */
@@ -244,7 +258,8 @@ export class ScriptSession {
   reportException(error: unknown): void {
     if (isCounted(error) || (this.leaveByMs !== Number.POSITIVE_INFINITY && (error as Error)?.name === 'AbortError')) return;
     const { recorder, trace } = this.group.context;
-    if (this.failure === null) {
+    // No response causes a ReferenceError.
+    if (this.failure === null || error instanceof ReferenceError) {
       countException(recorder, this.context.reportGeneratorError, error);
       return this.#excuseTarget();
     }
@@ -264,6 +279,7 @@ export class ScriptSession {
 
   /** Opens the delivery account of requests and operations, or resumes it. */
   expectResponse(withinMs: number): void {
+    this.#hasRequested = true;
     this.#responses ??= new ResponseAccount(this.context);
     this.#responses.begin(withinMs);
   }
@@ -301,15 +317,17 @@ export class ScriptSession {
     this.#responses?.set(false);
   }
 
-  holdSecret(value: string): void {
-    this.#secrets ??= [];
-    if (value === '' || this.#secrets.includes(value)) return;
+  holdSecret(value: string, origin: SecretOrigin): void {
+    this.#secrets ??= {};
+    this.#secrets[origin] ??= [];
+    const held = this.#secrets[origin];
+    if (value === '' || held.includes(value)) return;
     this.context.redactor?.hold(value);
-    if (this.#secrets.push(value) > SECRETS_MAX) this.context.redactor?.release(this.#secrets.shift() as string);
+    if (held.push(value) > SECRETS_MAX[origin]) this.context.redactor?.release(held.shift() as string);
   }
 
   get secrets(): readonly string[] {
-    return this.#secrets ?? [];
+    return Object.values(this.#secrets ?? {}).flat();
   }
 
   /** Returns the result of an operation that the script starts while it is not active. */

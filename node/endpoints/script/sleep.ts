@@ -1,18 +1,11 @@
 // Implements `user.sleep`. In k6, `sleep(1)` takes seconds and needs no await. Either habit would silently multiply the load
 // here, so both are counted, and the summary points them out.
 
-import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
-import type { ScriptGroup } from './group.ts';
 import type { Duration } from './public.ts';
 import { durationMs, type ScriptSession, userLeft } from './session.ts';
 
 /** A smaller number was probably meant as seconds. */
 const SUSPECT_MS_MAX = 10;
-
-const createCounters = ({ context: { recorder } }: ScriptGroup) => ({
-  short: recorder.counter(SCRIPT_METRIC.oddSleeps, { kind: 'short' }),
-  unawaited: recorder.counter(SCRIPT_METRIC.oddSleeps, { kind: 'unawaited' }),
-});
 
 /** `await` calls the `then` of a subclass, but not that of a plain promise. */
 class Sleep extends Promise<undefined> {
@@ -36,16 +29,10 @@ export function sleep(session: ScriptSession, duration: Duration, max = duration
   const { clock, options } = session.group.context;
   const [minMs, maxMs] = [durationMs(duration), durationMs(max)];
   if (!session.isActive) return session.refuse();
-  if (typeof max === 'number' && max > 0 && max <= SUSPECT_MS_MAX) session.group.service(createCounters).short.add(1);
+  if (typeof max === 'number' && max > 0 && max <= SUSPECT_MS_MAX) session.group.countMistake('short-sleep');
   const ms = minMs === maxMs ? minMs : minMs + (maxMs - minMs) * session.context.rng.float();
   const atMs = clock.nowMs() + Math.min(ms, options.sleepMsMax ?? ms);
   const sleeping = new Sleep((resolve, reject) => session.wakeAt(atMs, (isDue) => (isDue ? resolve(undefined) : reject(userLeft()))));
   session.lastSleep = sleeping;
   return sleeping;
-}
-
-/** Call it when an iteration has returned. */
-export function countUnawaitedSleep(session: ScriptSession): void {
-  if (session.lastSleep?.isAwaited === false) session.group.service(createCounters).unawaited.add(1);
-  session.lastSleep = null;
 }

@@ -129,6 +129,7 @@ export class ScriptUser implements User {
   background(task: () => Promise<unknown>): void {
     if (typeof task !== 'function') throw new TypeError('background needs a function: user.background(async () => { ... })');
     const session = this.#session;
+    session.hasTasks = true;
     (async () => task())().catch((error) => {
       session.reportException(error);
       if (session.leaveByMs === Number.POSITIVE_INFINITY) session.group.context.recorder.counter('script_tasks_aborted').add(1);
@@ -145,7 +146,7 @@ export class ScriptUser implements User {
 
   secret(value: string): string {
     if (typeof value !== 'string') throw new TypeError(`secret needs a string, not ${typeof value}`);
-    this.#session.holdSecret(value);
+    this.#session.holdSecret(value, 'marked');
     return value;
   }
 

@@ -1,7 +1,7 @@
 // Describes what the scripts of a run did wrong or logged. An exception fails the run, unless a failure of the target came
 // before it: the script then most likely read a response that was not what it expected, and the target is to blame.
 
-import { SCRIPT_ERROR, SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
+import { SCRIPT_ERROR, SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
 import type { ErrorCount, Tags } from '../../stats/stats-types.ts';
 import { plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -18,6 +18,20 @@ export function scriptErrorsText(errors: readonly Pick<ErrorCount, 'count' | 'ex
   const total = errors.reduce((sum, { count }) => sum + count, 0);
   const examples = new Set(errors.slice(0, SHOWN_MAX).map(({ example }) => example));
   return total === 0 ? '' : `${plural(total, 'error')} in the script, not in the target: ${[...examples].join('; ')}`;
+}
+
+/** A script has these metrics whatever it does. */
+const BOOKKEEPING = /^(?:ep_\w+|script_\w+|iterations|iterations_left|iteration_duration)$/;
+
+/** Describes the scripts that completed iterations without one measurement, so that the target's state is unknown. */
+export function unmeasuredScriptsText(aggregate: Aggregate, groups: readonly { readonly group: string; readonly type: string }[]): string {
+  const series = [...aggregate.series.values()];
+  const names = groups.flatMap(({ group, type }) => {
+    const metrics = type === 'script' ? series.flatMap(({ metric, tags }) => (tags.group === group ? metric : [])) : [];
+    return metrics.includes('iterations') && metrics.every((metric) => BOOKKEEPING.test(metric)) ? group : [];
+  });
+  const advice = 'make requests with user.fetch, time other clients with user.measure, and do not catch mistakes of the script';
+  return names.length === 0 ? '' : `the script of group ${names.join(', ')} recorded no request, check or metric: ${advice}`;
 }
 
 export function scriptNotes(aggregate: Aggregate, group: string): string[] {
@@ -39,15 +53,8 @@ export function scriptNotes(aggregate: Aggregate, group: string): string[] {
       (count) =>
         `${plural(count, 'request')} had no row of their own, because there were too many names: give similar requests one \`name\` (${group})`,
     ),
-    ...noteOf(
-      SCRIPT_METRIC.oddSleeps,
-      { kind: 'short' },
-      (count) => `${plural(count, 'sleep')} took a few milliseconds: for seconds, write user.sleep('1s') (${group})`,
-    ),
-    ...noteOf(
-      SCRIPT_METRIC.oddSleeps,
-      { kind: 'unawaited' },
-      (count) => `${plural(count, 'iteration')} did not wait for user.sleep, which needs await (${group})`,
+    ...Object.entries(SCRIPT_MISTAKES).flatMap(([kind, [noun, text]]) =>
+      noteOf(SCRIPT_METRIC.mistakes, { kind }, (count) => `${plural(count, noun)} ${text} (${group})`),
     ),
     ...noteOf(SCRIPT_METRIC.logLines, {}, (count, valuesOf) => {
       const lines = valuesOf('line').map((line) => `"${line}"`);

@@ -31,7 +31,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-loa
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
-import { isScriptError, scriptErrorsText } from './script-notes.ts';
+import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './script-notes.ts';
 import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
@@ -274,11 +274,14 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   };
 }
 
-function generatorErrorFacts(aggregate: Aggregate): Pick<VerdictFacts, 'scriptErrors' | 'generatorErrors' | 'generatorErrorSummary'> {
+function generatorErrorFacts(
+  aggregate: Aggregate,
+  { groups }: SummaryFacts,
+): Pick<VerdictFacts, 'scriptErrors' | 'generatorErrors' | 'generatorErrorSummary'> {
   const errors = sortedErrors(aggregate).filter(({ side }) => side === 'generator');
   const others = errors.filter((error) => !isScriptError(error));
   return {
-    scriptErrors: scriptErrorsText(errors.filter(isScriptError)),
+    scriptErrors: scriptErrorsText(errors.filter(isScriptError)) || unmeasuredScriptsText(aggregate, groups),
     generatorErrors: others.reduce((sum, { count }) => sum + count, 0),
     generatorErrorSummary: others.slice(0, 3).map(generatorErrorText).join('; '),
   };
@@ -366,7 +369,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
-    ...generatorErrorFacts(aggregate),
+    ...generatorErrorFacts(aggregate, facts),
     ...teardownFacts(facts),
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),

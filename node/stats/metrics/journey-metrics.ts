@@ -14,8 +14,17 @@ export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#
 export const SCRIPT_METRIC = {
   exceptions: 'script_exceptions',
   logLines: 'script_log_lines',
-  oddSleeps: 'script_odd_sleeps',
+  mistakes: 'script_mistakes',
   namesDropped: 'script_names_dropped',
+} as const;
+/** The values of the tag `kind` of `script_mistakes`, with what is counted and the rest of the summary's note. */
+export const SCRIPT_MISTAKES = {
+  'short-sleep': ['sleep', "took a few milliseconds: for seconds, write user.sleep('1s')"],
+  'unawaited-sleep': ['iteration', 'did not wait for user.sleep, which needs await'],
+  'unawaited-request': ['iteration', 'did not wait for a request, which needs await'],
+  'global-fetch': ['request', 'used the global fetch, whose latency and failures are not measured: write user.fetch'],
+  'negative-value': ['negative value', 'of a Trend counted as 0'],
+  'own-wait': ['user', 'had to be stopped while the script awaited a promise of its own, which may never settle'],
 } as const;
 /** The cause of a generator error that is an exception in a script. A colon and its location follow. */
 export const SCRIPT_ERROR = 'script-error';

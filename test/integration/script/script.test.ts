@@ -130,6 +130,30 @@ const cases = {
     await user.sleep('1ms', '2ms');
     if (user.iteration === 0) user.sleep('1ms');
   },
+  async forgetsAwait(user) {
+    if (user.iteration === 0) user.fetch('/');
+    else user.background(() => user.fetch('/'));
+  },
+  async globalFetch(user) {
+    const request = async () => (await fetch(user.targets.api)).text();
+    await (user.iteration === 0 ? request() : user.measure('own', { target: user.targets.api }, request));
+  },
+  negative: (user) => size.add(user.iteration - 1),
+  wrongBody(user) {
+    const body = user.iteration === 0 ? { items: [1] } : { error: 'down' };
+    user.check(body, { 'has items': ({ items }) => items.length > 0 });
+    body.items.length;
+  },
+  wrongCheck: (user) => user.check({ items: [1] }, { 'has items': ({ itmes }) => itmes.length > 0 }), // NEVER HELD
+  checksPromise: (user) => user.check(Promise.resolve(), { 'not 500': ({ status }) => status !== 500 }), // PROMISE
+  async brokenAfterFailure(user) {
+    await user.fetch(user.iteration === 0 ? '/status/503' : '/');
+    user.state.missing.field; // BROKEN
+  },
+  async typoAfterFailure(user) {
+    await user.fetch('/status/503');
+    typo(); // TYPO
+  },
   hangs: (user) => user.fetch('/hang'),
   async feed(user) {
     for await (const event of await user.stream(user.iteration === 0 ? '/status/500' : '/endless', { format: 'chunks', feed: true }));
@@ -354,7 +378,37 @@ test('masks and limits what the script logs', async () => {
 
 test('counts the sleeps that look like those of k6', async () => {
   const { metric } = await runCase('sleeps', { behavior: { repeat: 3 } });
-  expect(['short', 'unawaited'].map((kind) => counterOf(metric('script_odd_sleeps', { kind })))).toEqual([3, 1]);
+  expect(['short-sleep', 'unawaited-sleep'].map((kind) => counterOf(metric('script_mistakes', { kind })))).toEqual([3, 1]);
+});
+
+test.each([
+  ['forgetsAwait', 'unawaited-request'],
+  ['globalFetch', 'global-fetch'],
+  ['negative', 'negative-value'],
+])('counts one mistake of a script that %s', async (name, kind) => {
+  const { metric } = await runCase(name, { behavior: { repeat: 2 } });
+  expect([counterOf(metric('script_mistakes', { kind })), counterOf(metric('script_mistakes'))]).toEqual([1, 1]);
+});
+
+test('counts a promise that never settles even if the grace period is short', async () => {
+  const server = await startServer();
+  const run = await start('stuck', { url: server.url });
+  await until('the user is in', () => {
+    run.host.handle({ type: 'flush' });
+    return counterOf(run.metric('http_reqs')) > 0;
+  });
+  await run.drain(500);
+  expect(counterOf(run.metric('script_mistakes', { kind: 'own-wait' }))).toBe(1);
+});
+
+test.each([
+  ['wrongBody', ['target check-failed:has items']],
+  ['wrongCheck', [`generator script-error:${locationOf('NEVER HELD')}`]],
+  ['checksPromise', [`generator script-error:${locationOf('PROMISE')}`]],
+  ['brokenAfterFailure', [`generator script-error:${locationOf('BROKEN')}`, 'target status-503']],
+  ['typoAfterFailure', [`generator script-error:${locationOf('TYPO')}`, 'target status-503']],
+])('blames the right side for %s', async (name, causes) => {
+  expect((await runCase(name, { behavior: { repeat: 3 } })).causes()).toEqual(causes);
 });
 
 test('counts the iterations that a slow target kept from starting', async () => {
@@ -365,6 +419,7 @@ test('counts the iterations that a slow target kept from starting', async () => 
   await until('the other iterations are late', () => run.nowMs() > lateAtMs);
   await run.drain(100);
   expect([run.causes(), rateOf(run.metric('http_req_failed')).pass]).toEqual([['target never-sent', 'target unanswered'], 4]);
+  expect(counterOf(run.metric('script_mistakes'))).toBe(0);
 });
 
 test('counts a feed as delivered once it has reopened after a failure', async () => {

@@ -99,6 +99,24 @@ test("an exception after an error page leaves the verdict to the target's failur
   expect(messages).toContain('6 exceptions at page.js:2 followed a failure of the target');
 });
 
+test('a CommonJS script has its options and its setup', async () => {
+  const server = await startRecordingServer((_, response) => response.end());
+  const source = `module.exports = (user) => user.fetch('/work');
+    module.exports.options = { repeat: 1, load: { endpoints: 1 }, thresholds: { http_reqs: 'count>5' } };
+    module.exports.setup = async (user) => void (await user.fetch('/setup'));`;
+  const { code, thresholds } = await run(written('common.cjs', source), server.url);
+  expect([code, thresholds, server.urls()]).toEqual([99, { http_reqs: 1 }, ['/setup', '/work']]);
+});
+
+test('a script that measures nothing does not pass', async () => {
+  const server = await startRecordingServer((_, response) => response.writeHead(503).end());
+  const source = `export const options = { repeat: 2, load: { endpoints: 1 } };
+    export default async (user) => (await fetch(user.targets.service)).text();`;
+  const { code, messages } = await run(written('global.js', source), server.url);
+  expect([code, messages]).toEqual([107, expect.stringContaining('the script of group users recorded no request, check or metric')]);
+  expect(messages).toContain('2 requests used the global fetch');
+});
+
 test('the LLM example times the first token, not the first event', async () => {
   const eventOf = (delta: object): string => `data: ${JSON.stringify({ choices: [{ delta }] })}\n\n`;
   const server = await startRecordingServer((_, response) => {

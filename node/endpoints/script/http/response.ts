@@ -8,6 +8,7 @@ import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts
 import type { Response, ResponseHead, ResponseHeaders, TargetError } from '../public.ts';
 import type { ScriptSession } from '../session.ts';
 import type { HttpRoute } from './service.ts';
+import { findTokens } from './tokens.ts';
 
 class HeaderFields implements ResponseHeaders {
   readonly #fields: IncomingHttpHeaders;
@@ -98,11 +99,14 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
 
   json<Value>(): Value {
     const text = this.text();
+    let value: Value;
     try {
-      return JSON.parse(text);
+      value = JSON.parse(text);
     } catch {
       throw this.#unreadable('it is not JSON');
     }
+    findTokens(value, (token) => this.#session.holdSecret(token, 'found'));
+    return value;
   }
 
   #wholeContent(): Buffer {
