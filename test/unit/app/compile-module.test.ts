@@ -50,10 +50,10 @@ describe('compiling user code', { timeout: 120_000 }, () => {
       {
         ...nativePackage,
         'tests/test.ts': Buffer.from(
-          `\ufeffimport shout from 'shout';\nimport word from './word.txt';\nexport const text: string = shout(word + 'é');\nexport function fail() {\n  shout(null);\n}`,
+          `\ufeffimport shout from 'shout';\nimport word from './word.TXT';\nexport const text: string = shout(word + 'é');\nexport function fail() {\n  shout(null);\n}`,
           'utf16le',
         ),
-        'tests/word.txt': 'caf',
+        'tests/word.TXT': 'caf',
         'node_modules/shout/package.json': '{"name":"shout","optionalDependencies":{"fast":"1"}}',
         'node_modules/shout/index.js': `try { require('fast') } catch {}\nrequire('node:os');\nmodule.exports = (text) => text.toUpperCase();`,
       },
