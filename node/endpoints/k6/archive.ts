@@ -6,6 +6,8 @@ import { createHash } from 'node:crypto';
 export interface ArchiveOptions {
   readonly scenarios?: Readonly<Record<string, Readonly<Record<string, unknown>>>> | null;
   readonly blacklistIPs?: readonly string[] | null;
+  readonly rps?: number | null;
+  readonly systemTags?: readonly string[] | null;
   readonly [name: string]: unknown;
 }
 
@@ -70,11 +72,12 @@ export function withOptions(tar: Buffer, change: (options: ArchiveOptions) => Ar
   return Buffer.concat([tar.subarray(0, at), entry, tar.subarray(at + BLOCK_BYTES + padded(content.length))]);
 }
 
-const mapStrings = (options: ArchiveOptions, change: (text: string) => string): ArchiveOptions =>
-  JSON.parse(JSON.stringify(options), (_key, value) => (typeof value === 'string' ? change(value) : value));
+/** Changes keys too, such as the selectors of thresholds and the names in `hosts`. */
+const mapStrings = <Data>(data: Data, change: (text: string) => string): Data =>
+  JSON.parse(JSON.stringify(data).replace(/"(?:[^"\\]|\\.)*"/g, (literal) => JSON.stringify(change(JSON.parse(literal)))));
 
 /** A placeholder is a name between two NUL characters, which no environment variable can contain. */
-export function withoutValues(options: ArchiveOptions, variables: Variables): ArchiveOptions {
+export function withoutValues<Data>(options: Data, variables: Variables): Data {
   const names = new Map(Object.entries(variables).flatMap(([name, value]) => (value === '' ? [] : [[value, name] as const])));
   if (names.size === 0) return options;
   const longestFirst = [...names.keys()].sort((a, b) => b.length - a.length);
@@ -82,7 +85,7 @@ export function withoutValues(options: ArchiveOptions, variables: Variables): Ar
   return mapStrings(options, (text) => text.replace(pattern, (value) => `\0${names.get(value)}\0`));
 }
 
-export const withValues = (options: ArchiveOptions, variables: Variables): ArchiveOptions =>
+export const withValues = <Data>(options: Data, variables: Variables): Data =>
   mapStrings(options, (text) => text.replace(/\0(\w+)\0/g, (whole, name) => variables[name] ?? whole));
 
 /** Makes every scenario run one iteration with one virtual user, from the start. */

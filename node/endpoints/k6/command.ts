@@ -2,7 +2,11 @@
 // machine, none of the operator's secrets, and no configuration that would add outputs.
 
 import { existsSync } from 'node:fs';
+import type { EndpointPartition } from '../../api/endpoint.ts';
+import type { ArchiveOptions } from './archive.ts';
 import type { K6Options } from './options.ts';
+
+export type Share = Pick<EndpointPartition, 'stripe' | 'stripes'>;
 
 /** Where `--with k6=FOLDER` puts the program. */
 export const SENT_K6 = 'extras/k6/k6';
@@ -27,6 +31,17 @@ export const LOG_FLAGS = ['--quiet', '--no-color', '--log-format=json', '--log-o
 
 /** k6 2 replaces --no-summary. */
 export const noSummaryFlag = (version: string): string => (Number.parseInt(version, 10) >= 2 ? '--summary-mode=disabled' : '--no-summary');
+
+/** The check of targets, the causes of errors and the reports need these tags, even if the script switches them off. */
+const REQUIRED_TAGS = ['url', 'name', 'method', 'status', 'error', 'error_code', 'expected_response', 'check', 'group', 'scenario'];
+
+/** Returns the flags that replace options of the script. k6 applies `rps` to each process, and reads 0 as no limit. */
+export function overridingFlags({ rps, systemTags }: ArchiveOptions, { stripe, stripes }: Share): string[] {
+  return [
+    ...(rps ? [`--rps=${Math.max(1, Math.ceil((rps - stripe) / stripes))}`] : []),
+    ...(systemTags ? [`--system-tags=${[...new Set([...systemTags, ...REQUIRED_TAGS])]}`] : []),
+  ];
+}
 
 /** Returns the flags for one of `count` equal execution segments. */
 export function segmentFlags(index: number, count: number): string[] {

@@ -34,9 +34,19 @@ function check({ targets }: K6Options, environment: ValidationEnvironment): Prob
 }
 
 function warnings({ test }: K6Options): Problem[] {
-  if (test?.hasHandleSummary !== true) return [];
+  const unmeasured = (test?.thresholds ?? []).filter(({ tags }) => /^::(setup|teardown)(::|$)/.test(tags.k6_group ?? ''));
+  const problems = [...new Set(unmeasured.map(({ selectorText }) => selectorText))].map(
+    (selector): Problem => ({
+      code: 'QUILT_K6_THRESHOLD',
+      message: `${selector} will have no samples, because setup() and teardown() are not measured`,
+      hint: 'throw an exception in the function instead',
+      key: 'script',
+    }),
+  );
+  if (test?.hasHandleSummary !== true) return problems;
   const message = 'handleSummary() is not called, because no k6 process has the results of the whole run';
-  return [{ code: 'QUILT_K6_SUMMARY', message, hint: 'use summary.json and report.html in the run folder, or --out', key: 'script' }];
+  const hint = 'use summary.json in the run folder, quilt-swarm report, or --out';
+  return [...problems, { code: 'QUILT_K6_SUMMARY', message, hint, key: 'script' }];
 }
 
 /** k6 cannot begin in the middle of a segment, and starting over would repeat load that was already sent. */

@@ -11,7 +11,7 @@ import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { inheritedVariables } from '../../base/programs/program.ts';
 import type { MetricDeclaration, MetricKind } from '../../stats/stats-types.ts';
-import { type ArchiveOptions, hashOfSources, sourcesOf, withOptions, withoutValues } from './archive.ts';
+import { type ArchiveOptions, hashOfSources, sourcesOf, withOptions, withoutValues, withValues } from './archive.ts';
 import { INHERITED_VARIABLES, k6Environment, k6Program, LOG_FLAGS, SENT_K6 } from './command.ts';
 import { parseLogLine, positionOf, summaryOf } from './log.ts';
 import { customMetric, isK6Metric } from './metrics.ts';
@@ -179,7 +179,7 @@ export function resolveTest(options: K6Options, { derive }: Pick<DerivedFiles, '
     if (!archive.ok) return archive;
     derive(name, () => ok(withOptions(archive.value, (evaluated) => withoutValues(evaluated, options.environment))));
     const test = describe(options, archive.value, run);
-    return test.ok ? ok(Buffer.from(JSON.stringify(test.value))) : test;
+    return test.ok ? ok(Buffer.from(JSON.stringify(withoutValues(test.value, options.environment)))) : test;
   });
-  return json.ok ? ok({ ...options, test: JSON.parse(Buffer.from(json.value).toString()) }) : json;
+  return json.ok ? ok({ ...options, test: withValues<K6Test>(JSON.parse(Buffer.from(json.value).toString()), options.environment) }) : json;
 }

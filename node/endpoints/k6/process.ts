@@ -12,7 +12,16 @@ import { findFreePort } from '../../base/programs/free-port.ts';
 import { type Program, type ProgramEnd, startProgram } from '../../base/programs/program.ts';
 import { metadataOf, withOneIteration, withOptions, withValues } from './archive.ts';
 import { rangesOutside } from './blacklist.ts';
-import { INHERITED_VARIABLES, k6Environment, k6Program, LOG_FLAGS, noSummaryFlag, SENT_K6 } from './command.ts';
+import {
+  INHERITED_VARIABLES,
+  k6Environment,
+  k6Program,
+  LOG_FLAGS,
+  noSummaryFlag,
+  overridingFlags,
+  SENT_K6,
+  type Share,
+} from './command.ts';
 import { archiveName } from './inspect.ts';
 import { describeException, type LogEntry, parseLogLine, traceEventOf } from './log.ts';
 import type { K6Options } from './options.ts';
@@ -23,6 +32,8 @@ export interface K6ProcessInit {
   /** Part of the log's file name. */
   readonly name: string;
   readonly flags: readonly string[];
+  /** The part of the script's request rate that the process gets. The default is all of it. */
+  readonly share?: Share;
   readonly samples: SampleHandlers;
   readonly onException: (message: string) => void;
 }
@@ -74,11 +85,7 @@ export class K6Process {
 
   /** Resolves to the attributes of the response. Rejects with k6's explanation. */
   call(method: string, path: string, body?: unknown): Promise<Record<string, unknown>> {
-    return new Promise<string>((onBody, onError) => {
-      request({ host: API_HOST, port: this.#port, method, path: `/v1/${path}`, agent: false }, (response) => onBody(text(response)))
-        .on('error', onError)
-        .end(body === undefined ? undefined : JSON.stringify(body));
-    }).then((json) => {
+    return this.#request(method, `/v1/${path}`, body).then((json) => {
       const { data, errors } = json === '' ? { data: null, errors: undefined } : JSON.parse(json);
       if (errors !== undefined) throw new Error(describeException(String(errors[0]?.detail)));
       return data?.attributes ?? {};
@@ -94,13 +101,29 @@ export class K6Process {
     if (data !== undefined) await this.call('PUT', 'setup', data);
   }
 
+  /** k6 reports a request only when it ends. Until then, it shows only in the stacks of k6's goroutines. */
+  async countPendingRequests(): Promise<number> {
+    const profile = await this.#request('GET', '/debug/pprof/goroutine?debug=1');
+    const stacks = profile.split(/^(?=\d+ @)/m).filter((stack) => stack.includes('/httpext.MakeRequest+'));
+    return stacks.reduce((sum, stack) => sum + Number.parseInt(stack, 10), 0);
+  }
+
+  #request(method: string, path: string, body?: unknown): Promise<string> {
+    return new Promise((onBody, onError) => {
+      request({ host: API_HOST, port: this.#port, method, path, agent: false }, (response) => onBody(text(response)))
+        .on('error', onError)
+        .end(body === undefined ? undefined : JSON.stringify(body));
+    });
+  }
+
   async #run(): Promise<ProgramEnd> {
-    const { group, name, flags, samples } = this.#init;
+    const { group, name, flags, samples, share = { stripe: 0, stripes: 1 } } = this.#init;
     const archive = archiveOf(group);
+    const { options, k6version } = metadataOf(archive);
     this.#port = await findFreePort('tcp', API_HOST);
     if (this.#isKilled) throw new Error('a request to stop');
-    const control = ['--paused', `--address=${API_HOST}:${this.#port}`, '--no-setup', '--no-teardown'];
-    const output = ['--out=json=-', '--no-thresholds', noSummaryFlag(metadataOf(archive).k6version), ...LOG_FLAGS];
+    const control = ['--paused', `--address=${API_HOST}:${this.#port}`, '--profiling-enabled', '--no-setup', '--no-teardown'];
+    const output = ['--out=json=-', '--no-thresholds', noSummaryFlag(k6version), ...LOG_FLAGS, ...overridingFlags(options, share)];
     const program = startProgram({
       command: [k6Program(resolve(group.scenarioFolder, SENT_K6)), 'run', ...control, ...output, ...flags, '-'],
       environment: k6Environment(group.options),

@@ -4,7 +4,8 @@
 
 import type { MetricKind, Tags } from '../../stats/stats-types.ts';
 
-export type RecordSample = (value: number) => void;
+/** `time` is when k6 took the sample. Its output is buffered, so the last 4 kB can arrive much later. */
+export type RecordSample = (value: number, time: string) => void;
 
 export interface SampleHandlers {
   /** k6 describes each metric before its first sample. */
@@ -47,7 +48,7 @@ export function createSampleParser({ onMetric, resolve, onUnreadable }: SampleHa
   const parseInFull = (line: string): void => {
     const { type, metric, data } = JSON.parse(Buffer.from(line, 'latin1').toString());
     if (type === 'Metric') onMetric(data.name, data.type, data.contains);
-    else if (type === 'Point') resolve(metric, data.tags ?? {})(data.value);
+    else if (type === 'Point') resolve(metric, data.tags ?? {})(data.value, data.time);
     else onUnreadable(line);
   };
   const parseLine = (line: string): void => {
@@ -65,7 +66,7 @@ export function createSampleParser({ onMetric, resolve, onUnreadable }: SampleHa
       record = resolve(name, last.tags);
       last.byMetric.set(name, record);
     }
-    record(Number(line.slice(valueAt + VALUE.length, tagsAt)));
+    record(Number(line.slice(valueAt + VALUE.length, tagsAt)), line.slice(nameEnd + POINT.length, valueAt));
   };
   return (chunk) => {
     let from = 0;

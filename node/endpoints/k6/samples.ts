@@ -6,16 +6,20 @@ import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
-import type { MetricDeclaration, Series, Tags } from '../../stats/stats-types.ts';
+import { matchesTags, OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
+import type { MetricDeclaration, MetricKind, Series, Tags } from '../../stats/stats-types.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { causeOfRequest, TARGET_REFUSED } from './causes.ts';
 import { customMetric, isK6Metric, metricNameOf, metricsOf, tagNameOf } from './metrics.ts';
 import type { K6Options } from './options.ts';
 import type { RecordSample, SampleHandlers } from './sample-lines.ts';
+import { needsNegativeValues } from './thresholds.ts';
 
 export interface SampleEvents {
   readonly onError: (cause: NetworkCause, example: string, fields?: ErrorFields) => void;
   readonly onResponse: (isExpected: boolean) => void;
+  /** Returns what observes the samples that count for one of the script's thresholds. */
+  readonly watch?: (threshold: Threshold, kind: MetricKind) => RecordSample;
 }
 
 export type SampleGroup = Pick<GroupContext<Pick<K6Options, 'test'>>, 'options' | 'recorder' | 'admitTarget' | 'selectors' | 'trace'>;
@@ -25,6 +29,7 @@ export const TAG_VALUES_MAX = 100;
 const TAG_LENGTH_MAX = 200;
 /** One sample can stand for all remaining iterations. The metric has their exact number. */
 const DROPPED_ERRORS_MAX = 10_000;
+const SWITCHING_PROTOCOLS = '101';
 const WEB_URL = /^(https?|wss?):\/\//i;
 
 const generatorCause = (cause: string): NetworkCause => ({ side: 'generator', cause });
@@ -35,6 +40,8 @@ export class SampleRecorder implements SampleHandlers {
   hasSamples = false;
   /** Interrupted iterations since the last complete one that sent data and received none. k6 reports nothing else about them. */
   silentIterations = 0;
+  /** The time of the sample that causes the current event. */
+  time = '';
   #hasSent = false;
   readonly #group: SampleGroup;
   readonly #events: SampleEvents;
@@ -64,14 +71,17 @@ export class SampleRecorder implements SampleHandlers {
     const metric = this.#metrics.get(metricNameOf(name));
     if (metric === undefined) return () => this.onUnreadable(`the metric ${name} was not described`);
     this.hasSamples ||= !/^(vus|vus_max|data_sent|data_received)$/.test(name);
-    if (name === 'http_reqs' || name === 'ws_sessions') this.#admit(k6Tags.url);
+    const isRefused = (name === 'http_reqs' || name === 'ws_sessions') && !this.#admit(k6Tags.url);
     const tags = this.#keptTags(metric, k6Tags);
     const record = this.#recorderOf(metric, tags);
-    const observe = this.#observerOf(name, k6Tags, tags);
-    if (observe === null) return record;
-    return (value) => {
-      record(value);
-      observe(value);
+    const thresholds = this.#group.options.test?.thresholds.filter((each) => each.metric === metric.name && matchesTags(tags, each.tags));
+    const watchers = (thresholds ?? []).map((threshold) => this.#watcherOf(threshold, metric));
+    const observers = [isRefused ? null : this.#observerOf(name, k6Tags, tags), ...watchers].filter((observer) => observer !== null);
+    if (observers.length === 0) return record;
+    return (value, time) => {
+      this.time = time;
+      record(value, time);
+      for (const observe of observers) observe(value, time);
     };
   };
 
@@ -82,11 +92,13 @@ export class SampleRecorder implements SampleHandlers {
   }
 
   /** k6 replaces the URL of a named request with its name, which cannot be checked. */
-  #admit(url = ''): void {
+  #admit(url = ''): boolean {
     try {
       if (WEB_URL.test(url) && hostPortOf(url) !== null) this.#group.admitTarget(url);
+      return true;
     } catch (error) {
       this.#events.onError(generatorCause(TARGET_REFUSED), (error as Error).message);
+      return false;
     }
   }
 
@@ -145,9 +157,18 @@ export class SampleRecorder implements SampleHandlers {
     };
   }
 
+  #watcherOf(threshold: Threshold, { name, kind }: MetricDeclaration): RecordSample | null {
+    const { watch, onError } = this.#events;
+    if (watch !== undefined) return watch(threshold, kind);
+    if (kind !== 'trend' || isK6Metric(name) || !needsNegativeValues(threshold)) return null;
+    const example = `a negative value of ${name} counts as 0, so ${threshold.expressionText} cannot be evaluated; add an offset to the values`;
+    return (value) => (value < 0 ? onError(generatorCause('negative-value'), example) : undefined);
+  }
+
   #observerOf(name: string, k6Tags: Tags, tags: Tags): RecordSample | null {
     const { onError, onResponse } = this.#events;
     if (name === 'http_req_failed') return this.#responseObserver(k6Tags, tags);
+    if (name === 'ws_sessions') return () => this.#observeHandshake(k6Tags);
     // Without a response callback, k6 does not judge responses.
     if (name === 'http_reqs' && k6Tags.expected_response === undefined) return () => onResponse(k6Tags.status !== '0');
     if (name === METRIC.dataSent) return (bytes) => (this.#hasSent = bytes > 0);
@@ -165,6 +186,14 @@ export class SampleRecorder implements SampleHandlers {
       this.#group.trace?.({ kind: 'check', name: k6Tags.check ?? '', passed: value !== 0, source: 'result', found: String(value !== 0) });
       if (value === 0) onError({ side: 'target', cause: `check-failed:${tags.check ?? 'other'}` }, `check failed: ${k6Tags.check}`);
     };
+  }
+
+  /** k6 has no metric of failed handshakes, and tags one without a response with neither a status nor a reason. */
+  #observeHandshake({ url = '', status = '0' }: Tags): void {
+    const { onError, onResponse } = this.#events;
+    const [cause, outcome] = status === '0' ? ['connect-failed', 'could not be opened'] : [`status-${status}`, `answered ${status}`];
+    if (status !== SWITCHING_PROTOCOLS) onError({ side: 'target', cause }, `${withoutQuery(url)} ${outcome}`);
+    onResponse(status === SWITCHING_PROTOCOLS);
   }
 
   #responseObserver(k6Tags: Tags, { name }: Tags): RecordSample {

@@ -24,6 +24,8 @@ const PLANNED_END_MS = 1000;
 const GRACE_FRACTION = 0.9;
 /** How often k6 is asked for its active virtual users. It starts them just after it is resumed. */
 const POLL_MS = { first: 20, later: 500 } as const;
+/** How often a segment without responses is asked for its pending requests. */
+const PENDING_POLL_MS = 2000;
 
 export class Segment {
   activeVus = 0;
@@ -38,6 +40,11 @@ export class Segment {
   #pollTimer: TimerEntry | null = null;
   #killTimer: TimerEntry | null = null;
   #respondedMs = Number.NEGATIVE_INFINITY;
+  /** When the last response ended, according to its sample. */
+  #responseTime = '';
+  /** The pending requests at the last poll, and the last that were pending at two polls in a row. */
+  #pending = { count: 0, wallMs: 0 };
+  #stuck = { count: 0, wallMs: 0 };
   #hadVus = false;
   #isStopping = false;
   #hasEnded = false;
@@ -48,7 +55,14 @@ export class Segment {
     this.#partition = partition;
     this.#samples = new SampleRecorder(group, stripe, { onError: this.#onError, onResponse: this.#onResponse });
     const flags = segmentFlags(stripe, stripes);
-    this.#k6 = new K6Process({ group, name: String(stripe), flags, samples: this.#samples, onException: this.#onException });
+    this.#k6 = new K6Process({
+      group,
+      name: String(stripe),
+      flags,
+      share: partition,
+      samples: this.#samples,
+      onException: this.#onException,
+    });
   }
 
   get paused(): Promise<void> {
@@ -126,8 +140,8 @@ export class Segment {
   #reportUnanswered(context: EndpointContext, name: string): void {
     const { hasSamples, silentIterations } = this.#samples;
     const isEmpty = this.#hadVus && !hasSamples;
-    const isSilent = this.#group.clock.nowMs() - this.#respondedMs >= DELIVERY_LIMITS.stoppedAfterMs;
-    const count = Math.max(isSilent ? silentIterations : 0, Number(isEmpty));
+    const isSilent = this.#group.wallNowMs() - this.#responseWallMs() >= DELIVERY_LIMITS.stoppedAfterMs;
+    const count = Math.max(isSilent ? Math.max(silentIterations, this.#countStuck()) : 0, Number(isEmpty));
     for (let user = 0; user < count; user++) {
       context.fail(UNANSWERED, `${name} ended while its iterations were waiting for a response`);
       this.#onResponse(false);
@@ -148,7 +162,27 @@ export class Segment {
       this.activeVus = Number(vus);
       this.#hadVus ||= this.activeVus > 0;
       this.#poll(POLL_MS.later);
+      await this.#pollPending();
     });
+  }
+
+  async #pollPending(): Promise<void> {
+    const { clock, wallNowMs } = this.#group;
+    const [earlier, wallMs] = [this.#pending, wallNowMs()];
+    if (Math.min(clock.nowMs() - this.#respondedMs, wallMs - earlier.wallMs) < PENDING_POLL_MS) return;
+    const latest = { count: 0, wallMs };
+    this.#pending = latest;
+    latest.count = await this.#k6.countPendingRequests().catch(() => 0);
+    if (earlier.count > 0 && latest.count > 0) this.#stuck = { count: Math.min(earlier.count, latest.count), wallMs: earlier.wallMs };
+  }
+
+  #responseWallMs(): number {
+    return Date.parse(this.#responseTime) || 0;
+  }
+
+  /** Returns the number of stuck requests, or 0 if there has been a response since. */
+  #countStuck(): number {
+    return this.#stuck.count > 0 && this.#responseWallMs() < this.#stuck.wallMs ? this.#stuck.count : 0;
   }
 
   readonly #onError = ({ side, cause }: NetworkCause, example: string, fields?: ErrorFields): void => {
@@ -160,6 +194,9 @@ export class Segment {
   /** Samples do not say which virtual user they belong to, so the segment has one stream of responses. */
   readonly #onResponse = (isExpected: boolean): void => {
     this.#respondedMs = this.#group.clock.nowMs();
+    this.#responseTime = this.#samples.time;
+    // A response from before a hang, which k6's buffer held back, is not a recovery.
+    if (this.#responses !== null && isExpected && this.#countStuck() > 0) return;
     this.#responses ??= this.#first?.expect('response') ?? null;
     this.#responses?.attempt(isExpected);
   };

@@ -3,7 +3,8 @@
 
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { parseExpression, type Threshold } from '../../stats/threshold-syntax.ts';
+import type { MetricKind } from '../../stats/stats-types.ts';
+import { parseExpression, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
 import { metricNameOf, tagNameOf } from './metrics.ts';
 
 type K6Threshold = string | { readonly threshold: string; readonly abortOnFail?: boolean; readonly delayAbortEval?: string | null };
@@ -18,6 +19,19 @@ function selectorOf(text: string): Pick<Threshold, 'metric' | 'tags'> {
     return [tagNameOf(unquoted(tag)), unquoted(value.join(':'))];
   });
   return { metric: metricNameOf(name.trim()), tags: Object.fromEntries(tags) };
+}
+
+/** A trend counts a negative value as 0. That only makes an upper limit above 0 stricter. */
+export const needsNegativeValues = ({ aggregation, operator, limit }: Threshold): boolean =>
+  aggregation.name !== 'count' && (limit <= 0 || (aggregation.name === 'avg' && !operator.startsWith('<')));
+
+/** Whether the threshold fails whatever other samples there are. `value` is one sample, or for a counter, the sum of some. */
+export function isBrokenBy({ aggregation: { name }, operator, limit }: Threshold, kind: MetricKind, value: number): boolean {
+  const [isUpper, isLower] = [['<', '<=', '=='].includes(operator), ['>', '>=', '=='].includes(operator)];
+  if (kind === 'rate') return value === 0 ? isLower && limit >= 1 : isUpper && limit <= 0;
+  if (satisfiesThreshold(operator, value, limit)) return false;
+  if (name === 'min') return isLower && value <= limit;
+  return (name === 'max' || (name === 'count' && kind === 'counter')) && isUpper && value >= limit;
 }
 
 export function convertThresholds(thresholds: K6Thresholds): Result<Threshold[]> {

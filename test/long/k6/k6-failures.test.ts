@@ -89,6 +89,27 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     expect(summary.verdict.reasons[0]?.code).toBe('stopped-answering');
   });
 
+  it('fails when the second request of an iteration hangs until the end, but not when it sleeps', async () => {
+    const scenario = "{ executor: 'constant-vus', vus: 2, duration: '1s', gracefulStop: '10s' }";
+    const { summary } = await run(`export const options = { scenarios: { a: ${scenario} } };
+      export default () => (get('/'), __VU === 1 ? get('/hang') : sleep(60));`);
+    expect([summary.verdict.verdict, summary.errors.targetTotal]).toEqual(['fail', 1]);
+    expect(errorsOf(summary)).toContain('unanswered');
+  });
+
+  it.each([
+    ['setup', 100, ['/teardown/7']],
+    ['teardown', 101, ['/', '/teardown/7']],
+  ])('fails when a check in %s() breaks a threshold, and still tears down', async (hook, exitCode, paths) => {
+    const { code, summary } = await run(`export const options = { thresholds: { checks: ['rate==1'] } };
+      const verify = (hook) => check(hook, { consistent: () => hook !== '${hook}' });
+      export const setup = () => (verify('setup'), 7);
+      export const teardown = (data) => (verify('teardown'), get('/teardown/' + data));
+      export default () => get('/');`);
+    expect([code, harness.server.paths]).toEqual([exitCode, paths]);
+    expect(reasonsOf(summary)).toContain('its samples break the threshold checks rate==1');
+  });
+
   it('has no error in a segment without work', async () => {
     const scenario = "{ executor: 'per-vu-iterations', vus: 1 }";
     const { summary } = await run(

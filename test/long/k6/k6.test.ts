@@ -107,7 +107,7 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
   it('keeps the values of variables, and the rest of the environment, out of the archive', async () => {
     harness.script(
       'secret.js',
-      'export const options = { tags: { a: `x${__ENV.GIVEN}`, b: `${__ENV.AMBIENT}` } }; export default () => {};',
+      'export const options = { tags: { a: `x${__ENV.GIVEN}`, b: `${__ENV.AMBIENT}` }, thresholds: { [`checks{a:${__ENV.GIVEN}}`]: ["rate>0"] } }; export default () => {};',
     );
     const behavior = "{ script: secret.js, targets: ['127.0.0.1:1'], environment: { GIVEN: given-value } }";
     process.env.AMBIENT = 'ambient-value';

@@ -2,11 +2,12 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { overridingFlags } from '../../../../node/endpoints/k6/command.ts';
 import { customMetric, metricsOf } from '../../../../node/endpoints/k6/metrics.ts';
 import type { K6Test } from '../../../../node/endpoints/k6/options.ts';
 import { createSampleParser } from '../../../../node/endpoints/k6/sample-lines.ts';
 import { SampleRecorder, TAG_VALUES_MAX } from '../../../../node/endpoints/k6/samples.ts';
-import { convertThresholds, type K6Thresholds } from '../../../../node/endpoints/k6/thresholds.ts';
+import { convertThresholds, isBrokenBy, type K6Thresholds } from '../../../../node/endpoints/k6/thresholds.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { createAdmission } from '../../../../node/runtime/worker/target-allowlist.ts';
@@ -139,4 +140,47 @@ it('follows k6 without samples, and reads limits as written', () => {
     ['no-samples', null],
     ['pass', 1],
   ]);
+});
+
+it('counts a failed WebSocket handshake as an error of the target, unless the address is not one', () => {
+  const url = 'ws://127.0.0.1:18766/';
+  const sessions = [{ url, status: '101' }, { url, status: '401' }, { url }, { url: 'ws://127.0.0.1:1/' }];
+  const { errors, responses } = convert(sessions.map((tags) => point('ws_sessions', 1, tags)).join(''));
+  expect(errors).toEqual(['target status-401', 'target connect-failed', 'generator target-refused']);
+  expect(responses).toEqual([true, false, false]);
+});
+
+it.each([
+  ['min>=0', ['generator negative-value']],
+  ['avg>5', ['generator negative-value']],
+  ['p(95)<200', []],
+])('reports a negative value only if it could change the result of %s', (expression, errors) => {
+  expect(convert(point('myTrend', 3) + point('myTrend', -5), { given: { myTrend: [expression] } }).errors).toEqual(errors);
+});
+
+it.each([
+  ['rate', 'rate==1', 0, true],
+  ['rate', 'rate==1', 1, false],
+  ['rate', 'rate>0.99', 0, false],
+  ['rate', 'rate==0', 1, true],
+  ['rate', 'rate<0.01', 1, false],
+  ['counter', 'count==0', 1, true],
+  ['counter', 'count==5', 1, false],
+  ['counter', 'count<5', 5, true],
+  ['counter', 'rate<5', 9, false],
+  ['trend', 'max<100', 150, true],
+  ['trend', 'p(95)<100', 150, false],
+  ['trend', 'min>10', 5, true],
+  ['trend', 'min<10', 50, false],
+] as const)('knows whether a %s with %s is broken by %d alone', (kind, expression, value, isBroken) => {
+  const [threshold] = convert('', { given: { any: [expression] } }).thresholds;
+  expect(isBrokenBy(threshold!, kind, value)).toBe(isBroken);
+});
+
+it('divides the option rps among the segments, and restores the tags that it needs', () => {
+  const flagsOf = (rps: number) => [0, 1, 2].flatMap((stripe) => overridingFlags({ rps }, { stripe, stripes: 3 }));
+  expect(flagsOf(10)).toEqual(['--rps=4', '--rps=3', '--rps=3']);
+  expect(flagsOf(1)).toEqual(['--rps=1', '--rps=1', '--rps=1']);
+  expect(flagsOf(0)).toEqual([]);
+  expect(overridingFlags({ systemTags: ['vu'] }, { stripe: 0, stripes: 1 })).toEqual([expect.stringMatching(/^--system-tags=vu,url,/)]);
 });
