@@ -90,10 +90,10 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
   });
 
   it('fails when the second request of an iteration hangs until the end, but not when it sleeps', async () => {
-    const scenario = "{ executor: 'constant-vus', vus: 2, duration: '1s', gracefulStop: '10s' }";
+    const scenario = "{ executor: 'constant-vus', vus: 3, duration: '1s', gracefulStop: '10s' }";
     const { summary } = await run(`export const options = { scenarios: { a: ${scenario} } };
-      export default () => (get('/'), __VU === 1 ? get('/hang') : sleep(60));`);
-    expect([summary.verdict.verdict, summary.errors.targetTotal]).toEqual(['fail', 1]);
+      export default () => (get('/'), __VU < 3 ? get('/hang') : sleep(60));`);
+    expect([summary.verdict.verdict, summary.errors.targetTotal]).toEqual(['fail', 2]);
     expect(errorsOf(summary)).toContain('unanswered');
   });
 
