@@ -24,7 +24,7 @@ const EXIT_MEANINGS: Readonly<Record<ExitName, string | null>> = {
   teardownFailed: 'Teardown failed. After `launch`, [instances may still be running](cloud.md#how-instances-are-terminated)',
   badConfiguration: 'Invalid scenario, configuration or arguments',
   stoppedByOperator: 'Stopped by a signal or by the operator',
-  simulatorBrokeContract: 'A script threw an exception, or an endpoint program violated its contract',
+  simulatorBrokeContract: 'A script or plug-in threw an exception, or an endpoint program violated its contract',
   abortedByScenario: null,
   quorumLost: 'The coordinator or the quorum was lost',
   capacityNeverReached: 'Too few nodes joined, or the load does not fit on them',

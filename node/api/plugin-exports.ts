@@ -26,7 +26,7 @@ const metric = z.strictObject({
   unit: z.enum(METRIC_UNITS),
   help: text,
   tags: z.array(identifier).optional(),
-  requests: z.strictObject({ name: text.optional(), by: text.optional() }).optional(),
+  requests: z.strictObject({ name: text.optional(), by: text.optional(), failed: text.optional() }).optional(),
 });
 
 const CONTRACTS: Readonly<Record<keyof PluginExports, z.ZodType>> = {
@@ -34,7 +34,13 @@ const CONTRACTS: Readonly<Record<keyof PluginExports, z.ZodType>> = {
     type: name,
     summary: text,
     options,
-    metrics: z.array(metric).refine((all) => new Set(all.map((each) => each.name)).size === all.length, 'has two metrics of one name'),
+    metrics: z
+      .array(metric)
+      .refine((all) => new Set(all.map((each) => each.name)).size === all.length, 'has two metrics of one name')
+      .refine(
+        (all) => all.every(({ requests: { failed } = {} }) => !failed || all.some((each) => each.name === failed && each.kind === 'rate')),
+        'requests.failed must name a rate among them',
+      ),
     clientFaults: z.array(z.literal('cut')).optional(),
     targets: method,
     costMillicores: method,
@@ -72,7 +78,7 @@ export function pluginOf<Key extends keyof PluginExports>(
     return fail(pluginProblem(`the plug-in does not export ${key}`, `add export const ${key} = { apiVersion: ${API_VERSION}, ... }`));
   if (plugin.apiVersion !== API_VERSION) {
     const hint = plugin.apiVersion > API_VERSION ? 'upgrade quilt-swarm' : `set apiVersion: ${API_VERSION}`;
-    return fail(pluginProblem(`${key}.apiVersion is ${plugin.apiVersion}, but this release supports ${API_VERSION}`, hint));
+    return fail(pluginProblem(`${key}.apiVersion is ${JSON.stringify(plugin.apiVersion)}, but this release supports ${API_VERSION}`, hint));
   }
   const problems = contractViolations(CONTRACTS[key], plugin, key).map((message) => pluginProblem(message));
   const ownName = 'type' in plugin ? plugin.type : plugin.name;

@@ -76,8 +76,11 @@ export interface MetricDeclaration {
   readonly help: string;
   /** The tags that its samples may have. */
   readonly tags?: readonly string[];
-  /** For a trend in ms: adds it to the table of requests, as one row with this `name` or one for each value of the tag `by`. */
-  readonly requests?: { readonly name?: string; readonly by?: string };
+  /**
+   * For a trend in ms: adds it to the table of requests, as one row with this `name` or one for each value of the tag `by`.
+   * `failed` names a rate that gets a sample for every request, which is true if it failed. Without it, the row omits failures.
+   */
+  readonly requests?: { readonly name?: string; readonly by?: string; readonly failed?: string };
 }
 
 /** Look up each series once and reuse it, because a lookup costs more than a sample. */

@@ -113,3 +113,9 @@ export function locateError(error: unknown): string | null {
   const position = error instanceof Error ? positionInStack(error.stack ?? '') : null;
   return position && `${position.file}:${position.line}:${position.column}`;
 }
+
+/** Returns whether an uncaught error may be the module's. An error event of a socket that it opened has only frames of Node.js. */
+export function mayComeFrom({ name }: Pick<CompiledModule, 'name'>, error: unknown): boolean {
+  const frames = error instanceof Error ? (error.stack?.match(/^\s+at .*/gm) ?? []) : [];
+  return frames.some((frame) => frame.includes(encodeURI(derivedPath(name)))) || !frames.some((frame) => /file:|[ (]\//.test(frame));
+}

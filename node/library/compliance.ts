@@ -8,9 +8,10 @@ import { faultTypeOfPlugin } from '../faults/fault-plugin.ts';
 import { sourceOfPlugin } from '../results/sources/shared/source-plugin.ts';
 import { endpointTypeOfPlugin } from '../runtime/registry/plugin-host.ts';
 import type { ComplianceCase } from './compliance/case.ts';
-import { endpointCases } from './compliance/endpoint-cases.ts';
+import { type EndpointSubject, endpointCases } from './compliance/endpoint-cases.ts';
 import { appliedFaultCase, faultCases } from './compliance/fault-cases.ts';
 import { openMisbehavingServer } from './compliance/misbehaving-server.ts';
+import { pluginCases } from './compliance/plugin-cases.ts';
 import { sourceCases } from './compliance/source-cases.ts';
 import { T0_MS } from './compliance/source-harness.ts';
 import { countOpenHandles, noMoreHandlesThan, settled } from './compliance/waits.ts';
@@ -35,13 +36,15 @@ export interface EndpointSample {
 }
 
 export function endpointCompliance<Options>(plugin: EndpointPlugin<Options>, sample: EndpointSample): ComplianceCase[] {
-  return endpointCases({
-    type: endpointTypeOfPlugin(checked('endpointType', plugin)),
+  const valid = checked('endpointType', plugin);
+  const subject: EndpointSubject = {
+    type: endpointTypeOfPlugin(valid),
     behavior: (port) => sample.behavior(port),
     expectedMetric: sample.expectedMetric,
     unnoticedModes: sample.isConnectOnly ? ['resetting', 'garbage', 'half'] : [],
     startServer: () => openMisbehavingServer((socket) => (sample.serve ? sample.serve(socket) : socket.pipe(socket))),
-  });
+  };
+  return [...endpointCases(subject), ...pluginCases(valid, subject, sample.isConnectOnly === true)];
 }
 
 export interface FaultSample {

@@ -5,6 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import type { EndpointContext } from '../../node/api/plugin.ts';
 import {
   type ComplianceCase,
   endpointCompliance,
@@ -35,6 +37,22 @@ describe('a suite fails', () => {
     ['works', { clientFaults: ['cut'] }, 'need cut()'],
   ])('an endpoint type in the case "%s" (%#)', (name, changes, message) =>
     expect(runCase(endpointCompliance({ ...endpointType, ...changes }, sample), name)).rejects.toThrow(message),
+  );
+
+  /** Returns the example with these members of its context replaced. */
+  const withContext = (changes: (context: EndpointContext) => Partial<EndpointContext>): Partial<typeof endpointType> => ({
+    async prepare(group) {
+      const factory = await endpointType.prepare(group);
+      return { ...factory, create: (context) => factory.create({ ...context, ...changes(context) }) };
+    },
+  });
+  const UNREPORTED = { attempt() {}, set() {}, close() {} };
+
+  it.each<[string, Parameters<typeof withContext>[0], string]>([
+    ['works', () => ({ expect: () => UNREPORTED }), 'never called context.expect()'],
+    ['measures', () => ({ dueMs: monotonicNowMs() + 100 }), 'after context.dueMs, but its first tcp_connect_duration was'],
+  ])('an endpoint that misuses its context in the case "%s" (%#)', (name, changes, message) =>
+    expect(runCase(endpointCompliance({ ...endpointType, ...withContext(changes) }, sample), name)).rejects.toThrow(message),
   );
 
   it('a fault whose undo does nothing', async () => {

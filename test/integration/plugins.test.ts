@@ -36,7 +36,7 @@ function writeEndpoint(name: string, members: string): string {
   return text;
 }
 
-const IDLE = 'prepare: async () => ({ close() {}, create: (context) => ({ run: async () => context.joined() }) })';
+const IDLE = 'prepare: async () => ({ close() {}, create: (context) => ({ run: async () => context.expect("a").close() }) })';
 
 describe.concurrent('a plug-in that fails', () => {
   it('in targets() is reported by validate with its position', async () => {
@@ -49,6 +49,38 @@ describe.concurrent('a plug-in that fails', () => {
     const { code, text } = await quilt('run', 'throws.yaml', '--once');
     expect(code).not.toBe(0);
     expect(text).toMatch(/plugin-error.*throws\.ts:3:\d+: oops/);
+  });
+
+  // Two runs at once would compete for runs/latest.
+  it('in a callback or in what it records fails the run, and the target is not blamed', { concurrent: false }, async () => {
+    const misuse = `context.expect('response').set(true); context.joined(); recorder.trend('tcp_connect_duration').record(NaN);
+recorder.counter('other'); await clock.until(undefined);
+await new Promise((resolve) => setImmediate(() => { setImmediate(resolve); throw new Error('late'); }));`;
+    writeEndpoint(
+      'misuses',
+      `prepare: async ({ recorder, clock }) => ({ close() {}, create: (context) => ({ async run() { ${misuse} } }) })`,
+    );
+    const { text } = await quilt('run', 'misuses.yaml', '--once');
+    for (const pattern of [
+      /misuses\.ts:3:\d+: tcp_connect_duration needs a number that is not negative, not NaN/,
+      /misuses\.ts:4:\d+: other is not declared/,
+      /misuses\.ts:4:\d+: clock\.until\(\) needs a time, not undefined/,
+      /plugin-error.*misuses\.ts:5:\d+: late/,
+    ])
+      expect(text).toMatch(pattern);
+    const loaded = await quilt('run', 'misuses.yaml');
+    expect(loaded).toEqual({ code: 107, text: expect.stringContaining('4 errors in the plug-in, not in the target: misuses.ts:') });
+  });
+
+  it('as a CommonJS output does not show the password in its argument', async () => {
+    writeEndpoint('common', IDLE);
+    const start = "start(url) { throw new Error(networkCause({ code: 'ECONNREFUSED' }).cause + ' ' + new URL(url).password); }";
+    write(
+      'common.cjs',
+      `const { networkCause } = require('quilt-swarm/plugin');\nexports.output = { apiVersion: 1, name: 'a', ${start} };`,
+    );
+    const result = await quilt('run', 'common.yaml', '--out', './common.cjs=redis://user:s3cret-word@127.0.0.1:1');
+    expect(result).toEqual({ code: 104, text: expect.stringContaining('./common.cjs failed: connect-refused ...') });
   });
 
   it('to start as an output stops the command', async () => {

@@ -11,7 +11,11 @@ import { PROVIDED_MODULES_KEY, type ProvidedModules } from '../../api/user-code.
 import { fail, type Result } from '../../base/errors.ts';
 
 const API_NAME = 'quilt-swarm/plugin';
-const API_SOURCE = `export const { ${Object.keys(pluginApi).join(', ')} } = globalThis[Symbol.for('${PROVIDED_MODULES_KEY}')]['${API_NAME}'];`;
+/** No such file exists. It is a CommonJS module, so that both `import` and `require` can load it. */
+const API_URL = new URL('quilt-swarm-plugin.cjs', import.meta.url).href;
+const API_SOURCE = Object.keys(pluginApi)
+  .map((name) => `exports.${name} = globalThis[Symbol.for('${PROVIDED_MODULES_KEY}')]['${API_NAME}'].${name};`)
+  .join('\n');
 
 /** Returns the innermost position of an error in a file other than this program's. */
 function positionOf(error: unknown): string {
@@ -30,13 +34,14 @@ async function importFrom(folder: string, specifier: string): Promise<Record<str
   globals[key] = { ...globals[key], [API_NAME]: pluginApi };
   const hooks = registerHooks({
     resolve(name, context, next) {
-      if (name === API_NAME) return { url: `data:text/javascript,${encodeURIComponent(API_SOURCE)}`, shortCircuit: true };
+      if (name === API_NAME) return { url: API_URL, shortCircuit: true };
       const isPlugin = name === specifier && context.parentURL === import.meta.url;
       const resolved = next(name, isPlugin ? { ...context, parentURL: pathToFileURL(join(resolve(folder), '/')).href } : context);
       if (resolved.url.startsWith('file:')) noteInput(fileURLToPath(resolved.url));
       // As in a compiled plug-in, a .ts file is an ES module whatever the nearest package.json says.
       return resolved.url.endsWith('.ts') ? { ...resolved, format: 'module-typescript' } : resolved;
     },
+    load: (url, context, next) => (url === API_URL ? { format: 'commonjs', source: API_SOURCE, shortCircuit: true } : next(url, context)),
   });
   try {
     return await import(specifier);

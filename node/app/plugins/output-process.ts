@@ -10,7 +10,9 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
+import { createRedactor } from '../../base/redactor.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { credentialsIn } from '../../base/secrets.ts';
 import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
@@ -53,6 +55,8 @@ export async function startOutputProcess(start: OutputStart): Promise<Result<Out
   const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, OUTPUT_COMMAND]);
   // Whatever the plug-in prints goes to stderr, because stdout may carry the summary as JSON.
   const child = spawn(command, args, { stdio: ['ignore', 2, 2, 'ipc', fd] });
+  // A plug-in's error may quote its argument.
+  const redactor = createRedactor(credentialsIn(start.argument));
   let isOver = false;
   const report = (problems: readonly Problem[]): void => {
     for (const { message } of problems) err(sanitizeLine(`${message}; its data is incomplete`));
@@ -65,7 +69,7 @@ export async function startOutputProcess(start: OutputStart): Promise<Result<Out
     onResponse(problems);
   };
   const failWith = (reason: string): void => respond([{ code: 'QUILT_PLUGIN', message: `--out ${specifier} ${reason}` }]);
-  child.on('message', ({ problems }: FromOutput) => respond(problems));
+  child.on('message', ({ problems }: FromOutput) => respond(problems.map((each) => ({ ...each, message: redactor.text(each.message) }))));
   child.on('error', (error) => failWith(`failed: ${error.message}`));
   child.on('close', (code, signal) => failWith(`ended early with ${signal ?? `exit code ${code}`}`));
   // A command that is refused later must not wait for the child, which ends when the channel closes.

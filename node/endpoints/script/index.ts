@@ -2,7 +2,7 @@
 // validates what the script declares, loads it in a worker, and connects the components. public.ts is the script's API.
 
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
-import { type CompiledModule, derivedPath, importCompiled } from '../../api/user-code.ts';
+import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user-code.ts';
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import { IterationPool } from '../../protocols/http/iteration-pool.ts';
@@ -100,10 +100,7 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     ...(script.teardown && { teardown: async (endpoint) => void (await runOnce(group, endpoint, script.teardown, setupData())) }),
     claimError(error, report) {
       if (isCounted(error)) return true;
-      const frames = error instanceof Error ? (error.stack?.match(/^\s+at .*/gm) ?? []) : [];
-      const isOwn = frames.some((frame) => frame.includes(encodeURI(derivedPath(compiled.name))));
-      // An error event of a socket that the script opened has only frames of Node.js.
-      if (!isOwn && frames.some((frame) => /file:|[ (]\//.test(frame))) return false;
+      if (!mayComeFrom(compiled, error)) return false;
       countException(recorder, report, error);
       return true;
     },

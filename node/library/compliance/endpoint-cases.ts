@@ -24,7 +24,7 @@ export interface EndpointSubject {
   readonly scenarioFolder?: string;
 }
 
-interface Fixture {
+export interface Fixture {
   readonly subject: EndpointSubject;
   readonly server: MisbehavingServer;
   /** Prepares the type. By default, the server is its only allowed target. */
@@ -35,7 +35,7 @@ const GRACE_MS = 1000;
 /** A busy machine may notice the end of a grace period slightly late. */
 const SLACK_MS = 700;
 
-function stop(running: RunningEndpoint, reason: Parameters<RunningEndpoint['abort']>[0]): Promise<number | null> {
+export function stop(running: RunningEndpoint, reason: Parameters<RunningEndpoint['abort']>[0]): Promise<number | null> {
   running.abort(reason);
   return settled(running.ended, 'run()');
 }
@@ -122,7 +122,7 @@ async function leaksNothing({ subject, server, start }: Fixture): Promise<void> 
   await noMoreHandlesThan(before);
 }
 
-async function withFixture(subject: EndpointSubject, check: (fixture: Fixture) => Promise<void>): Promise<void> {
+export async function withFixture(subject: EndpointSubject, check: (fixture: Fixture) => Promise<void>): Promise<void> {
   const { type, behavior, scenarioFolder, targets: otherTargets = [] } = subject;
   const server = await subject.startServer();
   let harness: EndpointHarness | undefined;

@@ -32,6 +32,7 @@ export interface RunningEndpoint {
   readonly ended: Promise<number | null>;
   readonly abort: (reason: 'leave' | 'drain' | 'now') => void;
   readonly canBeCut: boolean;
+  readonly cut: () => void;
 }
 
 const ACTIVE_OWNER = { leftAtMs: Number.POSITIVE_INFINITY, impairment: 'none' } as const;
@@ -149,6 +150,7 @@ export async function openEndpointHarness(
     return {
       ended,
       canBeCut: endpoint.cut !== undefined,
+      cut: () => endpoint.cut?.(),
       abort(reason) {
         abortedMs = clock.nowMs();
         controller.abort(reason);

@@ -15,6 +15,8 @@ export interface MisbehavingServer {
   /** The number of connections and datagrams accepted since the start, and of connections that are open now. */
   readonly accepted: () => number;
   readonly open: () => number;
+  /** Stops responding, also on the connections that are open. */
+  readonly freeze: () => void;
   readonly close: () => Promise<void>;
 }
 
@@ -63,6 +65,10 @@ export async function openMisbehavingServer(serve: (socket: Socket) => void): Pr
     mode: 'well',
     accepted: () => accepted,
     open: () => sockets.size,
+    freeze() {
+      self.mode = 'silent';
+      for (const socket of sockets) socket.cork();
+    },
     async close() {
       if (!server.listening) return;
       for (const socket of sockets) socket.destroy();

@@ -1,7 +1,7 @@
 // Describes what the scripts of a run did wrong or logged. An exception fails the run, unless a failure of the target came
 // before it: the script then most likely read a response that was not what it expected, and the target is to blame.
 
-import { SCRIPT_ERROR, SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
+import { PLUGIN_ERROR, SCRIPT_ERROR, SCRIPT_METRIC, SCRIPT_MISTAKES } from '../../stats/metrics/journey-metrics.ts';
 import type { ErrorCount, Tags } from '../../stats/stats-types.ts';
 import { plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -10,14 +10,16 @@ import { tagValuesOf } from './redirect-notes.ts';
 
 const SHOWN_MAX = 3;
 
+/** An error of a plug-in fails the run in the same way. */
 export const isScriptError = ({ side, cause }: Pick<ErrorCount, 'side' | 'cause'>): boolean =>
-  side === 'generator' && cause.startsWith(`${SCRIPT_ERROR}:`);
+  side === 'generator' && (cause.startsWith(`${SCRIPT_ERROR}:`) || cause === PLUGIN_ERROR);
 
 /** `errors` are ordered by frequency. Returns an empty text if there are none. */
-export function scriptErrorsText(errors: readonly Pick<ErrorCount, 'count' | 'example'>[]): string {
+export function scriptErrorsText(errors: readonly Pick<ErrorCount, 'cause' | 'count' | 'example'>[]): string {
   const total = errors.reduce((sum, { count }) => sum + count, 0);
   const examples = new Set(errors.slice(0, SHOWN_MAX).map(({ example }) => example));
-  return total === 0 ? '' : `${plural(total, 'error')} in the script, not in the target: ${[...examples].join('; ')}`;
+  const places = new Set(errors.map(({ cause }) => (cause === PLUGIN_ERROR ? 'the plug-in' : 'the script')));
+  return total === 0 ? '' : `${plural(total, 'error')} in ${[...places].join(' and ')}, not in the target: ${[...examples].join('; ')}`;
 }
 
 /** A script has these metrics whatever it does. */

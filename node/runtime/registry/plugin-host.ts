@@ -2,18 +2,72 @@
 // the parser built from what the plug-in declared on the operator's machine, so no other process loads the plug-in.
 
 import { z } from 'zod';
-import type { EndpointType } from '../../api/endpoint.ts';
+import type { Endpoint, EndpointContext, EndpointType } from '../../api/endpoint.ts';
 import * as pluginApi from '../../api/plugin.ts';
 import { pluginOf } from '../../api/plugin-exports.ts';
-import { importCompiled, locateError } from '../../api/user-code.ts';
+import { importCompiled, locateError, mayComeFrom } from '../../api/user-code.ts';
 import { PLUGIN_TYPE, type PluginBehavior } from '../../plan/scenario-types.ts';
+import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
+import { PLUGIN_ERROR } from '../../stats/metrics/journey-metrics.ts';
+import { checkedRecorder } from './plugin-recorder.ts';
 
 function errorText(error: unknown): string {
   const location = locateError(error);
   return `${location === null ? '' : `${location}: `}${error instanceof Error ? error.message : String(error)}`;
 }
 
-/** Passes on only the members of the public contract. An exception of an endpoint is a generator error with its position. */
+/** Runs one endpoint with only the members of the public context. Its exceptions are generator errors with their position. */
+function createEndpoint(factory: pluginApi.EndpointFactory, context: EndpointContext, clock: pluginApi.Clock): Endpoint {
+  const report = (error: unknown): void => context.reportGeneratorError(PLUGIN_ERROR, errorText(error));
+  const startMs = clock.nowMs();
+  let [hasExpected, hasJoined, hasFailed] = [false, false, false];
+  const reporter = (method: 'fail' | 'reportGeneratorError') => (cause: string, example: string) => {
+    hasFailed = true;
+    if (typeof cause === 'string') context[method](cause, String(example ?? ''));
+    else report(new TypeError(`the cause for ${method}() must be a string, such as 'timeout'`));
+  };
+  const publicContext: pluginApi.EndpointContext = {
+    endpointIndex: context.endpointIndex,
+    dueMs: context.dueMs,
+    signal: context.signal,
+    get values() {
+      return context.values;
+    },
+    get rng() {
+      return context.rng;
+    },
+    get graceMs() {
+      return context.graceMs;
+    },
+    joined() {
+      hasJoined = true;
+      context.joined();
+    },
+    expect(stream) {
+      hasExpected = true;
+      return context.expect(stream);
+    },
+    fail: reporter('fail'),
+    reportGeneratorError: reporter('reportGeneratorError'),
+  };
+  let endpoint: pluginApi.Endpoint;
+  try {
+    endpoint = factory.create(publicContext);
+  } catch (error) {
+    return { run: async () => report(error) };
+  }
+  const run = async (): Promise<void> => {
+    await endpoint.run();
+    // An endpoint may fail, or be asked to leave, while it is still connecting.
+    const wasStarting = hasFailed || (context.signal.aborted && clock.nowMs() - startMs < DELIVERY_LIMITS.withinMs);
+    if (!hasExpected && (hasJoined || !wasStarting))
+      report('the endpoint never called context.expect(), so the run cannot tell whether the target delivered');
+  };
+  const cut = async (): Promise<void> => endpoint.cut?.();
+  return { run: () => run().catch(report), ...(endpoint?.cut && { cut: () => void cut().catch(report) }) };
+}
+
+/** Passes on only the members of the public contract, and verifies how the plug-in uses them. */
 export const endpointTypeOfPlugin = (plugin: pluginApi.EndpointPlugin): EndpointType => ({
   type: plugin.type,
   summary: plugin.summary,
@@ -22,27 +76,31 @@ export const endpointTypeOfPlugin = (plugin: pluginApi.EndpointPlugin): Endpoint
   clientFaults: plugin.clientFaults,
   targets: (options) => plugin.targets(options),
   costMillicores: (options) => plugin.costMillicores(options),
-  async prepare({ group, options, recorder, clock, admitTarget }) {
+  async prepare({ group, options, recorder: unchecked, clock: timers, admitTarget }) {
+    // Errors are counted by group, so any endpoint can report them. Before the first one, they fail the preparation.
+    let latest: EndpointContext | undefined;
+    const reject = (error: Error): void => {
+      if (latest === undefined) throw error;
+      latest.reportGeneratorError(PLUGIN_ERROR, errorText(error));
+    };
+    const clock: pluginApi.Clock = {
+      nowMs: timers.nowMs,
+      until(atMs, signal) {
+        if (typeof atMs === 'number' && !Number.isNaN(atMs)) return timers.until(atMs, signal);
+        // NaN would break the order of the timers of all groups.
+        reject(new TypeError(`clock.until() needs a time, not ${atMs}`));
+        return Promise.resolve('aborted');
+      },
+    };
+    const recorder = checkedRecorder(unchecked, plugin.metrics, reject);
     const factory = await plugin.prepare({ group, options, recorder, clock, admitTarget });
     if (typeof factory?.create !== 'function' || typeof factory.close !== 'function')
       throw new Error('prepare() must return an object with the functions create and close');
     return {
       close: async () => factory.close(),
       create(context) {
-        const report = (error: unknown): void => context.reportGeneratorError('plugin-error', errorText(error));
-        const attempt = async (call: () => unknown): Promise<void> => {
-          try {
-            await call();
-          } catch (error) {
-            report(error);
-          }
-        };
-        try {
-          const endpoint = factory.create(context);
-          return { run: () => attempt(() => endpoint.run()), ...(endpoint.cut && { cut: () => void attempt(() => endpoint.cut?.()) }) };
-        } catch (error) {
-          return { run: async () => report(error) };
-        }
+        latest = context;
+        return createEndpoint(factory, context, clock);
       },
     };
   },
@@ -61,7 +119,15 @@ export const pluginHost: EndpointType<PluginBehavior> = {
       const { module, input } = group.options;
       const plugin = pluginOf(await importCompiled(group.scenarioFolder, module, { 'quilt-swarm/plugin': pluginApi }), 'endpointType');
       if (!plugin.ok) throw new Error(plugin.problems[0]?.message);
-      return await endpointTypeOfPlugin(plugin.value).prepare({ ...group, options: plugin.value.options.parse(input) });
+      const factory = await endpointTypeOfPlugin(plugin.value).prepare({ ...group, options: plugin.value.options.parse(input) });
+      return {
+        ...factory,
+        claimError(error, report) {
+          const isOwn = mayComeFrom(module, error);
+          if (isOwn) report(PLUGIN_ERROR, errorText(error));
+          return isOwn;
+        },
+      };
     } catch (error) {
       throw new Error(errorText(error));
     }

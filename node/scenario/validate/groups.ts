@@ -6,7 +6,7 @@ import type { z } from 'zod';
 import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import type { Problem } from '../../base/errors.ts';
-import { suggestion } from '../../base/suggest.ts';
+import { nearest, suggestion } from '../../base/suggest.ts';
 import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
 import {
@@ -68,9 +68,14 @@ export function kindOfGroup(
     part: 'value',
     code: UNKNOWN_TYPE,
     message: `unknown endpoint type ${type}`,
-    hint: /\.[cm]?[jt]s$/.test(type) ? `for a plug-in, write ./${type}` : suggestion(type, known),
+    hint: unknownTypeHint(type, known),
   });
   return null;
+}
+
+function unknownTypeHint(type: string, known: readonly string[]): string {
+  if (/\.[cm]?[jt]s$/.test(type)) return `for a plug-in, write ./${type}`;
+  return `${suggestion(type, known)}${nearest(type, known) === null ? '; if it is the package of a plug-in, install it' : ''}`;
 }
 
 /** Runs the type's own validation. The keys of its findings are placed under `path`, the location of the behavior. */

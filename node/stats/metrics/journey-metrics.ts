@@ -28,3 +28,5 @@ export const SCRIPT_MISTAKES = {
 } as const;
 /** The cause of a generator error that is an exception in a script. A colon and its location follow. */
 export const SCRIPT_ERROR = 'script-error';
+/** The cause of a generator error that is an exception in an endpoint plug-in, or a violation of its contract. */
+export const PLUGIN_ERROR = 'plugin-error';

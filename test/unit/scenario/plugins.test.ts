@@ -47,6 +47,8 @@ describe('an endpoint plug-in', () => {
 
   it.each<[object, string]>([
     [{ apiVersion: 2 }, './a.ts: endpointType.apiVersion is 2, but this release supports 1  (upgrade quilt-swarm)'],
+    [{ apiVersion: '1' }, 'apiVersion is "1", but this release supports 1'],
+    [{ metrics: endpointType.metrics.slice(0, 1) }, 'requests.failed must name a rate'],
     [{ prepare: undefined }, 'endpointType.prepare: must be a function'],
     [{ options: {} }, 'endpointType.options: must be created with `schema`'],
     [{ type: 'sip' }, 'the name sip is already in use'],
@@ -61,6 +63,7 @@ describe('an endpoint plug-in', () => {
     [groupText('h', './f.ts'), /does not export endpointType/],
     [groupText('h', 'b.ts'), /for a plug-in, write \.\/b\.ts/],
     [groupText('h', 'htpp'), /unknown endpoint type htpp.*did you mean http/],
+    [groupText('h', 'quilt-redis'), /if it is the package of a plug-in, install it/],
     ['thresholds: { tcp_connect_duraton: p(95)<1 }', /did you mean tcp_connect_duration/],
     ['faults: { f: { at: 10s, cut: 5% } }', /no group supports a cut/],
   ])('reports the problem in %s', (text, message) => expect(parse(HEAD + text).problems).toEqual([expect.stringMatching(message)]));
