@@ -160,7 +160,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
       run(process.execPath, project, process.execPath, '--test-reporter=tap', 'plugins.test.ts'),
       run(node, project, node, 'run.mjs'),
     ]);
-    expect(tests.stdout).toMatch(/# pass 39\n# fail 0\n/);
+    expect(tests.stdout).toMatch(/# pass 41\n# fail 0\n/);
     const { exitCode, summary, stderr } = JSON.parse(stdout) as RunResult;
     expectPassed(exitCode, JSON.stringify(summary), stderr);
     expect(summary?.thresholds.map(({ state }) => state)).toEqual(['pass']);
