@@ -224,7 +224,7 @@ describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
     await git('init', '--quiet');
     await git('add', '.');
     await git('commit', '--quiet', '--message', 'all');
-    const { stdout } = await run(process.execPath, pathTo('git'), 'npm', 'pack', '--silent', `git+file://${pathTo('repository')}`);
+    const { stdout } = await run(process.execPath, pathTo('git'), 'npm', 'pack', '--quiet', `git+file://${pathTo('repository')}`);
     const files = await run(process.execPath, pathTo('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
     // The names of page assets and bundle chunks contain a hash that depends on the build location.
     const withoutHash = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
