@@ -1,6 +1,6 @@
 // Parses the output of `k6 run --out json=-`. One request makes nine lines of about 300 bytes, so JSON.parse would cost a
-// large part of k6's own CPU time. Only the value is parsed for each line. The metric and the tags are looked up as text, and
-// a line with another layout is parsed in full.
+// large part of k6's own CPU time. Only the value is parsed for each line. The text around it identifies the series, which is
+// usually the one that followed the previous line's series last time. A line with another layout is parsed in full.
 
 import type { MetricKind, Tags } from '../../stats/stats-types.ts';
 
@@ -15,69 +15,79 @@ export interface SampleHandlers {
   readonly onUnreadable: (line: string) => void;
 }
 
-interface TagSet {
-  readonly text: string;
-  readonly tags: Tags;
-  readonly byMetric: Map<string, RecordSample>;
+/** The lines of one metric with one set of tags. They differ only in their time and value. */
+interface SeriesLines {
+  /** The text before the time. */
+  readonly head: string;
+  /** The text after the value. */
+  readonly tail: string;
+  readonly record: RecordSample;
+  /** The series of the line that last followed one of these. */
+  next: SeriesLines | undefined;
 }
 
-const METRIC_START = '{"metric":"';
-const POINT = '","type":"Point","data":{"time":"';
+const POINT = /^(\{"metric":"[^"]*","type":"Point","data":\{"time":")([^"]*)","value":([^,]*)(,"tags":.*)$/s;
 const VALUE = '","value":';
-const TAGS = ',"tags":';
-/** A script with a unique URL in each request has endless tag sets. The cache is cleared at this size. */
-const TAG_SETS_MAX = 5000;
+/** A script with a unique URL in each request has endless series. The cache is cleared at this size. */
+const SERIES_MAX = 20_000;
+
+/** A slice would keep its whole chunk in memory. */
+const copyOf = (text: string): string => Buffer.from(text, 'latin1').toString('latin1');
+const parseJson = (line: string) => JSON.parse(Buffer.from(line, 'latin1').toString());
 
 /** Returns the function that takes the chunks of the stream, as Latin-1, which needs no decoding. */
 export function createSampleParser({ onMetric, resolve, onUnreadable }: SampleHandlers): (chunk: string) => void {
-  const tagSets = new Map<string, TagSet>();
-  let last: TagSet | undefined;
+  const known = new Map<string, SeriesLines>();
+  let last: SeriesLines | undefined;
   let pending = '';
 
-  const tagSetOf = (text: string): TagSet => {
-    let found = tagSets.get(text);
-    if (found === undefined) {
-      // A copy, because a slice would keep its whole chunk in memory.
-      const bytes = Buffer.from(text, 'latin1');
-      found = { text: bytes.toString('latin1'), tags: JSON.parse(`{"tags":${bytes}}`).tags ?? {}, byMetric: new Map() };
-      if (tagSets.size >= TAG_SETS_MAX) tagSets.clear();
-      tagSets.set(found.text, found);
-    }
-    return found;
-  };
   const parseInFull = (line: string): void => {
-    const { type, metric, data } = JSON.parse(Buffer.from(line, 'latin1').toString());
+    const { type, metric, data } = parseJson(line);
     if (type === 'Metric') onMetric(data.name, data.type, data.contains);
     else if (type === 'Point') resolve(metric, data.tags ?? {})(data.value, data.time);
     else onUnreadable(line);
   };
-  const parseLine = (line: string): void => {
-    const nameEnd = line.indexOf('"', METRIC_START.length);
-    const valueAt = line.indexOf('"', nameEnd + POINT.length);
-    const tagsAt = line.indexOf(',', valueAt + VALUE.length);
-    if (!line.startsWith(METRIC_START) || !line.startsWith(VALUE, valueAt) || !line.startsWith(TAGS, tagsAt)) return parseInFull(line);
-    const tagsText = line.slice(tagsAt + TAGS.length, -2);
-    // The lines of one request follow each other, and a comparison is cheaper than a lookup.
-    if (last?.text !== tagsText) last = tagSetOf(tagsText);
-    const metric = line.slice(METRIC_START.length, nameEnd);
-    let record = last.byMetric.get(metric);
-    if (record === undefined) {
-      const name = Buffer.from(metric, 'latin1').toString();
-      record = resolve(name, last.tags);
-      last.byMetric.set(name, record);
+  const parseUnexpected = (line: string): void => {
+    const [, head, time = '', value, tail] = POINT.exec(line) ?? [];
+    if (head === undefined || tail === undefined) return parseInFull(line);
+    let series = known.get(head + tail);
+    if (series === undefined) {
+      const { metric, data } = parseJson(line);
+      series = { head: copyOf(head), tail: copyOf(tail), record: resolve(metric, data.tags ?? {}), next: undefined };
+      if (known.size >= SERIES_MAX) known.clear();
+      known.set(series.head + series.tail, series);
     }
-    record(Number(line.slice(valueAt + VALUE.length, tagsAt)), line.slice(nameEnd + POINT.length, valueAt));
+    if (last !== undefined) last.next = series;
+    last = series;
+    series.record(Number(value), time);
+  };
+  const parseLine = (text: string, from: number, end: number): void => {
+    const series = last?.next;
+    if (series !== undefined) {
+      const timeAt = from + series.head.length;
+      const tailAt = end - series.tail.length;
+      if (timeAt < tailAt && text.slice(from, timeAt) === series.head && text.slice(tailAt, end) === series.tail) {
+        const timeEnd = text.indexOf('"', timeAt);
+        const value = Number(text.slice(timeEnd + VALUE.length, tailAt));
+        last = series;
+        if (timeEnd + VALUE.length < tailAt && !Number.isNaN(value)) return series.record(value, text.slice(timeAt, timeEnd));
+      }
+    }
+    if (from < end) parseUnexpected(text.slice(from, end));
+  };
+  const parseSafely = (text: string, from: number, end: number): void => {
+    try {
+      parseLine(text, from, end);
+    } catch {
+      onUnreadable(text.slice(from, end));
+    }
   };
   return (chunk) => {
     let from = 0;
     for (let end = chunk.indexOf('\n'); end !== -1; end = chunk.indexOf('\n', from)) {
-      const line = from === 0 ? pending + chunk.slice(0, end) : chunk.slice(from, end);
+      if (from === 0) parseSafely(pending + chunk.slice(0, end), 0, pending.length + end);
+      else parseSafely(chunk, from, end);
       from = end + 1;
-      try {
-        if (line !== '') parseLine(line);
-      } catch {
-        onUnreadable(line);
-      }
     }
     pending = from === 0 ? pending + chunk : chunk.slice(from);
   };
