@@ -145,8 +145,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     const camera = await startParticipants({ ...janusBehavior('videoroom', ROOM), publish: LOW_BITRATE }, 1, 'camera');
     await camera.waitUntil('the publisher is sending', () => camera.sum('packets_sent') > 20);
     const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
-    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not built for this Node
-    // version.
+    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not installed.
     const hooks = registerHooks({
       resolve: (name, context, next) =>
         name === 'unix-dgram' ? { url: 'data:text/javascript,export let createSocket', shortCircuit: true } : next(name, context),
