@@ -131,7 +131,7 @@ describe('a progress line', () => {
 });
 
 it.each([
-  ['http', ''],
+  ['http', 'first event p95, event gap p95, events/s avg'],
   ['sip', 'MOS avg, MOS p5, packet loss, jitter p95'],
   ['h323', 'MOS avg, MOS p5, packet loss, jitter p95'],
   ['rtp', 'MOS avg, MOS p5, packet loss, jitter p95'],
