@@ -13,6 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const PASSES = 'echo "5 passed, 0 failed"';
 
+/** `long` runs twice: for the list of long tests, and for the single test beside them. */
 function runWith(install: string, test: string, long: string) {
   writeFileSync(join(folder, 'npm'), `#!/bin/sh\ncase $1 in ci) ${install};; test) ${test};; run) ${long};; esac\n`, { mode: 0o755 });
   const { stdout, status } = spawnSync(script, { encoding: 'utf8', env: { PATH: [folder, process.env.PATH].join(delimiter) } });
@@ -20,9 +21,10 @@ function runWith(install: string, test: string, long: string) {
 }
 
 it.each([
-  ['everything passes', 'true', 'echo "10 passed, 0 failed, 2 skipped"', PASSES, '15 passed, 0 failed, 2 skipped', 0],
-  ['npm test fails', 'true', 'echo "8 passed, 2 failed"; echo npm error; exit 1', PASSES, '13 passed, 2 failed', 1],
-  ['the long tests end without a count', 'true', PASSES, 'exit 124', '5 passed, 1 failed', 1],
+  ['everything passes', 'true', 'echo "10 passed, 0 failed, 2 skipped"', PASSES, '20 passed, 0 failed, 2 skipped', 0],
+  ['npm test fails', 'true', 'echo "8 passed, 2 failed"; echo npm error; exit 1', PASSES, '18 passed, 2 failed', 1],
+  ['the long tests end without a count', 'true', PASSES, 'exit 124', '5 passed, 2 failed', 1],
+  ['only the test beside them crashes', 'true', PASSES, `[ $# -gt 4 ] && ${PASSES}`, '10 passed, 1 failed', 1],
   ['the installation fails', 'exit 1', PASSES, PASSES, '0 passed, 1 failed', 1],
 ])('ends with one count when %s', (_when, install, test, long, line, exitCode) => {
   const { lines, status } = runWith(install, test, long);
@@ -31,5 +33,5 @@ it.each([
 
 it('repeats the failures of an earlier stage before the count', () => {
   const { lines } = runWith('true', 'echo "failed: a.test.ts > one: wrong"; echo "0 passed, 1 failed"; exit 1', PASSES);
-  expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '5 passed, 1 failed']);
+  expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '10 passed, 1 failed']);
 });
