@@ -125,6 +125,16 @@ export const authSchema = z
   })
   .refine((auth) => Object.keys(auth).length === 1, { message: 'auth needs exactly one of: basic, bearer, digest' });
 
+/** How the users of the `http` and `script` types hold their connections. */
+export const poolFields = {
+  connections: z
+    .enum(['per-endpoint', 'shared'])
+    .default('per-endpoint')
+    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
+  connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
+  keepAlive: z.boolean().default(true),
+};
+
 /** Connection options, shared by all endpoint types that connect to a target. */
 export const linkFields = {
   insecureTls: z.boolean().optional().describe('Accept any certificate.'),

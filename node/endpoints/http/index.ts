@@ -9,7 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
-import { IterationPool } from '../../protocols/http/iteration-pool.ts';
+import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
@@ -51,10 +51,7 @@ function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] 
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
   const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
-  if (options.iterations !== undefined && options.repeat !== 'until leave') {
-    const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
-    problems.push({ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' });
-  }
+  problems.push(...iterationProblems(options));
   return [...problems, ...missingFiles(files, fileAccess), ...connectionSettingsProblems(options, fileAccess)];
 }
 

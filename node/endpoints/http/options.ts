@@ -4,7 +4,16 @@
 
 import { z } from 'zod';
 import { forEachFields } from '../../plan/for-each.ts';
-import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/http-call-schema.ts';
+import {
+  authSchema,
+  BODY_KEYS,
+  callFields,
+  linkFields,
+  methodSchema,
+  poolFields,
+  stepFields,
+  validateCall,
+} from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, jsonSchema, nameSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { streamSchema, validateStream } from '../../plan/stream-schema.ts';
 import { conditionSchema } from './condition.ts';
@@ -103,12 +112,7 @@ const journeySchema = z.strictObject({
   baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
   headers: headersSchema.default({}).describe('Sent with every request.'),
   timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request to the end of its response.'),
-  connections: z
-    .enum(['per-endpoint', 'shared'])
-    .default('per-endpoint')
-    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
-  connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
-  keepAlive: z.boolean().default(true),
+  ...poolFields,
   cookies: z
     .boolean()
     .optional()

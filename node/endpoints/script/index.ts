@@ -5,7 +5,7 @@ import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } fro
 import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user-code.ts';
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
-import { IterationPool } from '../../protocols/http/iteration-pool.ts';
+import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
@@ -122,11 +122,7 @@ function check({ baseUrl, iterations, repeat }: ScriptOptions): Problem[] {
       hint: 'use the form http://host:port',
       key: 'baseUrl',
     });
-  if (iterations !== undefined && repeat !== 'until leave') {
-    const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
-    problems.push({ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' });
-  }
-  return problems;
+  return [...problems, ...iterationProblems({ iterations, repeat })];
 }
 
 function metricsOf({ module, requestTags }: ScriptOptions): readonly MetricDeclaration[] {

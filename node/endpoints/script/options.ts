@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import type { CompiledModule } from '../../api/user-code.ts';
-import { linkFields } from '../../plan/http-call-schema.ts';
+import { linkFields, poolFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, headersSchema, statusesSchema } from '../../plan/option-schemas.ts';
 import { clientsSchema } from './sessions/options.ts';
 
@@ -12,12 +12,7 @@ export const optionsSchema = z.strictObject({
   baseUrl: z.string().optional().describe('Prefix for URLs that start with /. Default: the first HTTP URL under targets.'),
   headers: headersSchema.default({}).describe('Sent with every request.'),
   timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request or operation to its end.'),
-  connections: z
-    .enum(['per-endpoint', 'shared'])
-    .default('per-endpoint')
-    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
-  connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
-  keepAlive: z.boolean().default(true),
+  ...poolFields,
   cookies: z.boolean().default(true).describe('Stores cookies and sends them back until the user leaves.'),
   redirects: z.int().min(0).max(20).default(10).describe('Maximum redirects to follow.'),
   ...linkFields,

@@ -2,6 +2,7 @@
 // brings a fixed part of the total to its worker's pool, from which all endpoints of that worker draw. The parts add up
 // to the total however the endpoints are placed, so nodes need not communicate.
 
+import type { Problem } from '../../base/errors.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 
 export class IterationPool {
@@ -40,4 +41,14 @@ export class IterationPool {
     this.#left += count;
     this.#gauge.set(this.#left);
   }
+}
+
+/** A group has either a total number of iterations or a number for each endpoint. */
+export function iterationProblems(options: {
+  readonly iterations?: number | undefined;
+  readonly repeat: number | 'until leave';
+}): Problem[] {
+  if (options.iterations === undefined || options.repeat === 'until leave') return [];
+  const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
+  return [{ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' }];
 }
