@@ -1,0 +1,16 @@
+// The `file` option of video and audio, which the `sip`, `h323`, `rtp` and `webrtc` types share (docs/media-files.md).
+
+import { z } from 'zod';
+
+/** The value of `file` that selects the clip that ships with the program. A file of that name is `./builtin`. */
+export const BUILTIN_CLIP = 'builtin';
+
+export const videoFileSchema = z
+  .string()
+  .min(1)
+  .describe('Encoded video to loop: an MP4, WebM, IVF or Annex B file relative to the scenario, or `builtin` for the built-in clip.');
+
+export const audioFileSchema = z
+  .string()
+  .min(1)
+  .describe('Opus audio to loop: an Ogg, WebM or MP4 file relative to the scenario, or `builtin` for the built-in speech.');
