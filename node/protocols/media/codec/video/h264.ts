@@ -4,37 +4,18 @@
 // keyframe is detected by its SPS.
 
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
+import { aggregate, fragments } from './packetize-h264.ts';
 import { byHeight, copyBytes } from './payload-helpers.ts';
 import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
 const NAL_TYPE_MASK = 0x1f;
-const NRI = 0x60;
 const SPS = 7;
 const FILLER = 12;
 const STAP_A = 24;
 const FU_A = 28;
 const FU_START = 0x80;
-const FU_END = 0x40;
-const FU_HEADER_BYTES = 2;
 const LENGTH_BYTES = 2;
 const FILLER_BYTES_MIN = 3;
-
-function aggregate(first: Uint8Array, ...others: Uint8Array[]): Uint8Array {
-  const units = [first, ...others].flatMap((unit) => [unit.length >> 8, unit.length, ...unit]);
-  return Buffer.of(((first[0] as number) & NRI) | STAP_A, ...units);
-}
-
-function fragments(unit: Uint8Array): Uint8Array[] {
-  if (unit.length <= VIDEO_PAYLOAD_BYTES) return [unit];
-  const header = unit[0] as number;
-  const partBytes = VIDEO_PAYLOAD_BYTES - FU_HEADER_BYTES;
-  const payloads: Uint8Array[] = [];
-  for (let from = 1; from < unit.length; from += partBytes) {
-    const positionFlags = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
-    payloads.push(Buffer.of((header & NRI) | FU_A, positionFlags | (header & NAL_TYPE_MASK), ...unit.subarray(from, from + partBytes)));
-  }
-  return payloads;
-}
 
 /** A frame without its fillers. */
 interface Content {
@@ -46,7 +27,10 @@ interface Content {
 }
 
 function keyContent(height: FrameHeight, parity: number): Content {
-  const payloads = [aggregate(sequenceParameters(height), PICTURE_PARAMETERS), ...fragments(keySlice(height, parity))];
+  const payloads = [
+    aggregate([sequenceParameters(height), PICTURE_PARAMETERS]),
+    ...fragments(keySlice(height, parity), VIDEO_PAYLOAD_BYTES),
+  ];
   return { payloads, payloadBytes: payloads.reduce((sum, payload) => sum + payload.length, 0), partial: null };
 }
 
@@ -61,7 +45,7 @@ function contentOf({ height, number, sinceKey, isLayered }: VideoFrameInfo): Con
   }
   const cycle = isLayered ? layered : plain;
   const positionFlags = sinceKey % SLICE_CYCLE;
-  cycle[positionFlags] ??= { payloads: [], payloadBytes: 0, partial: aggregate(repeatSlice(height, positionFlags, isLayered ? 4 : 1)) };
+  cycle[positionFlags] ??= { payloads: [], payloadBytes: 0, partial: aggregate([repeatSlice(height, positionFlags, isLayered ? 4 : 1)]) };
   return cycle[positionFlags];
 }
 

@@ -68,3 +68,10 @@ export function createZeroPaddedPacketizer({
     },
   };
 }
+
+/** Splits bytes into the fewest parts of at most `partBytesMax`. All but the last have the same size, as segmentation offload requires. */
+export function splitEvenly(bytes: Uint8Array, partBytesMax: number): Uint8Array[] {
+  const count = Math.ceil(bytes.length / partBytesMax);
+  const partBytes = Math.ceil(bytes.length / count);
+  return Array.from({ length: count }, (_, index) => bytes.subarray(index * partBytes, (index + 1) * partBytes));
+}
