@@ -18,7 +18,17 @@ export function checkWebrtcOptions(options: WebrtcOptions, environment: Validati
     ...connectionSettingsProblems(options, environment),
     ...(signaling.check?.(signalingOptions) ?? []).map((problem) => ({ ...problem, key: `${signaling.name}.${problem.key}` })),
     ...capabilityProblems(options),
+    ...audioProblems(options),
   ];
+}
+
+function audioProblems({ publish }: WebrtcOptions): Problem[] {
+  const audio = typeof publish === 'object' && publish.audio;
+  if (!audio || audio.codec === undefined || audio.codec === 'opus') return [];
+  const message = `${audio.codec} always sends 64 kbit/s`;
+  return (['rate', 'dtx'] as const)
+    .filter((key) => audio[key])
+    .map((key) => ({ code: 'QUILT_MEDIA_STREAM', key: `publish.audio.${key}`, message, hint: 'remove it, or use codec: opus' }));
 }
 
 function capabilityProblems(options: WebrtcOptions): Problem[] {

@@ -10,13 +10,14 @@ import { describeResponse } from '../../protocols/http/request-error.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from '../../protocols/http/url.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
+import { codecHint } from '../../protocols/webrtc/refusals.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
 import { candidateLines, parseIceServerLinks, sdpAttributeValues, sdpFragmentOf } from './http-fields.ts';
 import { receiveCountsOf } from './publish-subscribe.ts';
 import { httpUrlSchema } from './schemas.ts';
 import { TrickleBuffer, type TrickleCandidate } from './trickle.ts';
 import type { SignalingGroup, SignalingHost, SignalingSession, SignalingSessionFactory } from './types.ts';
-import { requireDescription, visitGeneratorError, visitTargetError } from './visit-error.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from './visit-error.ts';
 
 export const httpSessionSchema = z.strictObject({
   url: httpUrlSchema,
@@ -41,6 +42,8 @@ interface SessionRequest {
 }
 
 const REDIRECTS_MAX = 5;
+/** Servers refuse an offer without a suitable codec with one of these statuses, which they also use for other reasons. */
+const OFFER_REFUSALS = ['status-400', 'status-406', 'status-415', 'status-422', 'status-488'];
 const SDP_HEADERS = ['content-type', 'application/sdp'];
 const FRAGMENT_HEADERS = ['content-type', 'application/trickle-ice-sdpfrag'];
 
@@ -92,6 +95,8 @@ class HttpSession implements SignalingSession {
       headers: SDP_HEADERS,
       body: await this.#awaitLocalDescription(peer.offer()),
       isExpected: isCounterOffer,
+    }).catch((error: unknown) => {
+      throw withCodecHint(error, shared);
     });
     this.#sessionUrl = offerResponse.then(sessionUrlOf);
     const sessionUrl = await this.#sessionUrl;
@@ -188,6 +193,12 @@ class HttpSession implements SignalingSession {
     }
     throw visitTargetError('redirect-limit', `${name}: more than ${REDIRECTS_MAX} redirects`);
   }
+}
+
+function withCodecHint(error: unknown, { sends, subscription }: SignalingGroup): unknown {
+  const failure = error instanceof VisitError ? error.failure : null;
+  if (failure === null || !OFFER_REFUSALS.includes(failure.cause)) return error;
+  return new VisitError({ ...failure, example: `${failure.example}; ${codecHint(sends, subscription.kinds)}` });
 }
 
 function assertHasDescription(response: HttpResponse): void {

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
-import { PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
+import { AUDIO_CODECS, PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { AudioProfile, PublishProfile, RtcMediaKind, VideoProfile } from '../../protocols/webrtc/types.ts';
 
 export const TRACK_KINDS = ['audio', 'video'] as const;
@@ -14,6 +14,7 @@ export const PUBLISHERS_MAX = 50;
 const profileSchema = z.enum(Object.keys(PUBLISH_PROFILES) as PublishProfileName[]);
 
 const publishAudioSchema = z.strictObject({
+  codec: z.enum(AUDIO_CODECS).optional().describe('By default all codecs are offered, and opus is sent if the server accepts it.'),
   rate: bitrateSchema.refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' }).optional(),
   dtx: z.boolean().optional().describe('Discontinuous transmission: send almost nothing while silent.'),
 });
@@ -55,6 +56,8 @@ export interface Subscription {
   readonly layer: number | undefined;
 }
 
+/** The payload bitrate of G.711 and G.722. */
+const TELEPHONY_BPS = 64_000;
 const CAMERA = PUBLISH_PROFILES['camera-360p'];
 
 export function publishProfileOf(configured: z.output<typeof publishSchema> | undefined, fallback: PublishProfileName): PublishProfile {
@@ -66,8 +69,13 @@ export function publishProfileOf(configured: z.output<typeof publishSchema> | un
   };
 }
 
-const audioOf = (configured: z.output<typeof publishAudioSchema> | false, base: AudioProfile): AudioProfile | null =>
-  configured === false ? null : { rateBps: configured.rate ?? base.rateBps, hasDtx: configured.dtx ?? base.hasDtx };
+function audioOf(configured: z.output<typeof publishAudioSchema> | false, base: AudioProfile): AudioProfile | null {
+  if (configured === false) return null;
+  const { codec, rate, dtx } = configured;
+  if (codec !== undefined && codec !== 'opus') return { codecs: [codec], rateBps: TELEPHONY_BPS, hasDtx: false };
+  // Only Opus can have the requested bitrate.
+  return { codecs: (codec ?? rate) === undefined ? base.codecs : ['opus'], rateBps: rate ?? base.rateBps, hasDtx: dtx ?? base.hasDtx };
+}
 
 function videoOf(configured: z.output<typeof publishVideoSchema> | false, base: VideoProfile): VideoProfile | null {
   if (configured === false) return null;

@@ -193,10 +193,10 @@ export class Visit implements SignalingHost {
         this.#messages?.attach(channel, isSending && channel.label === channels?.[0], peerOptions.envelope);
         this.#onMilestone('data channel');
       },
-      onProblem: (cause, detail) => {
+      onProblem: (cause, detail, side = 'target') => {
         if (this.#state !== 'active') return;
         if (cause === 'no-media') this.#mediaExpectedSinceMs = this.#init.dueMs;
-        this.#init.context.fail(cause, detail);
+        this.#report({ side, cause, example: detail });
       },
       onFailed: ({ side, cause, detail }) => {
         // Servers close the connection of a participant that is leaving.

@@ -1,9 +1,11 @@
 // Generates a participant's audio: a tone while it talks, and silence otherwise. Each packet carries its audio level
-// (RFC 6464), from which servers detect the active speaker. With DTX, silence is one small packet every 400 ms, as in
-// Opus.
+// (RFC 6464), from which servers detect the active speaker. With DTX, Opus silence is one small packet every 400 ms.
 
+import { encodeG711 } from '../media/codec/g711.ts';
+import { G722_SILENCE, G722_TONE } from '../media/codec/g722.ts';
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
 import { STAMP_BYTES } from '../media/send-stamp.ts';
+import { patternScript } from '../media/sources.ts';
 import type { SendParameters } from './negotiation.ts';
 import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
 import type { AudioProfile } from './types.ts';
@@ -17,12 +19,29 @@ const PADDING_HEADER_BYTES_MAX = 7;
 const TALKING_LEVEL = 0x80 | 20;
 const SILENT_LEVEL = 127;
 
+interface Sounds {
+  readonly tone: Uint8Array;
+  readonly silence: Uint8Array;
+}
+
+const g711Sounds = (codec: 'PCMU' | 'PCMA'): Sounds => {
+  const tone = patternScript({ codec, ptimeMs: AUDIO_FRAME_MS }).packets[0]?.payload as Uint8Array;
+  return { tone, silence: encodeG711(codec, new Int16Array(tone.length)) };
+};
+const OPUS: Sounds = { tone: OPUS_TONE, silence: OPUS_SILENCE };
+const TELEPHONY: Readonly<Record<string, Sounds>> = {
+  G722: { tone: G722_TONE, silence: G722_SILENCE },
+  PCMU: g711Sounds('PCMU'),
+  PCMA: g711Sounds('PCMA'),
+};
+
 export class Microphone {
   readonly source: LocalSource;
   readonly #sender: RtpSender;
   readonly #hasDtx: boolean;
   readonly #payloadBytes: number;
   #parameters: SendParameters | null = null;
+  #sounds = OPUS;
   #hasLongHeaders = false;
   #silentFrames = DTX_FRAMES;
 
@@ -35,12 +54,15 @@ export class Microphone {
 
   setSending(parameters: SendParameters | null): void {
     this.#parameters = parameters;
-    this.#hasLongHeaders = parameters !== null && hasLongHeaders(parameters);
+    if (parameters === null) return;
+    this.#hasLongHeaders = hasLongHeaders(parameters);
+    this.#sounds = TELEPHONY[parameters.codec.name.toUpperCase()] ?? OPUS;
+    this.source.ticksPerMs = this.#sounds === OPUS ? 48 : 8;
   }
 
   capture(dueMs: number, isTalking: boolean): void {
     const parameters = this.#parameters;
-    const isPaused = this.#hasDtx && !isTalking;
+    const isPaused = this.#hasDtx && !isTalking && this.#sounds === OPUS;
     const silentFrames = this.#silentFrames;
     this.#silentFrames = isPaused ? silentFrames + 1 : 0;
     if (parameters === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return;
@@ -57,10 +79,17 @@ export class Microphone {
     );
     const { level } = parameters.extensions;
     if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
-    const frame = isTalking ? OPUS_TONE : OPUS_SILENCE;
-    const bytes = isPaused ? 0 : this.#payloadBytes;
-    const end = writeOpus(frame, bytes, sender.out, sender.payloadAt());
-    if (dueMs >= source.stampDueMs && bytes >= frame.length + PADDING_HEADER_BYTES_MAX + STAMP_BYTES) sender.stamp(source, end);
+    const frame = isTalking ? this.#sounds.tone : this.#sounds.silence;
+    const at = sender.payloadAt();
+    let end = at + frame.length;
+    // The low bits of a G.711 sample can carry a send time. In G.722, they would disturb the decoder's prediction.
+    let hasFiller = this.#sounds !== TELEPHONY.G722;
+    if (this.#sounds === OPUS) {
+      const bytes = isPaused ? 0 : this.#payloadBytes;
+      end = writeOpus(frame, bytes, sender.out, at);
+      hasFiller = bytes >= frame.length + PADDING_HEADER_BYTES_MAX + STAMP_BYTES;
+    } else sender.out.set(frame, at);
+    if (hasFiller && dueMs >= source.stampDueMs) sender.stamp(source, end);
     sender.send(source, end);
   }
 }

@@ -37,13 +37,15 @@ const telephonyCodec = (payloadType: number, name: string): RtcCodec => ({
   feedback: [],
   repairType: null,
 });
-function video(payloadType: number, name: RtcVideoCodec, fmtp = VIDEO_PAYLOAD_FORMATS[name].fmtp): RtcCodec {
+function video(payloadType: number, name: string, fmtp = VIDEO_PAYLOAD_FORMATS[name as RtcVideoCodec].fmtp): RtcCodec {
   const codec = { payloadType, name, clockRateHz: 90_000, feedback: FEEDBACK.video, repairType: payloadType + 1 };
   return fmtp === undefined ? codec : { ...codec, fmtp };
 }
 const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
+/** Profile 1 is Main, and 2 is Main 10. Level 6 covers every picture size, since nothing is decoded. */
+const h265 = (profile: number): string => `level-id=180;profile-id=${profile};tier-flag=0;tx-mode=SRST`;
 
-/** All codecs that can be received. The first entry of each name can also be sent. */
+/** All codecs that can be received. The first entry of each name is the one that is sent. */
 const CODECS: Readonly<Record<RtcMediaKind, readonly RtcCodec[]>> = {
   audio: [
     {
@@ -67,19 +69,27 @@ const CODECS: Readonly<Record<RtcMediaKind, readonly RtcCodec[]>> = {
     video(104, 'H264', h264('42001f')),
     video(106, 'H264', h264('4d001f')),
     video(108, 'H264', h264('64001f')),
+    video(112, 'H265', h265(1)),
+    video(114, 'H265', h265(2)),
   ],
 };
 
 const isNamed = ({ name }: RtcCodec, wanted: string): boolean => name.toUpperCase() === wanted.toUpperCase();
 export const isRtcMediaKind = (kind: string): kind is RtcMediaKind => kind === 'audio' || kind === 'video';
-export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly string[] =>
-  kind === 'video' ? (sends.video?.codecs ?? []) : sends.audio === null ? [] : ['opus'];
+export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly string[] => sends[kind]?.codecs ?? [];
+export const receivedCodecs = (kind: RtcMediaKind): string[] => [...new Set(CODECS[kind].map(({ name }) => name))];
 
 function canSend(sends: PublishProfile, kind: RtcMediaKind, codec: RtcCodec): boolean {
   // Other H.264 packetization modes, and VP9 and AV1 profiles with other color formats, are different formats under the
   // same name.
   const isOtherFormat = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
   return !isOtherFormat && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
+}
+
+/** Video follows the peer's preference. Audio follows the profile's, so that telephony codecs are only a fallback. */
+function codecToSend(sends: PublishProfile, kind: RtcMediaKind, accepted: readonly RtcCodec[]): RtcCodec | undefined {
+  const usable = accepted.filter((codec) => canSend(sends, kind, codec));
+  return kind === 'video' ? usable[0] : sentCodecs(sends, kind).flatMap((name) => usable.filter((codec) => isNamed(codec, name)))[0];
 }
 
 const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
@@ -136,7 +146,10 @@ export function answerSections(party: LocalParty, offered: readonly RtcSection[]
     // An inactive m-line may have no formats, and may be reused later.
     if (supported.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
     const receiving = { ...line, receives: theirs.sends, codecs: supported, extensions };
-    const codecs = supported.filter((codec) => canSend(party.sends, kind, codec));
+    const sendable = supported.filter((codec) => canSend(party.sends, kind, codec));
+    // Some servers receive only the first codec of an answer.
+    const chosen = codecToSend(party.sends, kind, sendable);
+    const codecs = chosen === undefined ? [] : [chosen, ...sendable.filter((codec) => codec !== chosen)];
     if (!theirs.receives || sentKinds.has(kind) || codecs.length === 0) return receiving;
     sentKinds.add(kind);
     const sending = { ...receiving, sends: true, codecs, stream: party.name };
@@ -184,7 +197,7 @@ export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[
     // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
     if (ourSection.receives && theirSection.sends && common.length > 0)
       receiving.push({ kind, mid, codecs: [...common, ...ourSection.codecs], extensions, source, stream });
-    const codec = common.find((each) => canSend(sends, kind, each));
+    const codec = codecToSend(sends, kind, common);
     if (!ourSection.sends || !theirSection.receives || codec === undefined) continue;
     const rids = (ourSection.simulcast?.rids ?? []).map((rid) => (requestedRids(theirSection).includes(rid) ? rid : null));
     const activeRids = rids.map((rid) => (rid !== null && theirSection.simulcast?.paused?.includes(rid) ? null : rid));

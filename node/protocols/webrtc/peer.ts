@@ -8,22 +8,15 @@ import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts'
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
 import { MediaSession } from './media-session.ts';
-import {
-  answerSections,
-  isRtcMediaKind,
-  type LocalParty,
-  type NegotiatedMedia,
-  negotiateMedia,
-  offerSections,
-  RTC_MEDIA_KINDS,
-  sentCodecs,
-} from './negotiation.ts';
+import { answerSections, type LocalParty, type NegotiatedMedia, negotiateMedia, offerSections } from './negotiation.ts';
 import type { PublishPreferences } from './publisher.ts';
+import { refusalsOf } from './refusals.ts';
 import type { PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
 import type { PairQuality, Peer, PeerInit } from './types.ts';
 
 const EARLY_CANDIDATES_MAX = 100;
+const REFUSALS_MAX = 4;
 const PUBLISHERS_MAX = 1_024;
 
 export interface PeerComponents {
@@ -199,7 +192,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
     const negotiated = negotiateMedia(this.#party, ours, theirs.sections);
-    if (this.#negotiated === null) this.#checkNegotiated(negotiated, ours, theirs.sections);
+    if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;
     this.#negotiated = negotiated;
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
@@ -212,20 +205,16 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   /** Reports any planned media that will not flow, so that missing load is never silent. */
-  #checkNegotiated({ sending, receiving }: NegotiatedMedia, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
+  #checkNegotiated(negotiated: NegotiatedMedia, theirs: readonly RtcSection[]): void {
     const { sends } = this.#party;
-    const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
-    const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
-    const unsupported = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
-    // These tracks are promised, but can never be delivered.
-    for (const { kind } of unsupported) if (isRtcMediaKind(kind)) this.#init.expectations?.open(`${kind}-in`, 0);
-    const problems = [
-      ...declined.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
-      ...unsupported.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
-    ];
-    const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
-    if (isIdle && problems.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: problems.join('; ') });
-    else for (const problem of problems) this.#init.onProblem('sdp-refused', problem);
+    const { sending, receiving } = negotiated;
+    const refusals = refusalsOf(sends, negotiated, theirs);
+    for (const { promised } of refusals) if (promised !== undefined) this.#init.expectations?.open(`${promised}-in`, 0);
+    const shown = refusals.slice(0, REFUSALS_MAX);
+    if (sending.audio === null && sending.video === null && receiving.length === 0 && shown.length > 0) {
+      const side = refusals.every((refusal) => refusal.side === 'generator') ? 'generator' : 'target';
+      this.failed({ side, cause: 'sdp-refused', detail: shown.map(({ detail }) => detail).join('; ') });
+    } else for (const { detail, side } of shown) this.#init.onProblem('sdp-refused', detail, side);
     if (sending.video?.rids.length === 0 && (sends.video?.layers.length ?? 0) > 1)
       this.#init.onProblem('sdp-refused', 'the server does not accept simulcast, so only the largest layer is sent');
   }

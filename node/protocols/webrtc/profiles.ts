@@ -3,10 +3,13 @@
 
 import type { AudioProfile, PublishProfile, VideoLayer, VideoProfile } from './types.ts';
 
-const voice: AudioProfile = { rateBps: 32_000, hasDtx: true };
+export const AUDIO_CODECS = ['opus', 'G722', 'PCMU', 'PCMA'] as const;
+export const VIDEO_CODECS = ['VP8', 'H264', 'VP9', 'AV1'] as const;
+
+const voice: AudioProfile = { codecs: AUDIO_CODECS, rateBps: 32_000, hasDtx: true };
 
 const video = (framesPerSecond: number, ...layers: VideoLayer[]): VideoProfile => ({
-  codecs: ['VP8', 'H264', 'VP9', 'AV1'],
+  codecs: VIDEO_CODECS,
   layers,
   framesPerSecond,
   isLayered: layers.length > 1,

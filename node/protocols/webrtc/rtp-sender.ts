@@ -22,7 +22,8 @@ export class LocalSource {
   readonly ssrc: number;
   readonly series: PeerKindSeries;
   readonly #firstTimestamp: number;
-  readonly #ticksPerMs: number;
+  /** Follows the negotiated codec. */
+  ticksPerMs: number;
   /** Extended sequence number of the next packet. */
   sequence: number;
   packets = 0;
@@ -35,14 +36,14 @@ export class LocalSource {
   constructor(ssrc: number, series: PeerKindSeries, clockRateHz: number, random32: number) {
     this.ssrc = ssrc;
     this.series = series;
-    this.#ticksPerMs = clockRateHz / 1000;
+    this.ticksPerMs = clockRateHz / 1000;
     this.#firstTimestamp = random32;
     // Starts in the lower half, so that a receiver that misses the first packets still infers the SRTP rollover counter.
     this.sequence = 1 + (random32 & 0x7ffe);
   }
 
   timestampAt(ms: number): number {
-    return (this.#firstTimestamp + ms * this.#ticksPerMs) | 0;
+    return (this.#firstTimestamp + ms * this.ticksPerMs) | 0;
   }
 
   report(nowMs: number): SenderReport {

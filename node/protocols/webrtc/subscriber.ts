@@ -7,7 +7,7 @@ import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../media/codec/rtp.ts';
 import { extensionText } from '../media/codec/rtp-extensions.ts';
 import { CongestionFeedback } from './congestion-feedback.ts';
-import type { ReceiveParameters } from './negotiation.ts';
+import { type ReceiveParameters, receivedCodecs } from './negotiation.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
 import type { PeerSeries } from './series.ts';
 import { RemoteTrack, type TrackNetworkState } from './track.ts';
@@ -202,8 +202,15 @@ export class MediaSubscriber {
     track.isOverdue = track.ssrc === null ? this.#isAnnounced(track) : track.playback?.hasShownFrame === false;
     if (!track.isOverdue) return;
     const subject = `${this.#describe(track)} within ${Math.round(waitedMs / 1000)} s`;
-    if (track.ssrc === null) peer.onProblem('no-media', `connected, but no ${subject}`);
+    if (track.ssrc === null) peer.onProblem('no-media', `connected, but no ${subject}${this.#absenceHint(track)}`);
     else peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${subject}`);
+  }
+
+  /** Some servers accept an m-line and then leave it unused if the stream has no track in an offered codec. */
+  #absenceHint({ line: { kind } }: RemoteTrack): string {
+    if (this.#tracks.some(({ line, ssrc }) => line.kind === kind && ssrc !== null) || !this.#hasMedia) return '';
+    const other = kind === 'audio' ? 'video' : 'audio';
+    return `; if the stream has no ${kind} in ${receivedCodecs(kind).join(', ')}, set subscribe: { only: ${other} }`;
   }
 
   /** An m-line with neither a publisher nor an SSRC may be an unused slot, unless the connection has no media at all. */

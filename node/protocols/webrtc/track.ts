@@ -7,8 +7,7 @@ import type { Expectation } from '../../stats/delivery-account.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
-import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
-import type { RtcVideoCodec, VideoPayloadFormat } from '../media/codec/video/types.ts';
+import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { mosOf, outageMos } from '../media/emodel.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
@@ -66,7 +65,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   readonly #network: TrackNetworkState;
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
-  #format: VideoPayloadFormat | undefined;
+  #format: ReturnType<typeof formatOf>;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -360,4 +359,4 @@ export class RemoteTrack implements VideoPlaybackListener {
   }
 }
 
-const formatOf = ({ name }: RtcCodec): VideoPayloadFormat | undefined => VIDEO_PAYLOAD_FORMATS[name.toUpperCase() as RtcVideoCodec];
+const formatOf = ({ name }: RtcCodec): (typeof RECEIVED_VIDEO_FORMATS)[string] | undefined => RECEIVED_VIDEO_FORMATS[name.toUpperCase()];

@@ -10,11 +10,14 @@ import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
 
-/** Opus, with one packet every 20 ms. */
+export type RtcAudioCodec = 'opus' | 'G722' | 'PCMU' | 'PCMA';
+
 export interface AudioProfile {
+  /** In order of preference. The first that the peer accepts is sent. */
+  readonly codecs: readonly RtcAudioCodec[];
   /** Payload bitrate. */
   readonly rateBps: number;
-  /** With DTX, a silent participant sends only one packet every 400 ms. */
+  /** With DTX, a silent participant sends only one Opus packet every 400 ms. */
   readonly hasDtx: boolean;
 }
 
@@ -71,7 +74,7 @@ export interface PeerInit
   readonly onScore?: (kind: RtcMediaKind, score: number) => void;
   readonly onChannel?: (channel: DataChannel) => void;
   /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `media-timeout`, `no-feedback` or `sdp-refused`. */
-  readonly onProblem: (cause: string, detail: string) => void;
+  readonly onProblem: (cause: string, detail: string, side?: LinkFailure['side']) => void;
   /** Called once, before or after `onConnected`, when the peer connection has closed itself. */
   readonly onFailed: (failure: LinkFailure) => void;
 }

@@ -69,6 +69,8 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
     const reported = {
       troubles: [] as string[],
       failures: [] as string[],
+      /** The side and text of each trouble and failure. */
+      details: [] as string[],
       pairs: [] as PairQuality[],
       candidates: [] as (string | null)[],
     };
@@ -110,8 +112,14 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
         expectsReports,
         stamps: new SendStamps('run', 0),
         onConnected() {},
-        onProblem: (cause) => reported.troubles.push(cause),
-        onFailed: ({ cause }) => reported.failures.push(cause),
+        onProblem: (cause, detail, side = 'target') => {
+          reported.troubles.push(cause);
+          reported.details.push(`${side}: ${detail}`);
+        },
+        onFailed: ({ cause, detail, side }) => {
+          reported.failures.push(cause);
+          reported.details.push(`${side}: ${detail}`);
+        },
       },
       { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
     );

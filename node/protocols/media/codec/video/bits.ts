@@ -83,3 +83,7 @@ export class BitReader {
     return 2 ** zeros - 1 + this.bits(zeros);
   }
 }
+
+/** Returns the content of an H.264 or H.265 NAL unit (H.264, 7.4.1). */
+export const withoutEmulationPrevention = (escaped: Uint8Array): Uint8Array =>
+  escaped.filter((byte, at) => !(byte === 3 && escaped[at - 1] === 0 && escaped[at - 2] === 0));

@@ -2,7 +2,7 @@
 // sequence parameter set. Frames of upper temporal layers are not referenced and take no frame number, so dropping them
 // leaves no gap.
 
-import { BitReader, BitWriter } from './bits.ts';
+import { BitReader, BitWriter, withoutEmulationPrevention } from './bits.ts';
 import { frameWidthOf, macroblockCount } from './payload-helpers.ts';
 import type { FrameHeight } from './types.ts';
 
@@ -95,7 +95,7 @@ function skipPictureOrder(reader: BitReader): void {
 
 /** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
 export function sequenceHeight(escaped: Uint8Array): number {
-  const reader = new BitReader(escaped.filter((byte, at) => !(byte === 3 && escaped[at - 1] === 0 && escaped[at - 2] === 0)));
+  const reader = new BitReader(withoutEmulationPrevention(escaped));
   const profile = reader.bits(24) >> 16;
   reader.golomb(); // seq_parameter_set_id
   const chroma = NON_HIGH_PROFILES.includes(profile) ? CHROMA_420 : readChroma(reader);
