@@ -63,6 +63,7 @@ export class WebrtcParticipant implements Endpoint {
     const { reconnect } = options;
     const context = this.#context;
     const expectations = new TrackExpectations(context);
+    const kept = new Map<string, string>();
     let dueMs = firstDueMs;
     let failureCount = 0;
     let isDisconnected = false;
@@ -72,6 +73,7 @@ export class WebrtcParticipant implements Endpoint {
         expectations,
         captured: this.#httpSession.captured,
         cookies: this.#cookies,
+        kept,
         dueMs,
         controls: this.controls,
       });

@@ -14,6 +14,10 @@ export class RoomRoster<Member> {
     return [...this.#members.values()];
   }
 
+  get chosen(): Member[] {
+    return [...this.#chosen].map((id) => this.#members.get(id) as Member);
+  }
+
   get(id: string): Member | undefined {
     return this.#members.get(id);
   }
@@ -33,6 +37,6 @@ export class RoomRoster<Member> {
     const candidates = chosen.size < count ? [...this.#members].filter(([id, member]) => !chosen.has(id) && isEligible(member)) : [];
     while (chosen.size < count && candidates.length > 0)
       for (const [id] of candidates.splice(rng.below(candidates.length), 1)) chosen.add(id);
-    return [...chosen].map((id) => this.#members.get(id) as Member);
+    return this.chosen;
   }
 }

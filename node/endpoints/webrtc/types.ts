@@ -94,6 +94,8 @@ export interface SignalingHost {
   readonly name: string;
   readonly rng: Rng;
   readonly client: SignalingClient;
+  /** Values that a participant keeps from one visit to the next. */
+  readonly kept: Map<string, string>;
   /** Null if the participant talks continuously. */
   readonly turns: SpeakerTurns | null;
   openPeer(options: OpenPeerOptions): Peer;

@@ -30,6 +30,7 @@ export interface VisitInit {
   readonly expectations: TrackExpectations;
   readonly captured: TemplateValues;
   readonly cookies: CookieJar;
+  readonly kept: Map<string, string>;
   readonly dueMs: number;
   /** Present if a script controls the participant. */
   readonly controls?: VisitControls | undefined;
@@ -59,6 +60,7 @@ export class Visit implements SignalingHost {
   readonly name: string;
   readonly rng: Rng;
   readonly client: SignalingClient;
+  readonly kept: Map<string, string>;
   readonly turns: SpeakerTurns | null;
   readonly #group: WebrtcGroup;
   readonly #init: VisitInit;
@@ -85,6 +87,7 @@ export class Visit implements SignalingHost {
     this.#dataExpectedSinceMs = init.dueMs;
     this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
     this.rng = context.rng;
+    this.kept = init.kept;
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
     const visitContext = { name: this.name, client: this.client, context, clock, series };
     this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);

@@ -1,6 +1,11 @@
 // A mock LiveKit server with one room. It verifies tokens, handles the signaling for two peer connections, and forwards
-// audio, VP8 and data. It is as strict as the real server: tracks must be announced before they are sent, and a
-// participant is announced only after the data channels of its subscriber connection are open.
+// audio, VP8, VP9 and data. It follows the source of livekit-server 1.13 in these points:
+// - Tracks must be announced before they are sent, and a participant is announced only after the data channels of its
+//   subscriber connection are open.
+// - A session outlives its signaling connection. When the same identity joins again, the others get no update about the
+//   end of the old session.
+// - VP9 without a layer mode is one SVC stream, so only the first simulcast stream to arrive is kept.
+// - A participant gets a fresh token when it joins, and is told which qualities have subscribers, whether or not it uses dynacast.
 // test/long/webrtc/webrtc-livekit.test.ts validates the mock against LiveKit's official client.
 
 import { createHmac } from 'node:crypto';
@@ -9,6 +14,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
   DataPacket,
+  DisconnectReason,
   ParticipantInfo,
   ParticipantInfo_State,
   SignalRequest,
@@ -16,10 +22,12 @@ import {
   SignalTarget,
   TrackInfo,
   TrackType,
+  VideoLayer_Mode,
   VideoQuality,
 } from '@livekit/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
+import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
 import { extensionText, NO_EXTENSIONS } from '../../../node/protocols/media/codec/rtp-extensions.ts';
 import {
@@ -42,18 +50,21 @@ interface Track {
   readonly owner: MockParticipant;
   readonly info: TrackInfo;
   readonly cid: string;
+  readonly isSvc: boolean;
   section?: RtcSection | undefined;
   /** Simulcast layer index by SSRC. */
   readonly layers: Map<number, number>;
 }
 
 const PARTY = { name: 'room', sends: PUBLISH_PROFILES.viewer, ssrc: 1, hasChannels: true };
-const isForwarded = ({ name }: { name: string }): boolean => /^(opus|vp8)$/i.test(name);
+const isForwarded = ({ name }: { name: string }): boolean => /^(opus|vp8|vp9)$/i.test(name);
 const [AUDIO, VIDEO, DATA] = offerSections(PARTY, { audio: 1, video: 1 }) as [RtcSection, RtcSection, RtcSection];
 const noop = (): void => {};
 
-function identityOf({ url = '', headers }: IncomingMessage): string | null {
-  const token = headers.authorization?.replace('Bearer ', '') ?? new URL(url, 'ws://room').searchParams.get('access_token') ?? '';
+const tokenOf = ({ url = '', headers }: IncomingMessage): string =>
+  headers.authorization?.replace('Bearer ', '') ?? new URL(url, 'ws://room').searchParams.get('access_token') ?? '';
+
+function identityOf(token: string): string | null {
   const [head, body = '', signature] = token.split('.');
   if (createHmac('sha256', API.apiSecret).update(`${head}.${body}`).digest('base64url') !== signature) return null;
   const { iss, sub, exp, video } = JSON.parse(Buffer.from(body, 'base64url').toString());
@@ -65,7 +76,10 @@ export class LivekitRoom {
   /** Participants by identity, including those that have left. */
   readonly participants = new Map<string, MockParticipant>();
   readonly hosts: readonly string[];
+  /** Tokens that count as expired. */
+  readonly expiredTokens = new Set<string>();
   url = '';
+  sessions = 0;
   readonly #server = createServer((_, response) => response.writeHead(404).end());
   readonly #sockets = new WebSocketServer({ noServer: true });
 
@@ -73,13 +87,14 @@ export class LivekitRoom {
   constructor(...hosts: string[]) {
     this.hosts = hosts;
     this.#server.on('upgrade', (request, socket, head) => {
-      const identity = identityOf(request);
+      const identity = this.expiredTokens.has(tokenOf(request)) ? null : identityOf(tokenOf(request));
       if (!request.url?.startsWith('/rtc?')) socket.end('HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n');
       else if (identity === null) socket.end('HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n');
       else
-        this.#sockets.handleUpgrade(request, socket, head, (opened) =>
-          this.participants.set(identity, new MockParticipant(this, opened, identity)),
-        );
+        this.#sockets.handleUpgrade(request, socket, head, (opened) => {
+          this.participants.get(identity)?.replace();
+          this.participants.set(identity, new MockParticipant(this, opened, identity));
+        });
     });
   }
 
@@ -103,6 +118,7 @@ class MockParticipant {
   readonly info: ParticipantInfo;
   /** All requests received from this participant. */
   readonly requests: SignalRequest['message'][] = [];
+  readonly packetsByLayer: Record<number | 'audio', number> = { audio: 0, 0: 0, 1: 0, 2: 0 };
   readonly #room: LivekitRoom;
   readonly #socket: WebSocket;
   readonly #links = new Map<SignalTarget, WebrtcLink>();
@@ -112,6 +128,7 @@ class MockParticipant {
   readonly #subscriptions: { readonly track: Track; quality: number }[] = [];
   readonly #channels: DataChannel[] = [];
   #offers = 0;
+  #hasLeft = false;
   /** Number of subscribed tracks in the last offer and in the last answer. */
   #offered = 0;
   #answered = -1;
@@ -120,7 +137,7 @@ class MockParticipant {
     this.#room = room;
     this.#socket = socket;
     const permission = { canPublish: true, canSubscribe: true, canPublishData: true };
-    this.info = new ParticipantInfo({ sid: `PA_${room.participants.size}`, identity, state: ParticipantInfo_State.JOINED, permission });
+    this.info = new ParticipantInfo({ sid: `PA_${room.sessions++}`, identity, state: ParticipantInfo_State.JOINED, permission });
     const otherParticipants = room.active.map(({ info }) => info);
     this.send({
       case: 'join',
@@ -133,14 +150,38 @@ class MockParticipant {
         pingTimeout: 30,
       },
     });
+    this.send({ case: 'refreshToken', value: createAccessToken({ ...API, identity, room: 'room', canSubscribe: true }, wallNowMs()) });
     let queue = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
     socket.on('message', (data: Buffer) => {
       queue = queue.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));
     });
     socket.on('close', () => {
       for (const link of this.#links.values()) link.close();
-      this.#announce(ParticipantInfo_State.DISCONNECTED);
+      if (this.#hasLeft) this.#announce(ParticipantInfo_State.DISCONNECTED);
     });
+  }
+
+  /** Ends the session because its identity has joined again. */
+  replace(): void {
+    this.info.state = ParticipantInfo_State.DISCONNECTED;
+    this.send({ case: 'leave', value: { reason: DisconnectReason.DUPLICATE_IDENTITY } });
+    this.#socket.close();
+  }
+
+  /** Returns the layers of the video that the server accepted. */
+  get videoLayers(): number[] {
+    return this.#tracks.flatMap(({ info, layers }) => (info.type === TrackType.VIDEO ? [...layers.values()] : [])).sort();
+  }
+
+  /** Tells the participant which qualities of its video have subscribers. The server does this 10 s after a decrease. */
+  sendSubscribedQualities(): void {
+    const isOwnVideo = ({ track }: { track: Track }): boolean => track.owner === this && track.info.type === TrackType.VIDEO;
+    const highest = Math.max(...this.#room.active.flatMap((each) => each.#subscriptions.filter(isOwnVideo).map(({ quality }) => quality)));
+    const qualities = [VideoQuality.LOW, VideoQuality.MEDIUM, VideoQuality.HIGH].map((quality) => ({
+      quality,
+      enabled: quality <= highest,
+    }));
+    this.send({ case: 'subscribedQualityUpdate', value: { subscribedCodecs: [{ qualities }] } });
   }
 
   send(message: SignalMessage): void {
@@ -158,8 +199,10 @@ class MockParticipant {
     this.requests.push(request);
     const { case: kind, value } = request;
     if (kind === 'pingReq') this.send({ case: 'pongResp', value: { lastPingTimestamp: value.timestamp } });
-    else if (kind === 'leave') this.#socket.close();
-    else if (kind === 'offer') this.send({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
+    else if (kind === 'leave') {
+      this.#hasLeft = true;
+      this.#socket.close();
+    } else if (kind === 'offer') this.send({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
     else if (kind === 'answer') {
       this.#apply(SignalTarget.SUBSCRIBER, readRtcDescription(value.sdp) as RtcDescription);
       this.#answered = this.#offered;
@@ -168,9 +211,11 @@ class MockParticipant {
       if (this.#links.has(value.target)) this.#links.get(value.target)?.addCandidate(candidate);
       else this.#earlyCandidates.push(candidate);
     } else if (kind === 'addTrack') {
-      const { cid, type, name, source, width, height, layers } = value;
+      const { cid, type, name, source, width, height, layers, simulcastCodecs } = value;
+      const isSvc =
+        simulcastCodecs[0]?.codec === 'vp9' && simulcastCodecs[0].videoLayerMode !== VideoLayer_Mode.ONE_SPATIAL_LAYER_PER_STREAM;
       const info = new TrackInfo({ sid: `TR_${this.info.sid}_${type}`, type, name, source, width, height, layers });
-      this.#tracks.push({ owner: this, info, cid, layers: new Map() });
+      this.#tracks.push({ owner: this, info, cid, isSvc, layers: new Map() });
       this.send({ case: 'trackPublished', value: { cid, track: info } });
     } else if (kind === 'subscription') {
       const tracks = this.#room.active
@@ -291,14 +336,18 @@ class MockParticipant {
     const { info, layers, section } = track;
     const ssrc = packet.readUInt32BE(8);
     const payloadAt = rtpPayloadStart(packet, 0, packet.length);
-    if (!layers.has(ssrc)) layers.set(ssrc, RIDS.indexOf(extensionText(packet, 0, payloadAt, section.extensions.rid) ?? 'q'));
+    if (track.isSvc && layers.size > 0 && !layers.has(ssrc)) return;
+    if (!layers.has(ssrc))
+      layers.set(ssrc, track.isSvc ? 0 : RIDS.indexOf(extensionText(packet, 0, payloadAt, section.extensions.rid) ?? 'q'));
+    this.packetsByLayer[info.type === TrackType.VIDEO ? (layers.get(ssrc) as number) : 'audio']++;
     if (!this.info.tracks.includes(info)) {
       this.info.tracks.push(info);
       this.#announce();
     }
     const stripped = Buffer.concat([packet.subarray(0, 12), packet.subarray(payloadAt)]);
     stripped[0] = packet.readUInt8(0) & 0xe0;
-    stripped[1] = (packet.readUInt8(1) & 128) | ((info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs[0]?.payloadType ?? 0);
+    const codec = (info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs.find(({ name }) => name === section.codecs[0]?.name);
+    stripped[1] = (packet.readUInt8(1) & 128) | (codec?.payloadType ?? 0);
     const isOfLayer = (quality: number): boolean => section.simulcast === null || layers.get(ssrc) === quality;
     for (const participant of this.#room.active) {
       const index = participant.#subscriptions.findIndex((subscription) => subscription.track === track && isOfLayer(subscription.quality));

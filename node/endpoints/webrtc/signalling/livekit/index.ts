@@ -6,7 +6,7 @@ import { urlEscape } from '../../../../plan/template-filters.ts';
 import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
 import { socketUrlSchema } from '../../schemas.ts';
 import type { SignalingGroup, SignalingHost, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
-import { LivekitSession } from './session.ts';
+import { LivekitSession, REFRESHED_TOKEN } from './session.ts';
 import { createAccessToken } from './token.ts';
 
 const text = z.string().min(1).optional();
@@ -19,6 +19,7 @@ const livekitSchema = z
     apiSecret: text,
     room: text.describe('Room for generated tokens. May contain ${...}.'),
     identity: text.describe('Identity in generated tokens. Default: ${endpoint.id}.'),
+    dynacast: z.boolean().optional().describe('Pauses the video layers that have no subscribers. Default: false.'),
   })
   .refine(
     ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((value) => (value === undefined) !== (token === undefined)),
@@ -35,7 +36,7 @@ type LivekitOptions = z.output<typeof livekitSchema>;
 
 function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }: SignalingGroup): (host: SignalingHost) => string {
   const token = compileTemplate(options.token ?? '');
-  if (options.token !== undefined) return ({ client }) => client.render(token);
+  if (options.token !== undefined) return ({ client, kept }) => kept.get(REFRESHED_TOKEN) ?? client.render(token);
   const key = compileTemplate(options.apiKey ?? '');
   const secret = compileTemplate(options.apiSecret ?? '');
   const room = compileTemplate(options.room ?? '');
@@ -60,6 +61,7 @@ async function prepare(options: LivekitOptions, group: SignalingGroup): Promise<
     protocol: await import('./protocol.ts'),
     url: compileTemplate(options.url, urlEscape),
     tokenOf: compileToken(options, group),
+    hasDynacast: options.dynacast === true,
   };
   return (host) => new LivekitSession(shared, host);
 }

@@ -19,9 +19,9 @@ export function parseLivekitResponse({ SignalResponse }: LivekitProtocol, data: 
   }
 }
 
-/** Builds the addTrack requests. The server matches them to the tracks in `offer` by ID. Quality 0 is the smallest layer. */
+/** Builds the addTrack requests. The server matches them to the tracks in `offer` by ID. A single layer has the highest quality. */
 export function addTrackRequestsOf(
-  { TrackType, TrackSource }: LivekitProtocol,
+  { TrackType, TrackSource, VideoLayer_Mode: Mode, VideoQuality }: LivekitProtocol,
   { audio, video }: PublishProfile,
   offer: string,
 ): LivekitRequest[] {
@@ -43,14 +43,16 @@ export function addTrackRequestsOf(
   }
   if (video !== null) {
     const cid = idOf('video');
-    const layers = video.layers.map(({ height, rateBps }, quality) => ({
-      quality,
+    const layers = video.layers.map(({ height, rateBps }, index) => ({
+      quality: video.layers.length === 1 ? VideoQuality.HIGH : index,
       height,
       width: (height * 16) / 9,
       bitrate: Math.round(rateBps),
     }));
     const { width, height } = layers.reduce((_, layer) => layer);
-    const simulcastCodecs = video.codecs.slice(0, 1).map((codec) => ({ cid, codec: codec.toLowerCase() }));
+    // Without a mode, the server takes VP9 and AV1 for one SVC stream, and closes all simulcast streams but the first.
+    const videoLayerMode = Mode.ONE_SPATIAL_LAYER_PER_STREAM;
+    const simulcastCodecs = video.codecs.slice(0, 1).map((codec) => ({ cid, codec: codec.toLowerCase(), layers, videoLayerMode }));
     requests.push({
       case: 'addTrack',
       value: { cid, name: 'camera', type: TrackType.VIDEO, source: TrackSource.CAMERA, width, height, layers, simulcastCodecs },

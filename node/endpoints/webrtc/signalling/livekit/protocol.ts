@@ -11,4 +11,6 @@ export {
   SignalTarget,
   TrackSource,
   TrackType,
+  VideoLayer_Mode,
+  VideoQuality,
 } from '@livekit/protocol';

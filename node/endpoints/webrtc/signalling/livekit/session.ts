@@ -35,6 +35,7 @@ interface LivekitGroup extends SignalingGroup {
   readonly protocol: LivekitProtocol;
   readonly url: Template;
   readonly tokenOf: (host: SignalingHost) => string;
+  readonly hasDynacast: boolean;
 }
 
 interface PeerState {
@@ -45,11 +46,14 @@ interface PeerState {
 /** Later versions require following the server to other regions and rooms, which this client does not do. */
 const PROTOCOL_VERSION = 12;
 const CHANNELS = ['_reliable', '_lossy'];
+/** The server renews the token of a connected participant, so that it can join again after the original has expired. */
+export const REFRESHED_TOKEN = 'livekit token';
 
 export class LivekitSession implements SignalingSession {
   readonly #shared: LivekitGroup;
   readonly #host: SignalingHost;
-  readonly #publishers = new RoomRoster<Pick<ParticipantInfo, 'identity' | 'tracks'>>();
+  /** Keyed by identity, because the server does not announce the end of a session that the same identity replaces. */
+  readonly #publishers = new RoomRoster<Pick<ParticipantInfo, 'sid' | 'version' | 'identity' | 'tracks'>>();
   readonly #peerStates = new Map<SignalTarget, PeerState>();
   /** Pending requests, keyed by the expected response type. */
   readonly #pending = new Map<LivekitResponse['case'], PendingRequest<void>>();
@@ -125,6 +129,10 @@ export class LivekitSession implements SignalingSession {
         return this.#addCandidate(message.value);
       case 'subscribedQualityUpdate':
         return this.#pauseLayers(message.value);
+      case 'refreshToken':
+        this.#host.client.noteValue(REFRESHED_TOKEN, message.value);
+        this.#host.kept.set(REFRESHED_TOKEN, message.value);
+        return;
       case 'speakersChanged':
         if (message.value.speakers.some(({ sid, active }) => active && sid === this.#localParticipant?.sid))
           this.#host.turns?.onActiveSpeaker();
@@ -161,9 +169,13 @@ export class LivekitSession implements SignalingSession {
   #updateParticipants(participants: readonly ParticipantInfo[]): void {
     const { ParticipantInfo_State: State, TrackType } = this.#shared.protocol;
     const { publishers, kinds, layer } = this.#shared.subscription;
-    for (const { sid, state, identity, tracks } of participants) {
-      if (state === State.DISCONNECTED || tracks.length === 0) this.#publishers.delete(sid);
-      else if (sid !== this.#localParticipant?.sid) this.#publishers.set(sid, { identity, tracks });
+    for (const { sid, version, state, identity, tracks } of participants) {
+      const known = this.#publishers.get(identity);
+      const hasLeft = state === State.DISCONNECTED;
+      const isOutdated = known !== undefined && (known.sid === sid ? version < known.version : hasLeft);
+      if (isOutdated || identity === this.#localParticipant?.identity) continue;
+      if (hasLeft || tracks.length === 0) this.#publishers.delete(identity);
+      else this.#publishers.set(identity, { sid, version, identity, tracks });
     }
     this.#assignPublishers();
     const isWanted = ({ type }: TrackInfo): boolean => kinds.includes(type === TrackType.AUDIO ? 'audio' : 'video');
@@ -185,10 +197,12 @@ export class LivekitSession implements SignalingSession {
 
   #assignPublishers(): void {
     const peer = this.#peerStates.get(this.#shared.protocol.SignalTarget.SUBSCRIBER)?.peer;
+    if (peer === undefined) return;
+    const bySid = new Map(this.#publishers.chosen.map((publisher) => [publisher.sid, publisher]));
     for (const { mid, sid, trackSid } of this.#mediaSections) {
-      const publisher = this.#publishers.get(sid);
-      const isExpected = publisher !== undefined && !publisher.tracks.some((track) => track.sid === trackSid && track.muted);
-      peer?.setPublisher(mid, isExpected ? publisher.identity : null);
+      const publisher = bySid.get(sid);
+      const isExpected = publisher?.tracks.some((track) => (trackSid === undefined || track.sid === trackSid) && !track.muted) === true;
+      peer.setPublisher(mid, isExpected ? publisher.identity : null);
     }
   }
 
@@ -206,11 +220,11 @@ export class LivekitSession implements SignalingSession {
     if (typeof line === 'string' && target in this.#shared.protocol.SignalTarget) this.#peerState(target).peer.addCandidate(line);
   }
 
-  /** Dynacast: pauses simulcast layers that have no subscribers. */
+  /** Dynacast: pauses the layers that have no subscribers. The lowest quality is enabled whenever any is, so it covers a single layer. */
   #pauseLayers({ subscribedCodecs, subscribedQualities }: SubscribedQualityUpdate): void {
-    const { protocol, sends } = this.#shared;
+    const { protocol, hasDynacast } = this.#shared;
+    if (!hasDynacast) return;
     const peer = this.#peerStates.get(protocol.SignalTarget.PUBLISHER)?.peer;
-    if (sends.video?.layers.length === 1) return;
     for (const { quality, enabled } of subscribedCodecs[0]?.qualities ?? subscribedQualities) peer?.setLayerWanted(quality, enabled);
   }
 
