@@ -70,6 +70,7 @@ export class SdpMedia {
         cname,
         srtp: isSecure ? randomKey(rng) : null,
         dtmf: kind === 'audio',
+        comfortNoise: kind === 'audio' && group.whenMuted === 'comfort-noise',
       });
     }
     this.#local = { sessionId: String(rng.uint32()), host: group.host, media };

@@ -13,7 +13,7 @@ import { acquireEngine } from '../media/engine/shared-engine.ts';
 import { createMediaSeries } from '../media/metrics.ts';
 import { codecsOf, createScriptSelector, type ScriptSelector } from '../media/stream-scripts.ts';
 import { localAddressToward } from '../media/udp/local-address.ts';
-import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from './media-options.ts';
+import { type CallStreamOptions, MEDIA_KINDS, type MediaKind, type WhenMuted } from './media-options.ts';
 
 /** A group's codecs, packet scripts and series for one media kind. */
 export interface MediaKindResources {
@@ -43,6 +43,7 @@ export interface MediaGroup {
   readonly video: MediaKindResources | null;
   readonly content: MediaKindResources | null;
   readonly expectsReports?: boolean | undefined;
+  readonly whenMuted?: WhenMuted;
   /** Throws if the URL is not an allowed target of the run. */
   readonly admitTarget: (url: string) => void;
   /** Opens the ports of one participant. The caller must close them. */
@@ -56,7 +57,11 @@ export interface MediaGroupInit {
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
   readonly isMuxed: boolean;
-  readonly media: CallStreamOptions & { readonly ports: 'shared' | 'own'; readonly expectReports?: boolean | undefined };
+  readonly media: CallStreamOptions & {
+    readonly ports: 'shared' | 'own';
+    readonly expectReports?: boolean | undefined;
+    readonly whenMuted?: WhenMuted;
+  };
 }
 
 /** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
@@ -87,6 +92,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       video,
       content,
       expectsReports: media.expectReports,
+      whenMuted: media.whenMuted,
       admitTarget,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
       close() {

@@ -18,12 +18,18 @@ export const callMediaOptions = {
     .default(5000)
     .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
   silenceMax: durationSchema.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
+  whenMuted: z
+    .enum(['nothing', 'silence', 'comfort-noise'])
+    .optional()
+    .describe('What a muted endpoint sends: nothing (the default), encoded silence, or comfort noise (RFC 3389, or DTX for Opus).'),
   expectReports: expectReportsSchema,
 };
 
 /** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */
 export const MEDIA_KINDS = ['audio', 'video', 'content'] as const;
 export type MediaKind = (typeof MEDIA_KINDS)[number];
+
+export type WhenMuted = z.output<typeof callMediaOptions.whenMuted>;
 
 export interface CallStreamOptions {
   readonly audio: StreamOptions;

@@ -12,7 +12,7 @@ const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expect
 /** In-call steps. Each is a map with a single key, so that a list reads like a script. */
 const commonSteps = [
   z.strictObject({ talk: thinkSchema.describe('Send and receive media for this long.') }),
-  z.strictObject({ mute: thinkSchema.describe('Stop sending for this long, but keep receiving.') }),
+  z.strictObject({ mute: thinkSchema.describe('Mute for this long, but keep receiving. See media.whenMuted.') }),
   z.strictObject({ hold: thinkSchema.describe('Put the call on hold for this long, then resume.') }),
   z.strictObject({
     dtmf: digitsSchema.describe('Send DTMF digits as RFC 4733 events, or through signaling if the peer does not support them.'),

@@ -7,6 +7,7 @@ import { uriHost } from '../../base/host-port.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
+import { COMFORT_NOISE } from '../media/engine/silence.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import { SendStamps } from '../media/send-stamp.ts';
 import type { CallExpectations } from './call-expectations.ts';
@@ -160,9 +161,14 @@ export class CallStreams implements CallMedia {
     return this.#negotiated === null || this.#expects('audio') || this.#expects('video');
   }
 
+  /** Whether a mute has stopped all outgoing packets. */
+  #isSilenced(): boolean {
+    return this.#isMuted && (this.#group.whenMuted ?? 'nothing') === 'nothing';
+  }
+
   /** An echo has nothing to return until the mute ends. */
   #isMutedEcho(kind: MediaKind): boolean {
-    return this.#isMuted && this.#streams.get(kind)?.stream.pause() === 'echo';
+    return this.#isSilenced() && this.#streams.get(kind)?.stream.pause() === 'echo';
   }
 
   #expects(kind: MediaKind): boolean {
@@ -215,7 +221,9 @@ export class CallStreams implements CallMedia {
 
   #describePause(kind: MediaKind): string | null {
     if (this.#streams.get(kind)?.stream.pause() === 'peer') return 'the peer has paused; if that is intended, raise media.idleTimeout';
-    return this.#isMuted && this.packetsReceived() === 0 ? 'the endpoint is muted, and the peer may be waiting for its first packet' : null;
+    return this.#isSilenced() && this.packetsReceived() === 0
+      ? 'the endpoint is muted, and the peer may be waiting for its first packet'
+      : null;
   }
 
   #describeDiscarded(kind: MediaKind, withinMs: number): string | null {
@@ -336,8 +344,11 @@ export class CallStreams implements CallMedia {
 
   /** Applies the negotiated direction, mute and hold to every stream. */
   #applyDirections(): void {
+    const { whenMuted = 'nothing' } = this.#group;
     for (const { stream, negotiated } of this.#streams.values()) {
-      stream.setSending(negotiated.isSending && !this.#isMuted && !this.#isHeld);
+      stream.setSending(negotiated.isSending && !this.#isSilenced() && !this.#isHeld);
+      if (whenMuted !== 'nothing' && negotiated.kind === 'audio')
+        stream.setSilence(this.#isMuted ? (allowsComfortNoise(negotiated) ? whenMuted : 'silence') : null);
       stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
     }
     this.#applyExpectations();
@@ -355,6 +366,10 @@ export class CallStreams implements CallMedia {
     }
   }
 }
+
+/** Every Opus decoder handles DTX. Other codecs need the CN format. */
+const allowsComfortNoise = ({ codec, receivePayloadTypes }: NegotiatedStream): boolean =>
+  codec.name.toLowerCase() === 'opus' || receivePayloadTypes.includes(COMFORT_NOISE);
 
 /** A change of codec, payload type or SRTP key requires a new stream. */
 const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream): boolean =>

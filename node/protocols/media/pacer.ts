@@ -31,6 +31,7 @@ const SEQUENCE = 1;
 const TIMESTAMP = 2;
 const GROUP = 3;
 const NEXT_OF_GROUP = 4;
+const IS_DIVERTED = 7;
 const INTS = 8;
 
 /** A script converted to typed arrays. `source` stores the payloads by packet index. */
@@ -71,6 +72,8 @@ export function compileScript<Source>(script: PacketScript, source: Source): Com
 export interface PacerOutput<Source> {
   /** Sends a script packet that is due. `timestamp` is a signed 32-bit value, and `sequence` is modulo 2^16. */
   packet(stream: number, compiled: CompiledScript<Source>, packet: number, sequence: number, timestamp: number, lateMs: number): void;
+  /** Takes the place of `packet` while the stream is diverted. No sequence number has been used. */
+  diverted?(stream: number, packet: number, timestamp: number, dueMs: number): void;
   /** Called at the time requested through `wakeAt`. */
   wake(stream: number, nowMs: number): void;
   /** Reports packets that were skipped because they were too late. */
@@ -113,6 +116,7 @@ export class Pacer<Source> {
     this.#scripts[stream] = compiled;
     this.#doubles.set([startMs, 0, Number.NEGATIVE_INFINITY], stream * DOUBLES);
     this.#ints.set([0, firstSequence, firstTimestamp, group, NONE], stream * INTS);
+    this.setDiverted(stream, false);
     if (compiled !== null) this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
 
@@ -156,12 +160,17 @@ export class Pacer<Source> {
     this.#doubles[stream * DOUBLES + QUIET_UNTIL] = untilMs;
   }
 
+  /** Passes the stream's packets to `output.diverted`, which may replace or omit them. */
+  setDiverted(stream: number, isDiverted: boolean): void {
+    this.#ints[stream * INTS + IS_DIVERTED] = isDiverted ? 1 : 0;
+  }
+
   /** Calls `output.wake` once at `atMs`, unless that is Infinity. */
   wakeAt(stream: number, atMs: number): void {
     if (atMs < Number.POSITIVE_INFINITY) this.#wheel.insert(stream * 2 + 1, atMs);
   }
 
-  /** Allocates a sequence number for a packet outside the script. */
+  /** Allocates the next sequence number. */
   takeSequence(stream: number): number {
     const at = stream * INTS + SEQUENCE;
     const sequence = this.#ints[at] as number;
@@ -226,10 +235,10 @@ export class Pacer<Source> {
         doubles[stream * DOUBLES + CYCLE] = cycle + 1;
       }
       if (dueMs >= (doubles[stream * DOUBLES + QUIET_UNTIL] as number)) {
-        const sequence = ints[at + SEQUENCE] as number;
-        ints[at + SEQUENCE] = (sequence + 1) & 0xffff;
         const ticks = Math.round(cycle * compiled.cycleTicks) + (compiled.ticks[index] as number);
-        this.#output.packet(stream, compiled, index, sequence, ((ints[at + TIMESTAMP] as number) + ticks) | 0, nowMs - dueMs);
+        const timestamp = ((ints[at + TIMESTAMP] as number) + ticks) | 0;
+        if (ints[at + IS_DIVERTED] === 1) this.#output.diverted?.(stream, index, timestamp, dueMs);
+        else this.#output.packet(stream, compiled, index, this.takeSequence(stream), timestamp, nowMs - dueMs);
       }
       dueMs = this.#dueMs(stream, compiled);
     }

@@ -101,6 +101,7 @@ export class QualityMeter {
   #untimedMs = NEVER;
   #pauseMs = NEVER;
   #mutedMs = NEVER;
+  #comfortNoiseMs = NEVER;
   /** The last report of the source: its arrival, the packets that it had sent beyond those seen here, and what that shows. */
   #reportMs = NEVER;
   #unseenPackets: number | null = null;
@@ -163,7 +164,10 @@ export class QualityMeter {
   /** A packet without audio has arrived: a telephone event, or comfort noise, which announces a pause. */
   onUntimed(atMs: number, isComfortNoise: boolean): void {
     this.#untimedMs = atMs;
-    if (isComfortNoise) this.#pauseMs = atMs;
+    if (!isComfortNoise) return;
+    this.#pauseMs = atMs;
+    this.#comfortNoiseMs = atMs;
+    this.#init.table.markPause(this.#init.row);
   }
 
   onUnusable(): void {
@@ -249,8 +253,10 @@ export class QualityMeter {
     const expected = table.expected(row) - this.#expected;
     const received = table.received(row) - this.#received;
     const jitterMs = table.jitterMs(row);
+    // The bit rate and packet rate of discontinuous transmission say nothing about the path.
+    const isContinuous = this.#comfortNoiseMs < this.#startMs - SILENCE_MS_MIN;
     if (!isShort) {
-      this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
+      if (isContinuous) this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
       if (received > 0) series.jitterMs.record(jitterMs);
     }
     const lastMs = this.#lastPacketMs();
@@ -267,7 +273,7 @@ export class QualityMeter {
       const isOutage = this.#judgeEndedSilence(expected, lost, lagMs, elapsedMs);
       lost = Math.max(0, lost - this.#estimatedLost);
       lagMs = isOutage ? Math.max(0, lagMs - this.#silenceMs) : 0;
-    } else if (hasPackets) {
+    } else if (hasPackets && isContinuous) {
       const spanMs = lastMs - Math.max(this.#startMs, this.#sourceMs);
       if (spanMs >= PARTIAL_INTERVAL_MS_MIN) this.#setPacketRate(expected / spanMs);
     }

@@ -41,6 +41,14 @@ export const PROBATION_FAILED = 7;
 /** Accepted out of order. */
 export const REORDERED = 8;
 
+/** Receive outcomes that count as rejected packets, with their `kind` tag. */
+export const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
+  [TOO_LATE, 'late'],
+  [OUT_OF_RANGE, 'sequence'],
+  [PROBATION_FAILED, 'probation'],
+  [RESTARTED, 'restart'],
+]);
+
 const MAX_SEQUENCE = 0;
 const CYCLES = 1;
 const BAD_SEQUENCE = 2;
@@ -55,6 +63,8 @@ const DUPLICATE_COUNT = 10;
 const LATE_COUNT = 11;
 const CLOCK_RATE = 12;
 const PACKET_RATE = 13;
+/** The sequence number of the last packet that announced a pause, or -1. */
+const PAUSE_SEQUENCE = 14;
 const INTS = 16;
 
 const LAST_ARRIVAL = 0;
@@ -92,6 +102,7 @@ export class ReceiveTable {
     this.#doubles.fill(0, row * DOUBLES, (row + 1) * DOUBLES);
     this.#ints[row * INTS + CLOCK_RATE] = clockRateHz;
     this.#ints[row * INTS + BAD_SEQUENCE] = -1;
+    this.#ints[row * INTS + PAUSE_SEQUENCE] = -1;
   }
 
   /**
@@ -231,9 +242,19 @@ export class ReceiveTable {
     }
     const step = ints[at + MIN_TIMESTAMP_STEP] as number;
     if (timestampDelta > 0 && (step === 0 || timestampDelta < step)) ints[at + MIN_TIMESTAMP_STEP] = timestampDelta;
-    if (step > 0 && elapsedMs > GAP_PACKETS * Math.max(PACKET_MS_MIN, step / ticksPerMs)) this.gapMs = elapsedMs;
+    if (step > 0 && elapsedMs > GAP_PACKETS * Math.max(PACKET_MS_MIN, step / ticksPerMs) && !this.#isPaused(at, 1)) this.gapMs = elapsedMs;
     ints[at + LAST_TIMESTAMP] = timestamp;
     doubles[doublesAt + LAST_ARRIVAL] = atMs;
+  }
+
+  /** The newest packet was comfort noise or a DTX frame, so the time until its successor is not a gap. */
+  markPause(row: number): void {
+    this.#ints[row * INTS + PAUSE_SEQUENCE] = this.#ints[row * INTS + MAX_SEQUENCE] as number;
+  }
+
+  /** Whether the packet `back` positions behind the newest announced a pause. */
+  #isPaused(at: number, back: number): boolean {
+    return this.#ints[at + PAUSE_SEQUENCE] === (((this.#ints[at + MAX_SEQUENCE] as number) - back) & 0xffff);
   }
 
   isValid(row: number): boolean {
@@ -298,9 +319,9 @@ export class ReceiveTable {
     return this.#ints[row * INTS + LAST_TIMESTAMP] as number;
   }
 
-  /** Time since the last packet, or 0 if the source is not valid. */
+  /** Time since the last packet, or 0 if the source is not valid or has announced a pause. */
   silentMs(row: number, nowMs: number): number {
-    return this.isValid(row) ? nowMs - this.lastArrivalMs(row) : 0;
+    return this.isValid(row) && !this.#isPaused(row * INTS, 0) ? nowMs - this.lastArrivalMs(row) : 0;
   }
 
   /** Arrival time of the last packet with timing, accepted or on probation, or 0. */

@@ -8,23 +8,23 @@ import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
-import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
+import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
 import type { PacketDelivery } from '../impaired-path.ts';
 import { fastestCipher } from '../openssl.ts';
-import type { CompiledScript, Pacer } from '../pacer.ts';
-import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
+import type { CompiledScript } from '../pacer.ts';
+import type { PayloadStore } from '../packet-batch.ts';
 import { PacketScratch } from '../packet-scratch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
 import { PeerReports } from '../peer-reports.ts';
 import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
-import type { ReceiveTable } from '../receive-stats.ts';
-import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from '../receive-stats.ts';
+import { DUPLICATE, REJECTION_KINDS, REORDERED, RESTARTED, VALIDATED } from '../receive-stats.ts';
 import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
 import { NO_DELAY, STAMP_INTERVAL_MS } from '../send-stamp.ts';
 import type { SeriesCounts } from '../series-counts.ts';
 import type { NetAddress } from '../udp/udp.ts';
-import { StreamImpairment, type StreamImpairmentContext } from './engine-impairment.ts';
+import type { EngineShared } from './engine-context.ts';
+import { StreamImpairment } from './engine-impairment.ts';
 import type { EnginePort } from './engine-port.ts';
 import {
   BYTES_RECEIVED,
@@ -39,38 +39,13 @@ import {
   REMOTE,
 } from './engine-rows.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
-import type { IndexedTimerWheel } from './wheel.ts';
+import { Silence, type SilenceMode } from './silence.ts';
 
 const PACKET_BYTES_MAX = 2_048;
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
 /** A shorter media timeout counts as loss, but not as an error. */
 const MEDIA_TIMEOUT_MS = 5_000;
-
-/** Receive outcomes that count as rejected packets, with their `kind` tag. */
-const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
-  [TOO_LATE, 'late'],
-  [OUT_OF_RANGE, 'sequence'],
-  [PROBATION_FAILED, 'probation'],
-  [RESTARTED, 'restart'],
-]);
-
-/** State shared by all streams of an engine. */
-export interface EngineShared extends StreamImpairmentContext {
-  readonly nowMs: () => number;
-  readonly random: () => number;
-  readonly network: PacketNetwork;
-  readonly pacer: Pacer<PayloadStore>;
-  readonly table: ReceiveTable;
-  /** Indexed by stream. Created when the stream's link is first impaired. */
-  readonly impairments: (StreamImpairment | null)[];
-  readonly demux: Demux;
-  /** Entry 2 * id ends a quality interval, and entry 2 * id + 1 sends an RTCP report. */
-  readonly tasks: IndexedTimerWheel;
-  readonly intervalMs: number;
-  readonly rtcpIntervalMs: number;
-  readonly removeStream: (stream: EngineStream) => void;
-}
 
 /** SRTP and send times change a copy, so that stored payloads stay intact. */
 const scratch = new PacketScratch(PACKET_BYTES_MAX);
@@ -99,6 +74,7 @@ export class EngineStream implements MediaStream {
   remote: NetAddress;
   #remoteRtcp: NetAddress;
   readonly #digits = new DigitQueue();
+  #silence: Silence | null = null;
   #isOpen = true;
   #hasSentBye = false;
   #hasReceivedFirst = false;
@@ -244,6 +220,17 @@ export class EngineStream implements MediaStream {
     rows.add(this.id, OCTETS_SENT, payload.length);
     this.counts.packetsSent += 1;
     this.counts.bytesSent += length + IP_UDP_BYTES;
+  }
+
+  /** Sends what takes the place of a script packet during a mute, or the first packet after it. */
+  sendMuted(packet: number, timestamp: number, dueMs: number): void {
+    const { pacer } = this.#shared;
+    const next = (this.#silence as Silence).next(dueMs);
+    if (next === null) return;
+    const sequence = pacer.takeSequence(this.id);
+    if (next !== 'talkspurt') return this.#sendCopied(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
+    pacer.setDiverted(this.id, false);
+    this.sendCopy(0x80 | this.sendPayloadType, sequence, timestamp, packet, dueMs, false);
   }
 
   /** Corrects the counts for a packet that could not be sent. */
@@ -475,6 +462,12 @@ export class EngineStream implements MediaStream {
     network.wake();
   }
 
+  setSilence(mode: SilenceMode | null): void {
+    if (!this.#isOpen || this.init.script === null) return;
+    this.#silence ??= new Silence(this.init.script);
+    this.#shared.pacer.setDiverted(this.id, this.#silence.setMode(mode, Math.max(this.#shared.nowMs(), this.init.startAtMs)));
+  }
+
   setExpecting(isExpecting: boolean): void {
     this.#isExpecting = isExpecting && !this.#hasSentBye;
     this.#quality?.setExpecting(this.#isExpecting, this.#shared.nowMs());
@@ -590,7 +583,7 @@ export class EngineStream implements MediaStream {
     this.#isOpen = false;
     this.init.impairedLink?.unwatch(this);
     this.#impairment?.close();
-    this.#shared.removeStream(this);
+    this.#shared.removeStream(this.id);
     return this.#finalTotals;
   }
 }

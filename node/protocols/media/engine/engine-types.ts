@@ -8,6 +8,7 @@ import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
 import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
+import type { SilenceMode } from './silence.ts';
 
 export type { SrtpKey } from '../codec/srtp.ts';
 
@@ -101,6 +102,8 @@ export type MediaPause = 'echo' | 'peer';
 export interface MediaStream {
   /** Pauses or resumes sending, for hold and mute. The script resumes where it would have been. */
   readonly setSending: (isSending: boolean) => void;
+  /** Replaces the audio with silence or comfort noise, or with null restores it. */
+  readonly setSilence: (mode: SilenceMode | null) => void;
   /** While off (hold), incoming packets are neither measured nor expected. */
   readonly setReceiving: (isReceiving: boolean) => void;
   /** While off (early media, a hold by the peer), incoming packets are measured, but silence is not an outage. */

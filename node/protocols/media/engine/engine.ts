@@ -18,6 +18,7 @@ import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
 import { hasStampMarker } from '../send-stamp.ts';
 import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
+import type { EngineShared } from './engine-context.ts';
 import type { StreamImpairment } from './engine-impairment.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
 import {
@@ -39,12 +40,11 @@ import {
   SSRC,
   StreamRows,
 } from './engine-rows.ts';
-import { type EngineShared, EngineStream } from './engine-stream.ts';
+import { EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import { COMFORT_NOISE } from './silence.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
-/** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */
-const COMFORT_NOISE = 13;
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */
 const SILENCE_FRAME_BYTES_MAX = 2;
 /** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
@@ -92,6 +92,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#pacer = new Pacer(this.#nowMs, {
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
+      diverted: (stream, packet, timestamp, dueMs) => this.#streams[stream]?.sendMuted(packet, timestamp, dueMs),
       wake: (stream, dueNowMs) => this.#streams[stream]?.sendDueDigits(dueNowMs),
       skipped: (count) => {
         this.#skipped += count;
@@ -118,7 +119,7 @@ class Engine implements MediaEngine, PacketSink {
         if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, bytes, view, 0, length, atMs);
       },
       rtcpArrived: (port, bytes, from, atMs) => this.#receiveRtcp(port, bytes, from, atMs),
-      removeStream: (stream) => this.#removeStream(stream),
+      removeStream: (id) => this.#removeStream(this.#streams[id] as EngineStream),
     };
     network.setSink(this);
     this.#removeTask = network.addTask((passMs) => this.#pace(passMs));

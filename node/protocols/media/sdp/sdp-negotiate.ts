@@ -11,12 +11,15 @@ import {
   cryptoLine,
   directionFrom,
   formatsOf,
+  hasComfortNoise,
+  isComfortNoise,
   type LocalMedia,
   type LocalSession,
   offerLine,
   receives,
   rejectedLine,
   sends,
+  withComfortNoise,
 } from './sdp-offer.ts';
 
 /** Why an m-line is not used. `unused`: port 0 already in the offer. `declined`: port 0 in the answer. */
@@ -159,7 +162,7 @@ function answerLine(offered: MediaDescription, { media, codec, sdes }: Match, ho
   const line = offerLine(media, host);
   const isMuxed = offered.isMuxed && media.isMuxed;
   const event = media.dtmf ? dtmfFor(codec, offered.dtmf) : undefined;
-  const codecs = [codec];
+  const codecs = media.comfortNoise === true && hasComfortNoise(offered) ? withComfortNoise([codec]) : [codec];
   const dtmf = event === undefined ? [] : [event];
   return {
     ...line,
@@ -238,7 +241,7 @@ function matchAnswer(ours: MediaDescription, theirs: MediaDescription, localInde
   if (PROTOCOLS.get(theirs.protocol)?.isSecure !== isSecure) return 'protocol';
   const sdes = theirs.crypto.find((line) => isSupportedCrypto(line) && ours.crypto.some(({ tag }) => tag === line.tag)) ?? null;
   if (isSecure && sdes === null) return 'security';
-  const codec = theirs.codecs.find((other) => ours.codecs.some((ourCodec) => isSameCodec(ourCodec, other)));
+  const codec = theirs.codecs.find((other) => !isComfortNoise(other) && ours.codecs.some((ourCodec) => isSameCodec(ourCodec, other)));
   if (codec === undefined) return 'codec';
   return { localIndex, media: local.media[localIndex] as LocalMedia, codec, sdes: isSecure ? sdes : null };
 }

@@ -26,6 +26,8 @@ export interface LocalMedia {
   readonly isSrtpOptional?: boolean;
   /** Offer and accept telephone-event at the clock rates of the codecs. */
   readonly dtmf: boolean;
+  /** Offer and accept comfort noise (RFC 3389) for codecs at 8,000 Hz. */
+  readonly comfortNoise?: boolean;
   readonly ptimeMs?: number | null;
 }
 
@@ -39,6 +41,14 @@ export interface LocalSession {
   /** At most one of each kind, so that m-lines stay identifiable across re-offers. */
   readonly media: readonly LocalMedia[];
 }
+
+const CN: SdpCodec = { payloadType: 13, name: 'CN', clockRateHz: 8000 };
+
+export const isComfortNoise = ({ name }: SdpCodec): boolean => name.toUpperCase() === CN.name;
+export const hasComfortNoise = ({ codecs }: MediaDescription): boolean =>
+  codecs.some((codec) => codec.payloadType === CN.payloadType && isComfortNoise(codec));
+export const withComfortNoise = (codecs: readonly SdpCodec[]): readonly SdpCodec[] =>
+  codecs.some(({ clockRateHz }) => clockRateHz === CN.clockRateHz) ? [...codecs, CN] : codecs;
 
 export const sends = (direction: Direction): boolean => direction === 'sendrecv' || direction === 'sendonly';
 export const receives = (direction: Direction): boolean => direction === 'sendrecv' || direction === 'recvonly';
@@ -92,7 +102,8 @@ export function buildDescription(local: LocalSession, media: MediaDescription[],
 
 /** Returns the m-line that offers all local capabilities. */
 export function offerLine(media: LocalMedia, host: string): MediaDescription {
-  const { kind, codecs, port, isMuxed, direction, ssrc, cname = null, srtp, ptimeMs = null } = media;
+  const { kind, port, isMuxed, direction, ssrc, cname = null, srtp, ptimeMs = null } = media;
+  const codecs = media.comfortNoise === true ? withComfortNoise(media.codecs) : media.codecs;
   const dtmf = media.dtmf ? dtmfFormats(codecs) : [];
   return {
     kind,

@@ -15,7 +15,7 @@ import type {
 } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 
-function createHarness(pause: MediaPause | null = null) {
+function createHarness(pause: MediaPause | null = null, whenMuted?: MediaGroup['whenMuted']) {
   const transcript: string[] = [];
   const startsMs: number[] = [];
   const totals = { packetsUsable: 3 } as MediaTotals;
@@ -29,6 +29,7 @@ function createHarness(pause: MediaPause | null = null) {
     return {
       setSending: (isSending) => void transcript.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
       setReceiving: (isReceiving) => void transcript.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
+      setSilence: (mode) => void transcript.push(`${name} sends ${mode ?? 'speech'}`),
       setExpecting: () => {},
       retarget: ({ port }) => void transcript.push(`${name} moves to ${port}`),
       setReceiveFormat: ({ codec }, keys) => void transcript.push(`${name} takes ${codec}${keys === null ? '' : ` and keys as ${keys}`}`),
@@ -49,6 +50,7 @@ function createHarness(pause: MediaPause | null = null) {
     engine: { openStream },
     nowMs: () => 60_000,
     host: '127.0.0.1',
+    whenMuted,
     audio: kind('audio'),
     video: kind('video'),
     content: kind('content'),
@@ -249,4 +251,20 @@ it('are not expected on hold, but between a dropped call and the next one', () =
   call(0);
   expectations.close();
   expect(account.end()).toEqual({ 'audio-in': { expectedMs: 13_000, deliveredMs: 10_000, outcomes: ['delivered'] } });
+});
+
+it.each([
+  ['comfort-noise', { receivePayloadTypes: [0, 13] }, 'comfort-noise'],
+  ['comfort-noise', { codec: { name: 'opus', clockRateHz: 48_000 } }, 'comfort-noise'],
+  ['comfort-noise', {}, 'silence'],
+  ['silence', { receivePayloadTypes: [0, 13] }, 'silence'],
+] as const)('with whenMuted %s and %j, a mute sends %s and keeps the video', (whenMuted, audio, sent) => {
+  const { streams, takeTranscript } = createHarness(null, whenMuted);
+  streams.applyNegotiated([negotiated('audio', 4000, audio), negotiated('video', 4002)]);
+  streams.start(0, () => {});
+  takeTranscript();
+  streams.setMuted(true);
+  expect(takeTranscript()).toEqual(['audio sends', `audio sends ${sent}`, 'audio hears', 'video sends', 'video hears']);
+  streams.setMuted(false);
+  expect(takeTranscript()).toContain('audio sends speech');
 });
