@@ -34,6 +34,7 @@ const lazyEntries: readonly Entry[] = [
 const separateEntries: readonly Entry[] = [
   ['node/main.ts', 'scout.mjs'],
   ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
+  ['node/app/media/demuxer-main.ts', 'demuxer.mjs'],
   ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
 ];
@@ -195,6 +196,7 @@ mkdirSync(distPath, { recursive: true });
 copyAddons();
 copyOnDemandPackages();
 copySolver();
+cpSync(join(rootPath, 'node', 'app', 'media', 'clips'), join(distPath, 'clips'), { recursive: true });
 // Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle/server.ts).
 cpSync(join(rootPath, 'bootstrap', 'bundle', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {

@@ -21,11 +21,23 @@ export interface CompiledModule {
 
 export type ModuleKind = 'script' | 'plugin';
 
+/** One track of a media file. */
+export interface MediaSource {
+  /** A path of the scenario, or the name of a file of the built-in clip. */
+  readonly file: string;
+  readonly isBuiltin: boolean;
+  readonly kind: 'video' | 'audio';
+  /** For a stream that does not state its frame rate. */
+  readonly framesPerSecond?: number | undefined;
+}
+
 export interface DeriveContext {
   /** The scenario's folder on the operator's machine. */
   readonly folder: string;
   /** Converts a path of the scenario, which may begin with `extras/`, to a path on this machine. */
   readonly pathOf: (path: string) => string;
+  /** Returns the track as a frame table (protocols/media/clip). */
+  readonly importClip: (source: MediaSource) => Result<Uint8Array>;
 }
 
 export interface DerivedFiles {

@@ -19,6 +19,10 @@ export interface EntryPaths {
   watchdog: string;
   /** Run as a worker thread. */
   statistics: string;
+  /** Reads a media container. */
+  demuxer: string;
+  /** The folder of the built-in clip. */
+  clips: string;
 }
 
 export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
@@ -28,5 +32,7 @@ export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
     worker: fileURLToPath(new URL(isSource ? '../runtime/worker/worker.ts' : './worker.mjs', moduleUrl)),
     watchdog: fileURLToPath(new URL(isSource ? './faults/watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
     statistics: fileURLToPath(new URL(isSource ? './statistics-main.ts' : './statistics.mjs', moduleUrl)),
+    demuxer: fileURLToPath(new URL(isSource ? './media/demuxer-main.ts' : './demuxer.mjs', moduleUrl)),
+    clips: fileURLToPath(new URL(isSource ? './media/clips' : './clips', moduleUrl)),
   };
 }

@@ -32,6 +32,7 @@ import { pluginKindOf } from '../../scenario/validate/plugins.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
+import { importClip } from '../media/import-clip.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
 import {
@@ -76,10 +77,11 @@ function localPathOf(path: string, folder: string, extrasFolder: string | null):
     : join(folder, path);
 }
 
-const builderIn = (folder: string, extrasFolder: string | null): Builder => ({
+export const builderIn = (folder: string, extrasFolder: string | null): Builder => ({
   folder,
   pathOf: (path) => localPathOf(path, folder, extrasFolder),
   compile: (request) => compileModule(folder, request),
+  importClip: (source) => importClip(source, localPathOf(source.file, folder, extrasFolder)),
   built: new Map(),
 });
 

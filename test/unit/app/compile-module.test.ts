@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { importCompiled, locateError } from '../../../node/api/user-code.ts';
-import { compileModule } from '../../../node/app/compile/compile-module.ts';
-import { scenarioFiles } from '../../../node/app/plan/read-scenario.ts';
+import { builderIn, scenarioFiles } from '../../../node/app/plan/read-scenario.ts';
 import { renderProblem } from '../../../node/base/yaml/problems.ts';
 import { derivedFilesOf } from '../../../node/scenario/derived-files.ts';
 
@@ -25,12 +24,7 @@ function folderWith(files: Iterable<readonly [string, string | Uint8Array]>) {
 function compile(files: Record<string, string | Uint8Array>, specifier = './test.ts') {
   const folder = folderWith(Object.entries(files));
   const built = new Map<string, Uint8Array>();
-  const derived = derivedFilesOf(scenarioFiles(folder), {
-    folder,
-    pathOf: String,
-    built,
-    compile: (request) => compileModule(folder, request),
-  });
+  const derived = derivedFilesOf(scenarioFiles(folder), { ...builderIn(folder, null), built });
   const result = derived.compile(specifier, 'plugin');
   const problems = result.ok
     ? []

@@ -44,7 +44,7 @@ function readTiming(reader: BitReader): number {
   return 2 * delayBits + 1;
 }
 
-function skipOperatingPoints(reader: BitReader): void {
+export function skipOperatingPoints(reader: BitReader): void {
   const modelBits = reader.flag() ? readTiming(reader) : 0;
   const hasDisplayDelay = reader.flag();
   for (let remaining = reader.bits(5) + 1; remaining > 0; remaining--) {

@@ -1,4 +1,4 @@
-// Builds the H.264 NAL units (section 7.3) of a gray image in Constrained Baseline, and reads the height from any
+// Builds the H.264 NAL units (section 7.3) of a gray image in Constrained Baseline, and reads any
 // sequence parameter set. Frames of upper temporal layers are not referenced and take no frame number, so dropping them
 // leaves no gap.
 
@@ -57,6 +57,7 @@ export function repeatSlice(height: FrameHeight, sinceKey: number, referenceEver
 /** Baseline, Main and Extended are always 8-bit 4:2:0. */
 const NON_HIGH_PROFILES = [66, 77, 88];
 const CHROMA_420 = 1;
+const CHROMA_422 = 2;
 const CHROMA_444 = 3;
 const HEIGHT_MAX = 65_536;
 
@@ -71,17 +72,17 @@ function skipScalingList(reader: BitReader, size: number): void {
   }
 }
 
-/** Reads the additional fields of the High profiles, and returns chroma_format_idc. */
-function readChroma(reader: BitReader): number {
+/** Reads the additional fields of the High profiles. `chroma` is chroma_format_idc. */
+function readSampleFormat(reader: BitReader): { chroma: number; is8Bit: boolean } {
   const chroma = reader.golomb();
   if (chroma === CHROMA_444) reader.skip(1);
-  skipGolombs(reader, 2);
+  const is8Bit = reader.golomb() + reader.golomb() === 0;
   reader.skip(1);
-  if (!reader.flag()) return chroma;
+  if (!reader.flag()) return { chroma, is8Bit };
   for (let list = 0; list < (chroma === CHROMA_444 ? 12 : 8); list++) {
     if (reader.flag()) skipScalingList(reader, list < 6 ? 16 : 64);
   }
-  return chroma;
+  return { chroma, is8Bit };
 }
 
 function skipPictureOrder(reader: BitReader): void {
@@ -93,24 +94,58 @@ function skipPictureOrder(reader: BitReader): void {
   skipGolombs(reader, reader.golomb());
 }
 
-/** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
-export function sequenceHeight(escaped: Uint8Array): number {
+/** The fields of a sequence parameter set (7.3.2.1.1). */
+export interface SequenceParameters {
+  readonly id: number;
+  readonly profile: number;
+  readonly is8Bit420: boolean;
+  readonly isProgressive: boolean;
+  readonly width: number;
+  readonly height: number;
+  /** From the VUI, if it has timing information. */
+  readonly framesPerSecond: number | undefined;
+}
+
+const EXTENDED_ASPECT_RATIO = 255;
+
+/** Reads the VUI up to its timing information (E.1.1). */
+function readFrameRate(reader: BitReader): number | undefined {
+  if (reader.flag() && reader.bits(8) === EXTENDED_ASPECT_RATIO) reader.skip(32);
+  if (reader.flag()) reader.skip(1); // overscan
+  if (reader.flag()) {
+    reader.skip(4); // video_format, video_full_range_flag
+    if (reader.flag()) reader.skip(24);
+  }
+  if (reader.flag()) skipGolombs(reader, 2); // chroma location
+  if (!reader.flag()) return undefined;
+  const unitsInTick = reader.bits(32);
+  const timeScale = reader.bits(32);
+  return reader.isOverrun || unitsInTick === 0 || timeScale === 0 ? undefined : timeScale / (2 * unitsInTick);
+}
+
+/** Reads a sequence parameter set without its NAL header. Returns null if it is truncated or invalid. */
+export function readSequenceParameters(escaped: Uint8Array): SequenceParameters | null {
   const reader = new BitReader(withoutEmulationPrevention(escaped));
   const profile = reader.bits(24) >> 16;
-  reader.golomb(); // seq_parameter_set_id
-  const chroma = NON_HIGH_PROFILES.includes(profile) ? CHROMA_420 : readChroma(reader);
+  const id = reader.golomb();
+  const { chroma, is8Bit } = NON_HIGH_PROFILES.includes(profile) ? { chroma: CHROMA_420, is8Bit: true } : readSampleFormat(reader);
   reader.golomb(); // log2_max_frame_num_minus4
   skipPictureOrder(reader);
   reader.golomb(); // max_num_ref_frames
   reader.skip(1);
-  reader.golomb(); // pic_width_in_mbs_minus1
+  let width = 16 * (reader.golomb() + 1);
   let lines = 16 * (reader.golomb() + 1);
   const isProgressive = reader.flag();
   reader.skip(isProgressive ? 1 : 2);
   if (reader.flag()) {
-    skipGolombs(reader, 2);
+    width -= (reader.golomb() + reader.golomb()) * (chroma === CHROMA_420 || chroma === CHROMA_422 ? 2 : 1);
     lines -= (reader.golomb() + reader.golomb()) * (chroma === CHROMA_420 ? 2 : 1);
   }
   const height = isProgressive ? lines : 2 * lines;
-  return reader.isOverrun || height < 0 || height > HEIGHT_MAX ? 0 : height;
+  if (reader.isOverrun || height < 0 || height > HEIGHT_MAX) return null;
+  const framesPerSecond = reader.flag() ? readFrameRate(reader) : undefined;
+  return { id, profile, is8Bit420: is8Bit && chroma === CHROMA_420, isProgressive, width, height, framesPerSecond };
 }
+
+/** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
+export const sequenceHeight = (escaped: Uint8Array): number => readSequenceParameters(escaped)?.height ?? 0;

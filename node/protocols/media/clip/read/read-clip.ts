@@ -1,0 +1,114 @@
+// Turns one track of a media file into a clip: verifies that RTP peers can decode it, drops what precedes the first key
+// frame, and converts its timing to RTP timestamps.
+
+import { ok, type Result } from '../../../../base/errors.ts';
+import { VIDEO_PAYLOAD_BYTES } from '../../codec/video/types.ts';
+import { bufferOf, clipOf } from '../frame-table.ts';
+import { CLIP_CLOCK_HZ, CLIP_VIDEO_CODECS, type Clip, type ClipFrame, type ClipVideoCodec } from '../types.ts';
+import { createAv1Reader } from './av1.ts';
+import { type Demuxer, readTrack, type TrackRequest } from './containers.ts';
+import { createH264Reader } from './h264.ts';
+import {
+  CLIP_BYTES_MAX,
+  CLIP_SECONDS_MAX,
+  damaged,
+  FRAMES_PER_SECOND_MAX,
+  type FrameReader,
+  missing,
+  type PictureFormat,
+  TOO_LARGE,
+  TOO_LONG,
+  type Track,
+  unsupported,
+} from './track.ts';
+import { createVp9Reader, readVp8Frame } from './vpx.ts';
+
+const FRAME_READERS: Readonly<Record<ClipVideoCodec, (configuration: Uint8Array | undefined) => FrameReader>> = {
+  H264: createH264Reader,
+  VP8: () => readVp8Frame,
+  VP9: createVp9Reader,
+  AV1: createAv1Reader,
+};
+
+/** Allows for timestamps in whole milliseconds, and for the frame or two by which an encoder overshoots `-t`. */
+const LIMIT_TOLERANCE = 1.01;
+
+function medianStep(frames: readonly ClipFrame[]): number {
+  const steps = frames.slice(1).map(({ ticks }, index) => ticks - (frames[index] as ClipFrame).ticks);
+  return steps.sort((a, b) => a - b)[steps.length >> 1] ?? 0;
+}
+
+function videoClip({ codec: name, configuration, packets, endSeconds }: Track): Result<Clip> {
+  const codec = CLIP_VIDEO_CODECS.find((each) => each === name);
+  if (codec === undefined) return unsupported(`has ${name} video, and not H.264, VP8, VP9 or AV1`);
+  const readFrame = FRAME_READERS[codec](configuration);
+  const frames: ClipFrame[] = [];
+  let first: { readonly format: PictureFormat; readonly seconds: number } | undefined;
+  let previousSeconds = -Infinity;
+  let sizeBytes = 0;
+  for (const { data, seconds } of packets) {
+    // An empty packet stands for a frame that the encoder dropped.
+    const frame = data.length === 0 ? ok(null) : readFrame(data);
+    if (!frame.ok) return frame;
+    if (frame.value === null) continue;
+    const { key } = frame.value;
+    first ??= key && { format: key, seconds };
+    if (first === undefined) continue;
+    if (seconds < previousSeconds) return unsupported('has timestamps that go backward, as those of B-frames do');
+    previousSeconds = seconds;
+    sizeBytes += frame.value.data.length;
+    if (sizeBytes > CLIP_BYTES_MAX) return TOO_LARGE;
+    // A hidden VP8 frame may have the time of its neighbor, but RTP tells frames apart by their timestamps.
+    const ticks = Math.max(Math.round((seconds - first.seconds) * CLIP_CLOCK_HZ.video), (frames.at(-1)?.ticks ?? -1) + 1);
+    frames.push({ data: frame.value.data, isKey: key !== undefined, ticks });
+  }
+  if (packets.length === 0) return missing('has no video frames');
+  if (first === undefined) return unsupported('has no key frame, so no receiver could start to decode it');
+  if (first.format.width <= 0 || first.format.height <= 0) return damaged('has a key frame without a valid size');
+  const lastTicks = (frames.at(-1) as ClipFrame).ticks;
+  const endTicks = Math.round(((endSeconds ?? first.seconds) - first.seconds) * CLIP_CLOCK_HZ.video);
+  if (frames.length === 1) return missing('has only one frame that can be decoded');
+  const clip = clipOf({ codec, ...first.format, frames, cycleTicks: endTicks > lastTicks ? endTicks : lastTicks + medianStep(frames) });
+  const isTooFast = clip.framesPerSecond > FRAMES_PER_SECOND_MAX * LIMIT_TOLERANCE;
+  return isTooFast ? unsupported(`has ${clip.framesPerSecond} frames per second, and the limit is ${FRAMES_PER_SECOND_MAX}`) : ok(clip);
+}
+
+const OPUS_PACKET_TICKS_MAX = 5760;
+/** The offset of the channel count in OpusHead (RFC 7845, 5.1). */
+const OPUS_CHANNELS_AT = 9;
+
+/** Returns the duration that a packet's TOC byte and frame count state (RFC 6716, 3.1). */
+function opusTicks([toc = 0, countByte = 0]: Uint8Array): number {
+  const configuration = toc >> 3;
+  const frameSizes = configuration < 12 ? [480, 960, 1920, 2880] : configuration < 16 ? [480, 960] : [120, 240, 480, 960];
+  const frameCount = [1, 2, 2, countByte & 0x3f][toc & 3] as number;
+  return frameCount * (frameSizes[configuration % frameSizes.length] as number);
+}
+
+function audioClip({ codec, configuration, packets }: Track): Result<Clip> {
+  if (codec !== 'opus') return unsupported(`has ${codec} audio, and not Opus`);
+  const channels = configuration?.[OPUS_CHANNELS_AT] ?? 1;
+  if (channels > 2) return unsupported(`has ${channels} audio channels, and RTP carries at most 2`);
+  const frames: ClipFrame[] = [];
+  let ticks = 0;
+  for (const [index, { data, seconds }] of packets.entries()) {
+    if (data.length === 0) continue;
+    const duration = opusTicks(data);
+    if (duration === 0 || duration > OPUS_PACKET_TICKS_MAX) return damaged('has a damaged Opus packet');
+    if (data.length > VIDEO_PAYLOAD_BYTES)
+      return unsupported(`has an Opus packet of ${data.length} bytes, and an RTP packet holds ${VIDEO_PAYLOAD_BYTES}`);
+    frames.push({ data, isKey: true, ticks });
+    // Container times are rounded, and count only where whole packets are absent, as in a recording with DTX.
+    const step = ((packets[index + 1]?.seconds ?? seconds) - seconds) * CLIP_CLOCK_HZ.audio;
+    ticks += duration * Math.max(1, Math.floor(step / duration + 0.1));
+  }
+  return frames.length === 0 ? missing('has no audio packets') : ok(clipOf({ codec, width: 0, height: 0, frames, cycleTicks: ticks }));
+}
+
+/** The message of a problem continues a sentence whose subject is the file. */
+export function readClip(bytes: Uint8Array, request: TrackRequest, demux: Demuxer): Result<Clip> {
+  const track = readTrack(bufferOf(bytes), request, demux);
+  if (!track.ok) return track;
+  const clip = request.kind === 'video' ? videoClip(track.value) : audioClip(track.value);
+  return !clip.ok || clip.value.cycleTicks <= CLIP_SECONDS_MAX * LIMIT_TOLERANCE * clip.value.clockRateHz ? clip : TOO_LONG;
+}
