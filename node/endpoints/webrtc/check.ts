@@ -6,6 +6,7 @@ import type { Problem } from '../../base/errors.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
+import { publishedFileProblems } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 
 export function checkWebrtcOptions(options: WebrtcOptions, environment: ValidationEnvironment): Problem[] {
@@ -19,6 +20,7 @@ export function checkWebrtcOptions(options: WebrtcOptions, environment: Validati
     ...(signaling.check?.(signalingOptions) ?? []).map((problem) => ({ ...problem, key: `${signaling.name}.${problem.key}` })),
     ...capabilityProblems(options),
     ...audioProblems(options),
+    ...publishedFileProblems(options, environment),
   ];
 }
 

@@ -18,6 +18,7 @@ import { openPeers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, Peers, PublishProfile } from '../../protocols/webrtc/types.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
+import { loadPublishProfile } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 import type { SignalingClientGroup } from './signaling-client.ts';
 import { webrtcTargetsOf } from './targets.ts';
@@ -48,7 +49,8 @@ export async function prepareWebrtcGroup(
   onPair: (quality: PairQuality) => void,
 ): Promise<WebrtcGroup> {
   const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
-  const { signaling, signalingOptions, capabilities, sends, subscription } = webrtcBehaviorOf(options);
+  const { signaling, signalingOptions, capabilities, subscription } = webrtcBehaviorOf(options);
+  const sends = loadPublishProfile(options, scenarioFolder);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));

@@ -13,6 +13,7 @@ import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { WebrtcParticipant } from './participant.ts';
+import { publishedFileWarnings, resolvePublishedFiles } from './publish-files.ts';
 import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
 import { webrtcTargetsOf } from './targets.ts';
 
@@ -65,7 +66,9 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once,
+  resolve: resolvePublishedFiles,
   check: checkWebrtcOptions,
+  warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
   metrics: [...peerMetrics, ...visitMetrics],
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],

@@ -10,7 +10,14 @@ import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
 import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import type { PublishProfile } from '../../protocols/webrtc/types.ts';
 import { reconnectSchema } from '../../protocols/websocket/options.ts';
-import { publishProfileOf, publishSchema, type Subscription, subscribeSchema, subscriptionOf } from './publish-subscribe.ts';
+import {
+  type PublishedClips,
+  publishProfileOf,
+  publishSchema,
+  type Subscription,
+  subscribeSchema,
+  subscriptionOf,
+} from './publish-subscribe.ts';
 import { periodSchema } from './schemas.ts';
 import type { SignalingCapabilities, SignalingProtocol } from './types.ts';
 
@@ -80,7 +87,7 @@ const commonSchema = z.strictObject({
   ...linkFields,
 });
 
-export type WebrtcOptions = z.output<typeof commonSchema> & Readonly<Record<string, unknown>>;
+export type WebrtcOptions = z.output<typeof commonSchema> & { readonly clips?: PublishedClips } & Readonly<Record<string, unknown>>;
 
 const configuredProtocols = (options: Readonly<Record<string, unknown>>): SignalingProtocol[] =>
   signalingProtocols.filter(({ name }) => options[name] !== undefined);
@@ -110,7 +117,7 @@ export function webrtcBehaviorOf(options: WebrtcOptions): WebrtcBehavior {
     signaling,
     signalingOptions,
     capabilities,
-    sends: publishProfileOf(options.publish, profile),
+    sends: publishProfileOf(options.publish, profile, options.clips),
     subscription: subscriptionOf(options.subscribe, publishers),
   };
 }

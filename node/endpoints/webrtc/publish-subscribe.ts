@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
-import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
+import { audioFileSchema, videoFileSchema } from '../../protocols/media/clip/options.ts';
+import type { ClipSummary } from '../../protocols/media/clip/types.ts';
+import { type RtcVideoCodec, VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
 import { AUDIO_CODECS, PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { AudioProfile, PublishProfile, RtcMediaKind, VideoProfile } from '../../protocols/webrtc/types.ts';
 
@@ -16,11 +18,17 @@ const profileSchema = z.enum(Object.keys(PUBLISH_PROFILES) as PublishProfileName
 const publishAudioSchema = z.strictObject({
   codec: z.enum(AUDIO_CODECS).optional().describe('By default all codecs are offered, and opus is sent if the server accepts it.'),
   rate: bitrateSchema.refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' }).optional(),
+  file: audioFileSchema
+    .optional()
+    .describe('Audio to loop, relative to the scenario: Opus in Ogg, WebM or MP4, or `builtin`; WAV for G.711; raw frames for G722.'),
   dtx: z.boolean().optional().describe('Discontinuous transmission: send almost nothing while silent.'),
 });
 
 const publishVideoSchema = z.strictObject({
   codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('By default all codecs are offered.'),
+  file: z
+    .union([videoFileSchema, z.array(videoFileSchema).min(1).max(SIMULCAST_LAYERS.length).describe('One file for each simulcast layer.')])
+    .optional(),
   rate: bitrateSchema.refine((bps) => bps >= 10_000 && bps <= 20e6, { message: 'must be 10kbit to 20Mbit' }).optional(),
   height: z.literal([180, 360, 720, 1080]).optional().describe('Height of the largest layer.'),
   frameRate: z.int().min(1).max(60).optional(),
@@ -37,6 +45,14 @@ export const publishSchema = z.union([
     video: z.union([z.literal(false), publishVideoSchema]).optional(),
   }),
 ]);
+
+export type PublishOverrides = Exclude<z.output<typeof publishSchema>, string>;
+
+/** The resolved files of `publish`. The video layers are smallest first. */
+export interface PublishedClips {
+  readonly audio?: ClipSummary;
+  readonly video: readonly ClipSummary[];
+}
 
 const publishersSchema = z.int().min(0).max(PUBLISHERS_MAX);
 
@@ -60,25 +76,37 @@ export interface Subscription {
 const TELEPHONY_BPS = 64_000;
 const CAMERA = PUBLISH_PROFILES['camera-360p'];
 
-export function publishProfileOf(configured: z.output<typeof publishSchema> | undefined, fallback: PublishProfileName): PublishProfile {
+export function publishProfileOf(
+  configured: z.output<typeof publishSchema> | undefined,
+  fallback: PublishProfileName,
+  clips?: PublishedClips,
+): PublishProfile {
   if (typeof configured !== 'object') return PUBLISH_PROFILES[configured ?? fallback];
   const { audio, video }: PublishProfile = PUBLISH_PROFILES[configured.profile ?? fallback];
   return {
-    audio: configured.audio === undefined ? audio : audioOf(configured.audio, audio ?? CAMERA.audio),
-    video: configured.video === undefined ? video : videoOf(configured.video, video ?? CAMERA.video),
+    audio: configured.audio === undefined ? audio : audioOf(configured.audio, audio ?? CAMERA.audio, clips?.audio),
+    video: configured.video === undefined ? video : videoOf(configured.video, video ?? CAMERA.video, clips?.video),
   };
 }
 
-function audioOf(configured: z.output<typeof publishAudioSchema> | false, base: AudioProfile): AudioProfile | null {
+function audioOf(configured: z.output<typeof publishAudioSchema> | false, base: AudioProfile, clip?: ClipSummary): AudioProfile | null {
   if (configured === false) return null;
   const { codec, rate, dtx } = configured;
   if (codec !== undefined && codec !== 'opus') return { codecs: [codec], rateBps: TELEPHONY_BPS, hasDtx: false };
+  if (clip !== undefined)
+    return { codecs: ['opus'], rateBps: clip.rateBps, hasDtx: dtx ?? base.hasDtx, packetsPerSecond: clip.framesPerSecond };
   // Only Opus can have the requested bitrate.
   return { codecs: (codec ?? rate) === undefined ? base.codecs : ['opus'], rateBps: rate ?? base.rateBps, hasDtx: dtx ?? base.hasDtx };
 }
 
-function videoOf(configured: z.output<typeof publishVideoSchema> | false, base: VideoProfile): VideoProfile | null {
+function videoOf(
+  configured: z.output<typeof publishVideoSchema> | false,
+  base: VideoProfile,
+  clips: readonly ClipSummary[] = [],
+): VideoProfile | null {
   if (configured === false) return null;
+  const isAdaptive = configured.adaptive ?? base.isAdaptive;
+  if (clips.length > 0) return { ...clipVideoOf(clips), isLayered: false, keyEveryMs: null, isAdaptive };
   const largest = base.layers.reduce((_, layer) => layer);
   const { height = largest.height, rate = largest.rateBps } = configured;
   const smaller = base.layers.slice(0, -1).filter((layer) => layer.height < height);
@@ -91,7 +119,26 @@ function videoOf(configured: z.output<typeof publishVideoSchema> | false, base: 
     framesPerSecond: configured.frameRate ?? base.framesPerSecond,
     isLayered: configured.temporalLayers ?? base.isLayered,
     keyEveryMs: configured.keyFrameEvery ?? base.keyEveryMs,
-    isAdaptive: configured.adaptive ?? base.isAdaptive,
+    isAdaptive,
+  };
+}
+
+function clipVideoOf(clips: readonly ClipSummary[]): Pick<VideoProfile, 'codecs' | 'layers' | 'framesPerSecond' | 'profileLevelId'> {
+  const { codec, framesPerSecond } = clips.at(-1) as ClipSummary;
+  // The layers share one payload type, which must cover the highest profile and the highest level among them.
+  const ids = clips.flatMap(({ profileLevelId }) => profileLevelId ?? []).sort();
+  const level = ids
+    .map((id) => id.slice(4))
+    .sort()
+    .at(-1);
+  return {
+    codecs: [codec as RtcVideoCodec],
+    layers: clips.map(({ width, height, rateBps, framesPerSecond }) => ({ width, height, rateBps, framesPerSecond })),
+    framesPerSecond,
+    profileLevelId: ids
+      .at(-1)
+      ?.slice(0, 4)
+      .concat(level ?? ''),
   };
 }
 
@@ -118,10 +165,13 @@ const HEADER_BYTES = 70;
 
 /** Packets per second for each layer. */
 const videoPacketRates = (video: VideoProfile | null): number[] =>
-  video?.layers.map(({ rateBps }) => video.framesPerSecond * Math.ceil(rateBps / 8 / video.framesPerSecond / VIDEO_PAYLOAD_BYTES)) ?? [];
+  video?.layers.map(
+    ({ rateBps, framesPerSecond = video.framesPerSecond }) =>
+      framesPerSecond * Math.ceil(rateBps / 8 / framesPerSecond / VIDEO_PAYLOAD_BYTES),
+  ) ?? [];
 
 export const packetsSentPerS = ({ audio, video }: PublishProfile): number =>
-  videoPacketRates(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : AUDIO_PACKETS_PER_S);
+  videoPacketRates(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : (audio.packetsPerSecond ?? AUDIO_PACKETS_PER_S));
 
 /** Assumes that other participants publish the same profile. For a viewer, assumes 720p simulcast. */
 export function packetsReceivedPerS(sends: PublishProfile, subscription: Subscription): number {

@@ -1,11 +1,13 @@
-// Generates a participant's audio: a tone while it talks, and silence otherwise. Each packet carries its audio level
+// Generates a participant's audio: a tone or a file while it talks, and silence otherwise. Each packet carries its audio level
 // (RFC 6464), from which servers detect the active speaker. With DTX, Opus silence is one small packet every 400 ms.
 
+import type { ClipFrame } from '../media/clip/types.ts';
 import { encodeG711 } from '../media/codec/g711.ts';
 import { G722_SILENCE, G722_TONE } from '../media/codec/g722.ts';
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
 import { STAMP_BYTES } from '../media/send-stamp.ts';
 import { patternScript } from '../media/sources.ts';
+import { type FrameLoop, frameDurationMs } from './clip-player.ts';
 import type { SendParameters } from './negotiation.ts';
 import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
 import type { AudioProfile } from './types.ts';
@@ -15,6 +17,8 @@ const DTX_FRAMES = 20;
 const PAYLOAD_BYTES_MAX = 1_275;
 /** The frame count and padding length of a padded Opus packet of any size. */
 const PADDING_HEADER_BYTES_MAX = 7;
+/** The bits of an Opus packet's first byte that give its number of frames. */
+const OPUS_CODE_MASK = 3;
 /** Voice activity at -20 dBov, above the level that servers require of a speaker. */
 const TALKING_LEVEL = 0x80 | 20;
 const SILENT_LEVEL = 127;
@@ -40,12 +44,16 @@ export class Microphone {
   readonly #sender: RtpSender;
   readonly #hasDtx: boolean;
   readonly #payloadBytes: number;
+  readonly #loop: FrameLoop | undefined;
+  #loopIndex: number;
   #parameters: SendParameters | null = null;
   #sounds = OPUS;
   #hasLongHeaders = false;
   #silentFrames = DTX_FRAMES;
 
-  constructor({ hasDtx, rateBps }: AudioProfile, source: LocalSource, sender: RtpSender) {
+  constructor({ hasDtx, rateBps, loop }: AudioProfile, source: LocalSource, sender: RtpSender, startFraction: number) {
+    this.#loop = loop;
+    this.#loopIndex = Math.floor(startFraction * (loop?.frames.length ?? 0));
     this.source = source;
     this.#sender = sender;
     this.#hasDtx = hasDtx;
@@ -60,12 +68,13 @@ export class Microphone {
     this.source.ticksPerMs = this.#sounds === OPUS ? 48 : 8;
   }
 
-  capture(dueMs: number, isTalking: boolean): void {
+  /** Sends the packet that is due, and returns the time until the next. */
+  capture(dueMs: number, isTalking: boolean): number {
     const parameters = this.#parameters;
     const isPaused = this.#hasDtx && !isTalking && this.#sounds === OPUS;
     const silentFrames = this.#silentFrames;
     this.#silentFrames = isPaused ? silentFrames + 1 : 0;
-    if (parameters === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return;
+    if (parameters === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return AUDIO_FRAME_MS;
     const { source } = this;
     const sender = this.#sender;
     const marker = !isPaused && silentFrames > 0 ? 0x80 : 0;
@@ -79,6 +88,7 @@ export class Microphone {
     );
     const { level } = parameters.extensions;
     if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
+    if (isTalking && this.#loop !== undefined) return this.#sendFromLoop(this.#loop, dueMs);
     const frame = isTalking ? this.#sounds.tone : this.#sounds.silence;
     const at = sender.payloadAt();
     let end = at + frame.length;
@@ -91,5 +101,26 @@ export class Microphone {
     } else sender.out.set(frame, at);
     if (hasFiller && dueMs >= source.stampDueMs) sender.stamp(source, end);
     sender.send(source, end);
+    return AUDIO_FRAME_MS;
+  }
+
+  /** Recorded speech has no filler, but an Opus packet of one frame can be padded for a send time. */
+  #sendFromLoop(loop: FrameLoop, dueMs: number): number {
+    const { source } = this;
+    const sender = this.#sender;
+    const index = this.#loopIndex;
+    this.#loopIndex = (index + 1) % loop.frames.length;
+    const { data } = loop.frames[index] as ClipFrame;
+    const isStamped = dueMs >= source.stampDueMs && this.#sounds === OPUS && ((data[0] as number) & OPUS_CODE_MASK) === 0;
+    const at = sender.payloadAt();
+    if (isStamped) {
+      const end = writeOpus(data, data.length + PADDING_HEADER_BYTES_MAX + STAMP_BYTES, sender.out, at);
+      sender.stamp(source, end);
+      sender.send(source, end);
+    } else {
+      sender.out.set(data, at);
+      sender.send(source, at + data.length);
+    }
+    return frameDurationMs(loop, index);
   }
 }

@@ -41,6 +41,10 @@ function video(payloadType: number, name: string, fmtp = VIDEO_PAYLOAD_FORMATS[n
   const codec = { payloadType, name, clockRateHz: 90_000, feedback: FEEDBACK.video, repairType: payloadType + 1 };
   return fmtp === undefined ? codec : { ...codec, fmtp };
 }
+const H264_BASELINE = 0x42;
+const H264_CONSTRAINT_SET_1 = 0x40;
+/** Level 3.1, which browsers offer. */
+const H264_LEVEL_MIN = 0x1f;
 const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
 /** Profile 1 is Main, and 2 is Main 10. Level 6 covers every picture size, since nothing is decoded. */
 const h265 = (profile: number): string => `level-id=180;profile-id=${profile};tier-flag=0;tx-mode=SRST`;
@@ -89,7 +93,25 @@ function canSend(sends: PublishProfile, kind: RtcMediaKind, codec: RtcCodec): bo
 /** Video follows the peer's preference. Audio follows the profile's, so that telephony codecs are only a fallback. */
 function codecToSend(sends: PublishProfile, kind: RtcMediaKind, accepted: readonly RtcCodec[]): RtcCodec | undefined {
   const usable = accepted.filter((codec) => canSend(sends, kind, codec));
-  return kind === 'video' ? usable[0] : sentCodecs(sends, kind).flatMap((name) => usable.filter((codec) => isNamed(codec, name)))[0];
+  if (kind === 'audio') return sentCodecs(sends, kind).flatMap((name) => usable.filter((codec) => isNamed(codec, name)))[0];
+  // A server that only forwards may answer with one H.264 profile for all, so a file's profile is not required.
+  const profile = signaledProfileOf(sends)?.slice(0, 4);
+  return usable.find(({ fmtp }) => profile !== undefined && fmtp?.toLowerCase().includes(`profile-level-id=${profile}`)) ?? usable[0];
+}
+
+/** Returns the profile-level-id of H.264 files as browsers spell it, because many servers compare the text. */
+function signaledProfileOf({ video }: PublishProfile): string | undefined {
+  if (video?.profileLevelId === undefined) return undefined;
+  const [profile = 0, constraints = 0, level = 0] = Buffer.from(video.profileLevelId, 'hex');
+  const isConstrainedBaseline = profile === H264_BASELINE && (constraints & H264_CONSTRAINT_SET_1) !== 0;
+  return Buffer.of(profile, isConstrainedBaseline ? 0xe0 : 0, Math.max(level, H264_LEVEL_MIN)).toString('hex');
+}
+
+/** Returns the codecs that the participant offers to send, in order of preference. */
+export function offeredCodecs(sends: PublishProfile, kind: RtcMediaKind): RtcCodec[] {
+  const profile = kind === 'video' ? signaledProfileOf(sends) : undefined;
+  const codecs = sentCodecs(sends, kind).flatMap((name) => CODECS[kind].find((codec) => isNamed(codec, name)) ?? []);
+  return profile === undefined ? codecs : codecs.map((codec) => ({ ...codec, fmtp: h264(profile) }));
 }
 
 const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
@@ -119,7 +141,7 @@ export function offerSections(party: LocalParty, receives: Readonly<Record<RtcMe
   for (const kind of RTC_MEDIA_KINDS) {
     const extensions = kind === 'audio' ? AUDIO_IDS : VIDEO_IDS;
     const line = { ...EMPTY_SECTION, kind, protocol: 'UDP/TLS/RTP/SAVPF', receives: receives[kind] > 0, codecs: CODECS[kind], extensions };
-    const codecs = sentCodecs(party.sends, kind).flatMap((name) => CODECS[kind].find((codec) => isNamed(codec, name)) ?? []);
+    const codecs = offeredCodecs(party.sends, kind);
     if (codecs.length > 0) {
       const rids = kind === 'video' ? RIDS.slice(0, party.sends.video?.layers.length) : [];
       const sending = { ...line, sends: true, codecs, stream: party.name };

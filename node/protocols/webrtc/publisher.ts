@@ -49,6 +49,8 @@ export class MediaPublisher implements FeedbackListener {
   readonly #sources: readonly LocalSource[];
   readonly #audioTrack: SentTrack | null;
   readonly #videoTrack: SentTrack | null;
+  /** Where this participant begins in its files, from 0 to below 1. */
+  readonly #startFraction: number;
   #audioDueMs = NEVER;
   /** Not yet rounded to the scheduler's grid. */
   #videoDueMs = NEVER;
@@ -71,7 +73,9 @@ export class MediaPublisher implements FeedbackListener {
     this.#estimator = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
     const sender = new RtpSender(init.link, init.out, this.#estimator, peer.stamps);
     this.#sender = sender;
-    this.#microphone = audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender);
+    this.#startFraction = (audio?.loop ?? video?.layers[0]?.clip) === undefined ? 0 : rng.uint32() / 2 ** 32;
+    this.#microphone =
+      audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender, this.#startFraction);
     const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
     this.#encodings =
       video?.layers.map((layer, index) => {
@@ -98,7 +102,7 @@ export class MediaPublisher implements FeedbackListener {
     for (const [index, encoding] of this.#encodings.entries()) {
       const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
       if (rid !== null && !encoding.isNegotiated) this.#estimator?.probe();
-      encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
+      encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '', this.#startFraction);
     }
   }
 
@@ -110,15 +114,21 @@ export class MediaPublisher implements FeedbackListener {
   /** Sends what is due, and returns the next due time. */
   sendDue(nowMs: number): number {
     this.setNow(nowMs);
-    for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
-      if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.preferences.isTalking);
-    for (; alignToGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
-      if (this.#admit(nowMs - alignToGrid(this.#videoDueMs))) this.#capture(alignToGrid(this.#videoDueMs));
+    while (alignToGrid(this.#audioDueMs) <= nowMs) {
+      const dueMs = this.#audioDueMs;
+      const microphone = this.#admit(nowMs - alignToGrid(dueMs)) ? this.#microphone : null;
+      this.#audioDueMs += microphone?.capture(dueMs, this.#init.preferences.isTalking) ?? AUDIO_FRAME_MS;
+    }
+    while (alignToGrid(this.#videoDueMs) <= nowMs) {
+      const dueMs = this.#videoDueMs;
+      const nextMs = this.#admit(nowMs - alignToGrid(dueMs)) ? this.#capture(dueMs) : NEVER;
+      this.#videoDueMs = nextMs === NEVER ? dueMs + 1000 / (this.#profile.video?.framesPerSecond ?? 1) : nextMs;
+    }
     if (this.#isBursting) {
       this.#isBursting = false;
       for (const encoding of this.#encodings) if (encoding.burst()) this.#isBursting = true;
     }
-    return Math.min(this.#audioDueMs, alignToGrid(this.#isBursting ? nowMs + 1 : this.#videoDueMs));
+    return alignToGrid(Math.min(this.#audioDueMs, this.#isBursting ? nowMs + 1 : this.#videoDueMs));
   }
 
   #admit(lateMs: number): boolean {
@@ -136,20 +146,23 @@ export class MediaPublisher implements FeedbackListener {
     return isNegotiated && ((this.#init.preferences.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
   }
 
-  #capture(dueMs: number): void {
+  /** Returns when the next frame of any layer is due, or NEVER if all are paused. */
+  #capture(dueMs: number): number {
     const { unwantedLayers } = this.#init.preferences;
     if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimator?.probe();
     this.#unwantedLayers = unwantedLayers;
     const totalBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
     let usedBps = 0;
+    let nextMs = NEVER;
     for (let index = 0; index < this.#encodings.length; index++) {
       const wantedBps = this.#targetBps(index);
       const remainingBps = totalBps - usedBps;
       const rateBps = usedBps > 0 && remainingBps < wantedBps * LAYER_FRACTION_MIN ? 0 : Math.min(wantedBps, remainingBps);
-      this.#encodings[index]?.capture(dueMs, rateBps);
+      nextMs = Math.min(nextMs, (this.#encodings[index] as VideoEncoding).capture(dueMs, rateBps));
       usedBps += rateBps;
     }
     this.#isBursting = true;
+    return nextMs;
   }
 
   endInterval(): void {

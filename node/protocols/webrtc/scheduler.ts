@@ -7,7 +7,7 @@ import { SKIP_MS, SKIPPED_MEDIA_TAINT } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
 
 /** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
-const GRID_MS = 5;
+export const GRID_MS = 5;
 const HORIZON_MS = 50;
 
 export const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;

@@ -3,8 +3,9 @@
 
 import type { Rng } from '../../base/rng.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
-import type { FrameHeight, RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
+import type { FrameLoop, PacketizedClip } from './clip-player.ts';
 import type { TrackExpectations } from './expectations.ts';
 import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
@@ -19,10 +20,19 @@ export interface AudioProfile {
   readonly rateBps: number;
   /** With DTX, a silent participant sends only one Opus packet every 400 ms. */
   readonly hasDtx: boolean;
+  /** The packets of a file in the only codec, which are sent in place of the tone. */
+  readonly loop?: FrameLoop | undefined;
+  /** Of a file. Default: 50. */
+  readonly packetsPerSecond?: number;
 }
 
 export interface VideoLayer {
-  readonly height: FrameHeight;
+  /** A `FrameHeight`, unless the layer is a file. */
+  readonly height: number;
+  /** Of a file. The still image is 16:9 and has the profile's frame rate. */
+  readonly width?: number;
+  readonly framesPerSecond?: number;
+  readonly clip?: PacketizedClip | undefined;
   /** Payload bitrate, if the link allows it. */
   readonly rateBps: number;
 }
@@ -33,6 +43,8 @@ export interface VideoProfile {
   /** Smallest first. Several layers are sent as simulcast, with the RIDs q, h and f. */
   readonly layers: readonly VideoLayer[];
   readonly framesPerSecond: number;
+  /** Of H.264 files (RFC 6184, 8.1). */
+  readonly profileLevelId?: string | undefined;
   readonly isLayered: boolean;
   /** If null, keyframes are sent only at the start and on request, as in browsers. */
   readonly keyEveryMs: number | null;

@@ -43,10 +43,10 @@ export function addTrackRequestsOf(
   }
   if (video !== null) {
     const cid = idOf('video');
-    const layers = video.layers.map(({ height, rateBps }, index) => ({
+    const layers = video.layers.map(({ height, width = (height * 16) / 9, rateBps }, index) => ({
       quality: video.layers.length === 1 ? VideoQuality.HIGH : index,
       height,
-      width: (height * 16) / 9,
+      width,
       bitrate: Math.round(rateBps),
     }));
     const { width, height } = layers.reduce((_, layer) => layer);
