@@ -2,30 +2,21 @@
 // scene imitates a handheld camera: a textured background that sways, two moving subjects, and sensor noise. Every
 // motion has the period of the clip, so the loop has no visible cut. One version of ffmpeg always gives the same bytes.
 
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { out } from '../node/adapters/terminal.ts';
 import { entryPaths } from '../node/app/entry-paths.ts';
 import { BUILTIN_HEIGHTS, builtinFileName } from '../node/protocols/media/clip/builtin.ts';
-import { CLIP_VIDEO_CODECS, type ClipVideoCodec } from '../node/protocols/media/clip/types.ts';
+import { CLIP_VIDEO_CODECS } from '../node/protocols/media/clip/types.ts';
+import { encodeVideo, FRAMES_PER_SECOND, ffmpeg } from './clip-encoder.ts';
 
-const FRAMES_PER_SECOND = 30;
 /** All files together must stay below 1.5 MB, because they are in the npm archive. */
 const FRAME_COUNT = 48;
-const KEY_INTERVAL_FRAMES = 24;
 /** The rates of the WebRTC profiles. */
 const RATES_BPS = { 180: 150_000, 360: 500_000, 720: 1_400_000 } as const;
-
-const LIBVPX = '-deadline good -lag-in-frames 0 -auto-alt-ref 0 -error-resilient 1 -qmax 63';
-/** Like a browser's encoders, these look at no later frame, and the newer codecs get a lower bit rate. */
-const ENCODERS: Readonly<Record<ClipVideoCodec, { readonly flags: string; readonly rateFactor: number }>> = {
-  H264: { flags: '-c:v libx264 -profile:v baseline -tune zerolatency -refs 1 -sc_threshold 0', rateFactor: 1 },
-  VP8: { flags: `-c:v libvpx -cpu-used 2 ${LIBVPX}`, rateFactor: 1 },
-  VP9: { flags: `-c:v libvpx-vp9 -cpu-used 4 ${LIBVPX}`, rateFactor: 0.7 },
-  AV1: { flags: '-c:v libaom-av1 -usage realtime -cpu-used 7 -lag-in-frames 0', rateFactor: 0.7 },
-};
+/** The newer codecs need fewer bits for the same picture. */
+const RATE_FACTORS = { H264: 1, VP8: 1, VP9: 0.7, AV1: 0.7 } as const;
 
 const SPEECH = 'Good morning. Can you all hear me? Let us look at the numbers for this week, and then plan the next release.';
 
@@ -64,12 +55,6 @@ function scene(): string {
   ].join(';');
 }
 
-function ffmpeg(input: readonly string[], flags: string, path: string): void {
-  const reproducible = ['-threads', '1', '-fflags', '+bitexact', '-flags', '+bitexact'];
-  execFileSync('ffmpeg', ['-v', 'error', '-y', ...input, ...flags.split(' '), ...reproducible, path], { stdio: 'inherit' });
-  out(`${path}  ${statSync(path).size} bytes`);
-}
-
 const folder = process.argv[2] ?? entryPaths().clips;
 const workFolder = mkdtempSync(join(tmpdir(), 'quilt-clips-'));
 try {
@@ -77,14 +62,13 @@ try {
   ffmpeg(['-filter_complex_threads', '1', '-filter_complex', scene()], `-frames:v ${FRAME_COUNT} -r ${FRAMES_PER_SECOND}`, scenePath);
   for (const codec of CLIP_VIDEO_CODECS) {
     for (const height of BUILTIN_HEIGHTS) {
-      const rateBps = Math.round(RATES_BPS[height] * ENCODERS[codec].rateFactor);
-      const rate = `-b:v ${rateBps} -minrate ${rateBps} -maxrate ${rateBps} -bufsize ${rateBps / 2}`;
-      const flags = `-vf scale=-2:${height} ${ENCODERS[codec].flags} ${rate} -g ${KEY_INTERVAL_FRAMES} -keyint_min ${KEY_INTERVAL_FRAMES}`;
-      ffmpeg(['-i', scenePath], flags, join(folder, builtinFileName(codec, height)));
+      const rateBps = RATES_BPS[height] * RATE_FACTORS[codec];
+      encodeVideo(['-i', scenePath], { codec, height, rateBps }, join(folder, builtinFileName(codec, height)));
     }
   }
   const speech = ['-f', 'lavfi', '-i', `flite=voice=slt:text='${SPEECH}'`];
   ffmpeg(speech, '-ar 48000 -c:a libopus -application voip -b:a 32k', join(folder, builtinFileName('opus')));
+  out(`wrote the built-in clip to ${folder}`);
 } finally {
   rmSync(workFolder, { recursive: true });
 }

@@ -1,7 +1,7 @@
 // Media files from ffmpeg become clips with the same pictures and timing, and every refusal names its cause and a command
 // whose output is accepted. Each case starts several processes, so `npm test` runs one of each kind.
 
-import { readdirSync, statSync, truncateSync } from 'node:fs';
+import { globSync, readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
@@ -92,15 +92,28 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
   });
 
   describe.skipIf(long.isMissing)(long.title('of a rarer kind'), () => {
-    it.each([
-      ['hidden-vp8.webm', '-c:v libvpx', true],
-      ['superframes.webm', '-c:v libvpx-vp9', false],
-      ['hidden-vp9.ivf', '-c:v libvpx-vp9 -bsf:v vp9_superframe_split', false],
-      ['hidden-av1.webm', '-c:v libaom-av1 -cpu-used 6', false],
-    ])('%s keeps its hidden frames', (file, encoder, hasExtraFrames) => {
+    function withHiddenFrames(file: string, encoder: string): string {
       const flags = `-f lavfi -i testsrc2=s=160x96:r=30:d=2 ${encoder} -b:v 100k -auto-alt-ref 1 -lag-in-frames 16`;
       make(file, `${flags} -pass 1`);
-      const clip = load(make(file, `${flags} -pass 2`));
+      return make(file, `${flags} -pass 2`);
+    }
+
+    it('keeps VP9 superframes, and joins a hidden frame that is stored alone to the next', () => {
+      const file = withHiddenFrames('superframes.webm', '-c:v libvpx-vp9');
+      make('part-%03d.vp9', `-i ${file} -c copy -bsf:v vp9_superframe_split,setts=ts=N -f image2`);
+      const parts = globSync('part-*.vp9', { cwd: folder }).sort().map(read);
+      expect(parts.length).toBeGreaterThan(60);
+      for (const clip of [load(file), load(write('split.ivf', videoFileOf('VP9', parts)))]) {
+        expect(clip.frameCount).toBe(60);
+        expect(picturesOf(clip)).toEqual(picturesIn(file));
+      }
+    });
+
+    it.each([
+      ['hidden-vp8.webm', '-c:v libvpx', true],
+      ['hidden-av1.webm', '-c:v libaom-av1 -cpu-used 6', false],
+    ])('%s keeps its hidden frames', (file, encoder, hasExtraFrames) => {
+      const clip = load(withHiddenFrames(file, encoder));
       expect(clip.frameCount > 60).toBe(hasExtraFrames);
       expect(new Set(clip.frames.map(({ ticks }) => ticks)).size).toBe(clip.frameCount);
       expect(picturesOf(clip)).toEqual(picturesIn(file));
@@ -144,8 +157,8 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('a refused file'), () => {
       ['theora.ogg', `${PICTURE} -c:v libtheora`, 'has Theora video'],
       ['odd-444.mp4', `${PICTURE} -s 101x61 -c:v libx264 -bf 0 -pix_fmt yuv444p`, 'is not 8-bit 4:2:0'],
       ['10-bit.mp4', `${PICTURE} -c:v libx264 -bf 0 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['10-bit.webm', `${PICTURE} -c:v libvpx-vp9 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['10-bit.ivf', `${PICTURE} ${AV1} -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+      ['10-bit-vp9.webm', `${PICTURE} -c:v libvpx-vp9 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+      ['10-bit-av1.ivf', `${PICTURE} ${AV1} -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
       ['10-bit-svt.ivf', `${PICTURE} -s 128x64 -c:v libsvtav1 -preset 12 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
       ['interlaced.mp4', `${PICTURE} -c:v libx264 -bf 0 -flags +ildct`, 'is interlaced'],
       ['no-key.h264', `${PICTURE} ${BASELINE} -intra-refresh 1 -bsf:v filter_units=remove_types=5`, 'has no key frame'],
@@ -172,9 +185,9 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('a refused file'), () => {
   it.each(
     casesOf<[string, string, Partial<ClipRequest>?]>(1, [
       ['cut.webm', `${PICTURE} -c:v libvpx`],
-      ['cut.mp4', `${PICTURE} ${BASELINE} -movflags faststart`],
+      ['cut-samples.mp4', `${PICTURE} ${BASELINE} -movflags faststart`],
       ['cut-fragments.mp4', `${PICTURE} ${BASELINE} -movflags frag_keyframe+empty_moov`],
-      ['cut.ivf', `${PICTURE} -c:v libvpx`],
+      ['cut-frame.ivf', `${PICTURE} -c:v libvpx`],
       ['cut.ogg', `${TONE} -c:a libopus -page_duration 100000`, AUDIO],
     ]),
   )('%s is truncated, and the suggested conversion saves the rest', (file, flags, request) => {

@@ -8,7 +8,8 @@ import type { ClipCodec } from './types.ts';
 const VIDEO = '-an -vf scale=-2:min(720\\,trunc(ih/2)*2) -r 30 -g 60 -pix_fmt yuv420p -b:v 1M';
 
 const CONVERSIONS: Readonly<Record<ClipCodec, { readonly flags: string; readonly extension: string }>> = {
-  H264: { flags: `${VIDEO} -c:v libx264 -profile:v baseline`, extension: 'mp4' },
+  // A peer with packetization mode 0 needs every slice in one packet.
+  H264: { flags: `${VIDEO} -c:v libx264 -profile:v baseline -x264-params slice-max-size=1100`, extension: 'mp4' },
   VP8: { flags: `${VIDEO} -c:v libvpx -auto-alt-ref 0`, extension: 'webm' },
   VP9: { flags: `${VIDEO} -c:v libvpx-vp9 -deadline realtime -cpu-used 6`, extension: 'webm' },
   AV1: { flags: `${VIDEO} -c:v libaom-av1 -usage realtime -cpu-used 8`, extension: 'webm' },

@@ -6,55 +6,23 @@ import { describe, expect, it } from 'vitest';
 import { writeDependencies } from '../../../../../../node/protocols/media/codec/video/dependencies.ts';
 import type { RtcVideoCodec, VideoFrameInfo } from '../../../../../../node/protocols/media/codec/video/types.ts';
 import { SendStamps } from '../../../../../../node/protocols/media/send-stamp.ts';
+import { stillFrameOf } from '../../../../../../tools/bench/shared/still-frames.ts';
+import { videoFileOf } from '../../../../../../tools/bench/shared/video-file.ts';
 import { needs } from '../../../../../support/prerequisites.ts';
 import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../../../../../support/webrtc/video-frames.ts';
 
-const START_CODE = Buffer.of(0, 0, 0, 1);
+const DECODERS: Record<RtcVideoCodec, string> = { VP8: 'libvpx', VP9: 'libvpx-vp9', H264: 'h264', AV1: 'libdav1d' };
 
-function annexB(payload: Buffer): Buffer[] {
-  const [first = 0, second = 0] = payload;
-  if ((first & 0x1f) === 28)
-    return [...(second & 0x80 ? [START_CODE, Buffer.of((first & 0x60) | (second & 0x1f))] : []), payload.subarray(2)];
-  if ((first & 0x1f) !== 24) return [START_CODE, payload];
-  const parts = [];
-  for (let offset = 1; offset < payload.length; offset += 2 + payload.readUInt16BE(offset))
-    parts.push(START_CODE, payload.subarray(offset + 2, offset + 2 + payload.readUInt16BE(offset)));
-  return parts;
-}
-
-function temporalUnit(payloads: Buffer[]): Buffer[] {
-  const joined = Buffer.concat(payloads.map((payload) => payload.subarray(1)));
-  const units = payloads[0]![0]! & 0x20 ? [joined.subarray(1, 1 + joined[0]!), joined.subarray(1 + joined[0]!)] : [joined];
-  return [Buffer.of(0x10), ...units].flatMap((unit) => [
-    Buffer.of(unit[0]! | 2, 0x80 | (unit.length - 1), (unit.length - 1) >> 7),
-    unit.subarray(1),
-  ]);
-}
-
-const readers: Record<RtcVideoCodec, { tag: string; decoder: string; frameOf: (payloads: Buffer[]) => Buffer[] }> = {
-  VP8: { tag: 'VP80', decoder: 'libvpx', frameOf: (payloads) => payloads.map((payload) => payload.subarray(6)) },
-  VP9: {
-    tag: 'VP90',
-    decoder: 'libvpx-vp9',
-    frameOf: (payloads) => payloads.map((payload) => payload.subarray(payload[0]! & 2 ? 11 + 2 * payload[10]! : 5)),
-  },
-  H264: { tag: 'H264', decoder: 'h264', frameOf: (payloads) => payloads.flatMap(annexB) },
-  AV1: { tag: 'AV01', decoder: 'libdav1d', frameOf: temporalUnit },
-};
-
-function ivfOf(codec: RtcVideoCodec, frameInfos: readonly VideoFrameInfo[]): Buffer {
-  const header = Buffer.alloc(32);
-  header.write(`DKIF\0\0\x20\0${readers[codec].tag}\x40\x01\xb4\0\x1e\0\0\0\x01`, 'latin1');
-  const frames = frameInfos.flatMap((picture, number) => {
+function fileOf(codec: RtcVideoCodec, frameInfos: readonly VideoFrameInfo[]): Buffer {
+  const frames = frameInfos.map((picture, number) => {
     const payloads = payloadsOf(codec, { ...picture, number });
     const last = payloads.at(-1)!;
     // A WebRTC publisher puts its send time into the filler of some frames.
     const hasRoom = ['VP8', 'H264'].includes(codec) && picture.sinceKey > 0 && picture.bytes >= 900;
     if (hasRoom && number % 2 === 0) new SendStamps('run', 0).write(last, last.length, 12_345 * number);
-    const frame = Buffer.concat(readers[codec].frameOf(payloads));
-    return [Buffer.from(Uint32Array.of(frame.length, number, 0).buffer), frame];
+    return stillFrameOf(codec, payloads);
   });
-  return Buffer.concat([header, ...frames]);
+  return videoFileOf(codec, frames);
 }
 
 const ffmpeg = needs('ffmpeg');
@@ -75,9 +43,9 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
   it.each(CODECS)(
     '%s to gray at every size, with and without padding and send times, and with three, two and one temporal layers',
     (codec) => {
-      const inputFlags = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
+      const inputFlags = `-v warning -err_detect explode -threads 1 -c:v ${DECODERS[codec]} -i -`;
       const outputFlags = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
-      const { stdout, stderr } = spawnSync('ffmpeg', `${inputFlags} ${outputFlags}`.split(' '), { input: ivfOf(codec, frameInfos) });
+      const { stdout, stderr } = spawnSync('ffmpeg', `${inputFlags} ${outputFlags}`.split(' '), { input: fileOf(codec, frameInfos) });
       expect(String(stderr)).toBe('');
       expect(stdout.length).toBe(6 * frameInfos.length);
       expect([...stdout].filter((value) => Math.abs(value - 128) > 2)).toEqual([]);
