@@ -85,3 +85,6 @@ export function mergeData(left: SeriesData, right: SeriesData): SeriesData | nul
       return unreachable(left);
   }
 }
+
+/** The tag of WebRTC series that names the transport. Connections that use UDP without `ice.transport` have none. */
+export const ICE_TRANSPORT_TAG = 'ice_transport';

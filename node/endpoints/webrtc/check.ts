@@ -5,9 +5,12 @@ import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
+import { isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { publishedFileProblems } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
+import { transportSharesOf } from './transports.ts';
 
 export function checkWebrtcOptions(options: WebrtcOptions, environment: ValidationEnvironment): Problem[] {
   const { signaling, signalingOptions } = webrtcBehaviorOf(options);
@@ -57,6 +60,15 @@ function capabilityProblems(options: WebrtcOptions): Problem[] {
   if (ice.trickle && !capabilities.hasTrickle) addProblem('ice.trickle', `${title} does not support trickle ICE`);
   if (ice.relayOnly && !capabilities.advertisesRelays && ice.servers.every(({ url }) => url.startsWith('stun:')))
     addProblem('ice.relayOnly', 'no TURN relay is configured', 'add a TURN server under ice.servers');
+  for (const { transport } of transportSharesOf(ice.transport)) {
+    const isAdvertised = ice.servers.length === 0 && capabilities.advertisesRelays;
+    if (!isRelayTransport(transport)) {
+      if (ice.relayOnly) addProblem('ice.transport', `${transport} uses no relay, but ice.relayOnly is set`, 'remove ice.relayOnly');
+    } else if (!isAdvertised && !ice.servers.some(({ url }) => servesTransport(url, transport))) {
+      const url = transport === 'turn-tls' ? 'turns:HOST:5349' : `turn:HOST:3478?transport=${transport.slice('turn-'.length)}`;
+      addProblem('ice.transport', `no ICE server provides ${transport}`, `add a server with a URL such as ${url} under ice.servers`);
+    }
+  }
   if (turns !== undefined && sends.audio === null) addProblem('turns', 'turns requires the endpoint to publish audio');
   return problems;
 }

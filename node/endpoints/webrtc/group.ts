@@ -13,7 +13,9 @@ import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
+import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
+import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { openPeers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, Peers, PublishProfile } from '../../protocols/webrtc/types.ts';
 import { createVisitSeries } from './metrics.ts';
@@ -22,6 +24,7 @@ import { loadPublishProfile } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 import type { SignalingClientGroup } from './signaling-client.ts';
 import { webrtcTargetsOf } from './targets.ts';
+import { transportAssigner, transportSharesOf } from './transports.ts';
 import type { SignalingSessionFactory } from './types.ts';
 
 export interface WebrtcGroup extends SignalingClientGroup {
@@ -31,7 +34,8 @@ export interface WebrtcGroup extends SignalingClientGroup {
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
   readonly peers: Peers;
-  readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template>>[];
+  readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template> & Pick<IceServer, 'serverName'>>[];
+  readonly transportOf: (endpointIndex: number) => IceTransport | undefined;
   readonly createSession: SignalingSessionFactory;
   readonly before: readonly RequestStep[];
   readonly after: readonly RequestStep[];
@@ -76,7 +80,8 @@ export async function prepareWebrtcGroup(
     // A script can send messages of its own.
     data: data === undefined ? 'none' : data.rate === 0 && !isClient(context) ? 'listens' : 'sends',
     isTrickling: ice.trickle,
-    lacksRelay: ice.relayOnly && ice.servers.length === 0,
+    lacksRelay:
+      (ice.relayOnly || transportSharesOf(ice.transport).some(({ transport }) => isRelayTransport(transport))) && ice.servers.length === 0,
     wallNowMs,
     compileCall: compileWithDefaults,
   });
@@ -113,11 +118,13 @@ export async function prepareWebrtcGroup(
       metrics: null,
       trace,
     }),
-    iceServers: ice.servers.map(({ url, username = '', credential = '' }) => ({
+    iceServers: ice.servers.map(({ url, username = '', credential = '', serverName }) => ({
       url: compileTemplate(url),
       username: compileTemplate(username),
       credential: compileTemplate(credential),
+      serverName,
     })),
+    transportOf: transportAssigner(ice.transport),
     hasAnyJoined: false,
   };
 }

@@ -5,23 +5,28 @@
 import type { EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { ClientFactory } from '../../protocols/clients/types.ts';
+import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
+import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { VisitControls } from './controls.ts';
 import { prepareWebrtcGroup } from './group.ts';
-import { visitMetrics } from './metrics.ts';
+import { visitMetrics, withTransportTag } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { WebrtcParticipant } from './participant.ts';
 import { publishedFileWarnings, resolvePublishedFiles } from './publish-files.ts';
 import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
 import { webrtcTargetsOf } from './targets.ts';
+import { transportSharesOf, transportTagValues } from './transports.ts';
 
 /** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
 const MILLICORES_PER_PACKET = 0.016;
 const MILLICORES_IDLE = 0.1;
 /** A connection with data channels runs on node-datachannel, which costs more. */
 const CHANNELS_FACTOR = 4;
+/** The cost of a packet relative to UDP. */
+const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 3 };
 /** RTCP feedback for received media. */
 const FEEDBACK_BPS = 10_000;
 
@@ -31,7 +36,11 @@ function costMillicores(options: WebrtcOptions): number {
   const sent = (packetsSentPerS(sends) + messagesPerS) * (options.data === undefined ? 1 : CHANNELS_FACTOR);
   const received =
     packetsReceivedPerS(sends, subscription) * (options.data !== undefined || capabilities.needsChannels ? CHANNELS_FACTOR : 1);
-  return MILLICORES_IDLE + MILLICORES_PER_PACKET * (sent + received);
+  const factor = transportSharesOf(options.ice.transport).reduce(
+    (sum, { transport, share }) => sum + share * (TRANSPORT_FACTORS[transport] - 1),
+    1,
+  );
+  return MILLICORES_IDLE + MILLICORES_PER_PACKET * (sent + received) * factor;
 }
 
 const uplinkBps = (options: WebrtcOptions): number =>
@@ -70,7 +79,8 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   check: checkWebrtcOptions,
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
-  metrics: [...peerMetrics, ...visitMetrics],
+  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics],
+  tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,
   uplinkBps,

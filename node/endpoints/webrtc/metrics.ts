@@ -1,7 +1,16 @@
 // Metrics for WebRTC signaling, visits, speaker turns and data messages. The peer connection metrics are declared with
 // the WebRTC stack.
 
+import { ICE_TRANSPORTS } from '../../protocols/webrtc/link/candidate.ts';
+import { seriesByTransport } from '../../protocols/webrtc/series.ts';
+import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+
+export const withTransportTag = (metric: MetricDeclaration): MetricDeclaration => ({
+  ...metric,
+  tags: [...(metric.tags ?? []), ICE_TRANSPORT_TAG],
+  tagValues: { ...metric.tagValues, [ICE_TRANSPORT_TAG]: ICE_TRANSPORTS },
+});
 
 export const visitMetrics: readonly MetricDeclaration[] = [
   {
@@ -19,8 +28,8 @@ export const visitMetrics: readonly MetricDeclaration[] = [
     help: 'rate of those requests that were rejected or got no response',
     tags: ['name'],
   },
-  { name: 'webrtc_join_failed', kind: 'rate', unit: 'percent', help: 'rate of join attempts that failed' },
-  { name: 'webrtc_dropped', kind: 'rate', unit: 'percent', help: 'rate of joined participants that were disconnected' },
+  withTransportTag({ name: 'webrtc_join_failed', kind: 'rate', unit: 'percent', help: 'rate of join attempts that failed' }),
+  withTransportTag({ name: 'webrtc_dropped', kind: 'rate', unit: 'percent', help: 'rate of joined participants that were disconnected' }),
   { name: 'webrtc_connections', kind: 'counter', unit: 'count', help: 'peer connections started' },
   {
     name: 'webrtc_fallback',
@@ -57,8 +66,10 @@ export const createVisitSeries = (recorder: Recorder, fallback: string | null) =
     if (durationMs !== null) recorder.trend('webrtc_req_duration', { name }).record(durationMs);
     recorder.rate('webrtc_req_failed', { name }).add(hasFailed);
   },
-  joinFailed: recorder.rate('webrtc_join_failed'),
-  dropped: recorder.rate('webrtc_dropped'),
+  outcomesOf: seriesByTransport(recorder, (tagged) => ({
+    joinFailed: tagged.rate('webrtc_join_failed'),
+    dropped: tagged.rate('webrtc_dropped'),
+  })).of,
   connections: recorder.counter('webrtc_connections'),
   fallback: fallback === null ? null : recorder.counter('webrtc_fallback', { reason: fallback }),
   speakerSwitch: recorder.trend('webrtc_speaker_switch'),

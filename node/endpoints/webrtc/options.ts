@@ -19,6 +19,7 @@ import {
   subscriptionOf,
 } from './publish-subscribe.ts';
 import { periodSchema } from './schemas.ts';
+import { transportSchema } from './transports.ts';
 import type { SignalingCapabilities, SignalingProtocol } from './types.ts';
 
 const signalingProtocols = (await scan('signalling')).map(({ file, module }) => {
@@ -40,6 +41,7 @@ const iceServerSchema = z
       ),
     username: z.string().optional(),
     credential: z.string().optional(),
+    serverName: z.string().min(1).optional().describe('For turns: the name to send (SNI) and verify, instead of the host in the URL.'),
   })
   .refine(({ url, username, credential }) => !url.startsWith('turn') || (username !== undefined && credential !== undefined), {
     message: 'a TURN server needs username and credential',
@@ -74,6 +76,7 @@ const commonSchema = z.strictObject({
     .strictObject({
       servers: z.array(iceServerSchema).max(4).default([]).describe('STUN and TURN servers. Values may contain ${...}.'),
       relayOnly: z.boolean().default(false),
+      transport: transportSchema.optional(),
       ports: z.enum(['shared', 'own']).default('shared').describe('own: use a separate UDP port for each connection.'),
       trickle: z.boolean().default(false).describe('Send local candidates after the description (trickle ICE).'),
       restartEvery: periodSchema.optional(),

@@ -11,6 +11,8 @@ import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
+import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
+import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
@@ -70,6 +72,10 @@ export class Visit implements SignalingHost {
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'active' | 'leaving' | 'ended' = 'active';
   #closePeersTimer: TimerEntry | null = null;
+  /** The only transport that the participant may use, if it is restricted. */
+  readonly #transport: IceTransport | undefined;
+  /** The transport under which the visit's outcome is counted. */
+  #transportTag: IceTransport | undefined;
   #hasJoined = false;
   #hasMedia = false;
   /** When the server first promised media. */
@@ -87,6 +93,8 @@ export class Visit implements SignalingHost {
     this.#dataExpectedSinceMs = init.dueMs;
     this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
     this.rng = context.rng;
+    this.#transport = group.transportOf(context.endpointIndex);
+    this.#transportTag = this.#transport;
     this.kept = init.kept;
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
     const visitContext = { name: this.name, client: this.client, context, clock, series };
@@ -169,6 +177,8 @@ export class Visit implements SignalingHost {
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
       iceServers: this.#iceServers(peerOptions.iceServers ?? []),
       isRelayOnly: options.ice.relayOnly,
+      transport: this.#transport,
+      tls: this.#group.link,
       ports: options.ice.ports,
       channels,
       timeoutMs,
@@ -176,7 +186,8 @@ export class Visit implements SignalingHost {
       expectsReports: options.expectReports,
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
       ...(onCandidate && { onCandidate }),
-      onConnected: () => {
+      onConnected: (transport) => {
+        if (!this.#hasJoined) this.#transportTag = transport;
         if (!isSending) return;
         const microphone = this.#init.controls?.microphoneOf(peer) ?? peer;
         this.turns?.begin(microphone);
@@ -220,11 +231,15 @@ export class Visit implements SignalingHost {
   #iceServers(advertised: readonly IceServer[]): IceServer[] {
     const { iceServers } = this.#group;
     const { client } = this;
-    if (iceServers.length === 0) return advertised.filter(({ url }) => client.isTarget(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
-    return iceServers.map(({ url, username, credential }) => ({
+    if (iceServers.length === 0)
+      return advertised
+        .filter(({ url }) => servesTransport(url, this.#transport) && client.isTarget(iceTargetOf(url)))
+        .slice(0, ICE_SERVERS_MAX);
+    return iceServers.map(({ url, username, credential, serverName }) => ({
       url: client.render(url),
       username: client.render(username),
       credential: client.render(credential),
+      serverName,
     }));
   }
 
@@ -233,7 +248,7 @@ export class Visit implements SignalingHost {
     if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
     this.#group.hasAnyJoined = true;
-    series.joinFailed.add(false);
+    series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
     this.#init.context.session?.('up');
     const { expectations } = this.#init;
@@ -333,7 +348,7 @@ export class Visit implements SignalingHost {
   #end(latest: VisitFailure | null): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
-    const { series } = this.#group;
+    const series = this.#group.series.outcomesOf(this.#transportTag);
     const failure = this.#failure ?? latest;
     this.client.close();
     this.#closePeers();

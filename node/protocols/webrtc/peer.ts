@@ -6,6 +6,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
+import type { IceTransport } from './link/candidate.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
 import { MediaSession } from './media-session.ts';
 import { answerSections, type LocalParty, type NegotiatedMedia, negotiateMedia, offerSections } from './negotiation.ts';
@@ -23,7 +24,7 @@ export interface PeerComponents {
   readonly clock: Clock;
   readonly links: WebrtcLinks;
   readonly schedule: PeerScheduler;
-  readonly series: PeerSeries;
+  readonly seriesOf: (transport: IceTransport | undefined) => PeerSeries;
   readonly admitTarget: (hostPort: string) => void;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
   readonly onClosed: (peer: Peer) => void;
@@ -38,6 +39,8 @@ export class PeerConnection implements Peer, LinkListener {
   readonly #party: LocalParty;
   readonly #preferences: PublishPreferences = { isTalking: true, unwantedLayers: 0 };
   readonly #publishers = new Map<string, string | null>();
+  /** The transport that the connection's series are tagged with: the required one, or else that of its first path. */
+  #transport: IceTransport | undefined;
   #link: WebrtcLink | null = null;
   #session: MediaSession | null = null;
   /** Serializes the creation of descriptions. */
@@ -61,6 +64,7 @@ export class PeerConnection implements Peer, LinkListener {
   constructor(init: PeerInit, components: PeerComponents) {
     this.#init = init;
     this.#components = components;
+    this.#transport = init.transport;
     const name = init.name.replace(/[^\w-]/g, '-').slice(-58);
     this.#party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
   }
@@ -149,6 +153,10 @@ export class PeerConnection implements Peer, LinkListener {
     this.#components.onClosed(this);
   }
 
+  get #series(): PeerSeries {
+    return this.#components.seriesOf(this.#transport);
+  }
+
   #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
     const text = this.#descriptionQueue.then(() => (this.#isClosed ? null : describe()));
     // The result is dropped, because it would otherwise be retained for the lifetime of the connection.
@@ -157,7 +165,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   async #open(offered: LinkParameters | null): Promise<WebrtcLink | null> {
-    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs, impairedLink } = this.#init;
+    const { toward, iceServers, isRelayOnly, transport, tls, ports, channels, timeoutMs, impairedLink } = this.#init;
     const { links, admitTarget } = this.#components;
     try {
       const link = await links.open({
@@ -165,6 +173,8 @@ export class PeerConnection implements Peer, LinkListener {
         toward,
         iceServers,
         isRelayOnly,
+        transport,
+        tls,
         ports,
         channels,
         timeoutMs,
@@ -256,7 +266,7 @@ export class PeerConnection implements Peer, LinkListener {
   #markSignaled(): number {
     if (this.#signaledMs !== null) return this.#signaledMs;
     this.#signaledMs = this.#components.clock.nowMs();
-    if (!this.#isClosed) this.#components.series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
+    if (!this.#isClosed) this.#series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
     return this.#signaledMs;
   }
 
@@ -267,16 +277,19 @@ export class PeerConnection implements Peer, LinkListener {
     if (line === null) this.#onGathered?.();
   }
 
-  reached(atMs: number, kind: string): void {
-    const { series } = this.#components;
-    this.#components.trace?.(stateEvent(`ICE connected through a ${kind} candidate`));
+  reached(atMs: number, kind: string, transport: IceTransport): void {
+    const tag = this.#init.transport ?? (transport === 'udp' ? undefined : transport);
+    if (this.#iceConnectedMs === null) this.#transport = tag;
+    const series = this.#components.seriesOf(tag);
+    this.#components.trace?.(stateEvent(`ICE connected through a ${kind} candidate${transport === 'udp' ? '' : ` over ${transport}`}`));
     series.countPath(kind);
     if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
     this.#iceConnectedMs ??= atMs;
   }
 
   secured(atMs: number): void {
-    const { clock, links, schedule, series, onPair } = this.#components;
+    const { clock, links, schedule, onPair } = this.#components;
+    const series = this.#series;
     const peer = this.#init;
     const link = this.#link;
     if (link === null || this.#negotiated === null) return;
@@ -300,7 +313,7 @@ export class PeerConnection implements Peer, LinkListener {
       atMs,
     );
     this.#session.setNegotiated(this.#negotiated, this.#hasReducedRtcp, atMs);
-    peer.onConnected();
+    peer.onConnected(this.#transport);
   }
 
   rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
@@ -312,7 +325,11 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   rejected(kind: string): void {
-    this.#components.series.reject(kind);
+    this.#series.reject(kind);
+  }
+
+  unsent(): void {
+    this.#series.countUnsent();
   }
 
   channel(channel: DataChannel): void {

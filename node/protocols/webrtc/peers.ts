@@ -8,7 +8,7 @@ import { createUdpNetwork } from '../media/udp/network.ts';
 import { createLinks } from './link/links.ts';
 import { type PeerComponents, PeerConnection } from './peer.ts';
 import { PeerScheduler } from './scheduler.ts';
-import { createPeerSeries } from './series.ts';
+import { createPeerSeries, seriesByTransport } from './series.ts';
 import type { PairQuality, Peer, Peers } from './types.ts';
 
 export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget' | 'trace'> {
@@ -51,9 +51,21 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
   sharedByClock.set(clock, shared);
   shared.users++;
   const { links, schedule } = shared;
-  const series = createPeerSeries(recorder);
+  const { all, of: seriesOf } = seriesByTransport(recorder, createPeerSeries);
+  const flushSeries = (): void => {
+    for (const series of all.values()) series.flush();
+  };
   const peers = new Set<Peer>();
-  const components: PeerComponents = { clock, links, schedule, series, admitTarget, onPair, trace, onClosed: (peer) => peers.delete(peer) };
+  const components: PeerComponents = {
+    clock,
+    links,
+    schedule,
+    seriesOf,
+    admitTarget,
+    onPair,
+    trace,
+    onClosed: (peer) => peers.delete(peer),
+  };
   return {
     fallback: links.fallback,
     open(init) {
@@ -62,12 +74,12 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
       return peer;
     },
     flush() {
-      series.flush();
+      flushSeries();
       shared.reportHealth(health);
     },
     close() {
       for (const peer of peers) peer.close();
-      series.flush();
+      flushSeries();
       if (--shared.users > 0) return;
       sharedByClock.delete(clock);
       shared.close();

@@ -1,6 +1,8 @@
 // Resolves the series of metrics.ts once per group. Per-packet counts accumulate in plain numbers until `flush`.
 
+import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import type { IceTransport } from './link/candidate.ts';
 import type { RtcMediaKind } from './types.ts';
 
 const COUNTER_NAMES = ['packets_sent', 'bytes_sent', 'packets_received', 'bytes_received'] as const;
@@ -24,6 +26,7 @@ export function createPeerSeries(recorder: Recorder) {
   const kinds = { audio: createKindSeries(recorder, 'audio'), video: createKindSeries(recorder, 'video') };
   const bySide = (metric: string) => ({ us: recorder.counter(metric, { by: 'us' }), peer: recorder.counter(metric, { by: 'peer' }) });
   const rejected = new Map<string, number>();
+  let unsent = 0;
   return {
     ...kinds,
     joinMs: recorder.trend('webrtc_join'),
@@ -40,6 +43,7 @@ export function createPeerSeries(recorder: Recorder) {
     sendLatenessMs: recorder.trend('webrtc_send_lateness'),
     nacks: bySide('webrtc_nacks'),
     keyRequests: bySide('webrtc_key_requests'),
+    countUnsent: (): void => void unsent++,
     countPath: (kind: string): void => recorder.counter('webrtc_paths', { kind }).add(1),
     reject: (kind: string): void => void rejected.set(kind, (rejected.get(kind) ?? 0) + 1),
     flush(): void {
@@ -50,12 +54,33 @@ export function createPeerSeries(recorder: Recorder) {
         }
       for (const [kind, count] of rejected) recorder.counter('webrtc_rejected', { kind }).add(count);
       rejected.clear();
+      if (unsent > 0) recorder.counter('webrtc_packets_unsent').add(unsent);
+      unsent = 0;
     },
   };
 }
 
 export type PeerSeries = ReturnType<typeof createPeerSeries>;
 export type PeerKindSeries = ReturnType<typeof createKindSeries>;
+
+/** Creates one set of series for each transport when it is first used. Those of `undefined` have no transport tag. */
+export function seriesByTransport<Series>(recorder: Recorder, create: (recorder: Recorder) => Series) {
+  const all = new Map<IceTransport | undefined, Series>([[undefined, create(recorder)]]);
+  function of(transport: IceTransport | undefined): Series {
+    const existing = all.get(transport);
+    if (existing !== undefined) return existing;
+    const tag = { [ICE_TRANSPORT_TAG]: String(transport) };
+    const series = create({
+      trend: (metric, tags) => recorder.trend(metric, { ...tags, ...tag }),
+      counter: (metric, tags) => recorder.counter(metric, { ...tags, ...tag }),
+      rate: (metric, tags) => recorder.rate(metric, { ...tags, ...tag }),
+      gauge: recorder.gauge,
+    });
+    all.set(transport, series);
+    return series;
+  }
+  return { all, of };
+}
 
 /** Adds `trueCount` true samples out of `totalCount` to a rate. */
 export function addRatio(rate: ReturnType<Recorder['rate']>, trueCount: number, totalCount: number): void {

@@ -7,6 +7,7 @@ import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
 import type { TrackExpectations } from './expectations.ts';
+import type { IceTransport } from './link/candidate.ts';
 import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
@@ -58,7 +59,10 @@ export interface PublishProfile {
 }
 
 export interface PeerInit
-  extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'impairedLink'> {
+  extends Pick<
+    LinkInit,
+    'toward' | 'iceServers' | 'isRelayOnly' | 'transport' | 'tls' | 'ports' | 'channels' | 'timeoutMs' | 'impairedLink'
+  > {
   /** The participant's name, used as its CNAME and stream ID and in the worst pairs. */
   readonly name: string;
   readonly rng: Rng;
@@ -78,8 +82,8 @@ export interface PeerInit
   readonly expectsReports?: boolean | undefined;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
-  /** Called once, when ICE and DTLS have completed. */
-  readonly onConnected: () => void;
+  /** Called once, when ICE and DTLS have completed. `transport` is the tag of the connection's series, if they have one. */
+  readonly onConnected: (transport: IceTransport | undefined) => void;
   /** Called once, when the first media packet arrives. */
   readonly onMedia?: () => void;
   /** Called with each stream's MOS or video score for each interval. */

@@ -87,6 +87,7 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #calls: LinuxCalls;
   readonly #clock: Clock;
   readonly #isPrompt: boolean;
+  readonly #pollIntervalMs: number;
   readonly #arena: Arena;
   readonly #buffer: Buffer;
   readonly #timestamps: KernelTimestamps;
@@ -103,7 +104,8 @@ export class LinuxStreams implements ByteStreamFactory {
   #hasMore = false;
   #pollTimer: TimerEntry | null = null;
 
-  constructor(calls: LinuxCalls, clock: Clock, pace: 'batched' | 'prompt') {
+  constructor(calls: LinuxCalls, clock: Clock, pace: 'batched' | 'prompt', pollIntervalMs = POLL_INTERVAL_MS) {
+    this.#pollIntervalMs = pollIntervalMs;
     this.#calls = calls;
     this.#clock = clock;
     this.#isPrompt = pace === 'prompt';
@@ -236,7 +238,7 @@ export class LinuxStreams implements ByteStreamFactory {
     for (let ready = EVENTS_PER_WAIT; ready === EVENTS_PER_WAIT && events < EVENTS_PER_TURN; events += ready) ready = this.#pollOnce();
     if (this.#openCount === 0) return;
     if (events >= EVENTS_PER_TURN || this.#hasMore) this.#wakeIn(0);
-    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : POLL_INTERVAL_MS);
+    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : this.#pollIntervalMs);
     else this.#watch(true);
   };
 

@@ -25,7 +25,7 @@ export class NodeStreams implements ByteStreamFactory {
   }
 
   open(init: ByteStreamInit, listener: ByteStreamListener): ByteStream {
-    const { host, port, link, first } = init;
+    const { host, port, link, first, alpn = ['http/1.1'] } = init;
     const stream = new NodeStream(listener);
     const callback = (length: number, buffer: Uint8Array): boolean => {
       stream.deliver(buffer as Buffer, length, this.#nowMs());
@@ -36,7 +36,7 @@ export class NodeStreams implements ByteStreamFactory {
       stream.begin(connectPlainly(address), 'connect', first);
       return stream;
     }
-    const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: ['http/1.1'] };
+    const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: [...alpn] };
     const socket = connectSafely({ ...address, ...tlsOptions });
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {

@@ -1,6 +1,6 @@
-// The byte stream interface of the lightweight WebSocket client, which keeps no buffer for an idle connection. It has
-// two implementations: direct system calls (stream-linux.ts), and Node's sockets with one shared buffer
-// (stream-node.ts).
+// The byte stream interface of the lightweight WebSocket client and of WebRTC over TCP, which keeps no buffer for an
+// idle connection. It has two implementations: direct system calls (stream-linux.ts), and Node's sockets with one
+// shared buffer (stream-node.ts).
 
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 
@@ -11,6 +11,8 @@ export interface ByteStreamInit {
   readonly link: ConnectionSettings | null;
   /** Sent as soon as the connection is established. */
   readonly first: Buffer;
+  /** The protocols that a TLS handshake offers. The default is HTTP/1.1. */
+  readonly alpn?: readonly string[];
 }
 
 /** No callback is called synchronously from open(), or after destroy(). */

@@ -153,8 +153,20 @@ export const webrtcSummarySchema = z
       differenceMax: numeric('Tolerated difference.'),
       isAlike: flag('Whether the difference is within the tolerance.'),
     }),
+    transports: rows('Quality by ICE transport. Absent unless `ice.transport` was set or a connection used another transport than UDP.', {
+      transport: text('udp, tcp, turn-udp, turn-tcp or turn-tls.'),
+      joined: count('Joins that succeeded.'),
+      failed: count('Joins that failed.'),
+      dropped: count('Joined participants that were disconnected.'),
+      joinP95Ms: nullable(numeric('95th percentile of webrtc_join. Like the following values, it is null if nothing was measured.')),
+      lostRatio: nullable(numeric('Rate of webrtc_lost.')),
+      roundTripP95Ms: nullable(numeric('95th percentile of webrtc_rtt.')),
+      frozenRatio: nullable(numeric('Rate of webrtc_frozen.')),
+      mosP50: nullable(numeric('Median of webrtc_mos.')),
+      mosP5: nullable(numeric('5th percentile of webrtc_mos.')),
+    }).optional(),
   })
-  .describe('WebRTC results. Absent if no endpoint received media over WebRTC.');
+  .describe('WebRTC results. Absent if there is nothing to list.');
 
 const requestSummarySchema = z.strictObject({
   name: text('Request name from the scenario.'),

@@ -1,10 +1,12 @@
-// The WebRTC part of a summary: the worst pairs, and whether protocol-level participants measured the same as real
+// The WebRTC part of a summary: the worst pairs, the quality by transport, and whether protocol-level participants measured the same as real
 // browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
 // verdict.
 
 import { createHistogram, mergeHistograms, valueAtPercentile } from '../../stats/histogram.ts';
+import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { BrowserComparison, WebrtcSummary } from '../schemas/summary-types.ts';
 
@@ -38,6 +40,47 @@ function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<s
   return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
 }
 
+/** Lists the transports with the most joins first. Series without the tag are those of connections over UDP. */
+function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefined>): WebrtcSummary['transports'] {
+  const series = [...aggregate.series.values()].filter(({ metric, tags }) => metric.startsWith('webrtc_') && groups.has(tags.group));
+  if (series.every(({ tags }) => tags[ICE_TRANSPORT_TAG] === undefined)) return undefined;
+  const rows = [...Map.groupBy(series, ({ tags }) => tags[ICE_TRANSPORT_TAG] ?? 'udp')].map(([transport, own]) => {
+    const select = (name: string) =>
+      mergeSeriesTotals(
+        aggregate,
+        own.filter(({ metric }) => metric === `webrtc_${name}`),
+      );
+    const countsOf = (name: string): { pass: number; total: number } => {
+      const selected = select(name);
+      return selected?.kind === 'rate' ? selected : { pass: 0, total: 0 };
+    };
+    const ratioOf = (name: string): number | null => {
+      const { pass, total } = countsOf(name);
+      return total === 0 ? null : pass / total;
+    };
+    const percentileOf = (name: string, percentile: number): number | null => {
+      const selected = select(name);
+      return selected?.kind === 'trend' && selected.histogram.count > 0 ? valueAtPercentile(selected.histogram, percentile) : null;
+    };
+    const joins = countsOf('join_failed');
+    return {
+      transport,
+      joined: joins.total - joins.pass,
+      failed: joins.pass,
+      dropped: countsOf('dropped').pass,
+      joinP95Ms: percentileOf('join', 95),
+      lostRatio: ratioOf('lost'),
+      roundTripP95Ms: percentileOf('rtt', 95),
+      frozenRatio: ratioOf('frozen'),
+      mosP50: percentileOf('mos', 50),
+      mosP5: percentileOf('mos', 5),
+    };
+  });
+  return rows
+    .filter(({ joined, failed, joinP95Ms }) => joined + failed > 0 || joinP95Ms !== null)
+    .sort((one, other) => other.joined + other.failed - one.joined - one.failed || (one.transport < other.transport ? -1 : 1));
+}
+
 /** Returns null if there is nothing to report. */
 export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
   const groupsOf = (isBrowser: boolean): Set<string> =>
@@ -49,7 +92,9 @@ export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupF
     const differenceMax = Math.max(absolute, relative * browsers);
     return [{ metric, unit, browsers, light, differenceMax, isAlike: Math.abs(light - browsers) <= differenceMax }];
   });
-  return aggregate.worstPairs.length + besideBrowsers.length === 0 ? null : { worstPairs: [...aggregate.worstPairs], besideBrowsers };
+  const transports = transportsOf(aggregate, groupsOf(false));
+  if (aggregate.worstPairs.length + besideBrowsers.length === 0 && transports === undefined) return null;
+  return { worstPairs: [...aggregate.worstPairs], besideBrowsers, ...(transports && { transports }) };
 }
 
 export function browserNotes(webrtc: WebrtcSummary | null): string[] {

@@ -13,11 +13,13 @@ import type { SrtpSuite } from '../../../node/protocols/media/codec/srtp-cipher.
 import { type OpenSsl, openSsl } from '../../../node/protocols/media/openssl.ts';
 import { parseCandidate } from '../../../node/protocols/webrtc/link/candidate.ts';
 import { DtlsTransport, fingerprintOf } from '../../../node/protocols/webrtc/link/dtls.ts';
+import { FramedStreams } from '../../../node/protocols/webrtc/link/framed-stream.ts';
 import { MDNS_GROUP } from '../../../node/protocols/webrtc/link/mdns.ts';
 import { LINKS_TO_PROVE, SocketSharing } from '../../../node/protocols/webrtc/link/ports.ts';
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../../node/protocols/webrtc/link/stun.ts';
 import { createStreamTurnTransport } from '../../../node/protocols/webrtc/link/turn-transport.ts';
 import type { LinkParameters } from '../../../node/protocols/webrtc/link/types.ts';
+import { NodeStreams } from '../../../node/protocols/websocket/stream-node.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { type Coturn, startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
 import { needs } from '../../support/prerequisites.ts';
@@ -155,17 +157,23 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   it('reassemble fragmented messages from a TURN server', async () => {
     const messages = [Buffer.from('400000050102030405000000', 'hex'), encodeStun(METHOD.data | CLASS.indication, '', [], null)];
     const stream = Buffer.concat(new Array<Buffer[]>(5_000).fill(messages).flat());
-    const server = createServer((socket) => socket.end(stream)).listen(0, '127.0.0.1');
+    const server = createServer((socket) => socket.resume().end(stream)).listen(0, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const received: Uint8Array[] = [];
+    const sockets = new NodeStreams(localHarness.clock.nowMs, null);
     await new Promise((onError) => {
       const iceServer = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
-      createStreamTurnTransport(iceServer, localHarness.clock, {
-        onError,
-        receive: (bytes, start, end) => received.push(bytes.subarray(start, end)),
-      });
+      const streams = new FramedStreams(localHarness.clock, (init, listener) => sockets.open(init, listener));
+      createStreamTurnTransport(
+        iceServer,
+        { streams, stallMs: 1_000, onUnsent() {} },
+        {
+          onError,
+          receive: (bytes, start, end) => received.push(Buffer.from(bytes.subarray(start, end))),
+        },
+      ).send(messages[1] as Uint8Array);
     });
     expect([received.length, Buffer.concat(received).equals(stream)]).toEqual([10_000, true]);
   });
@@ -275,7 +283,11 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
     ['dtls-fingerprint', 'does not match', { answer: WRONG_FINGERPRINT, offerer: { channels: [] } }],
     ['ice-no-credentials', 'ice-ufrag', { answer: { ufrag: 'x'.repeat(70_000) } }],
     ['ice-no-answer', 'no response from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: shortTimeout }],
-    ['ice-no-candidate', 'no usable UDP candidate', { offerer: shortTimeout, candidates: (line) => [line.replace('udp', 'tcp')] }],
+    [
+      'ice-no-candidate',
+      'no usable UDP or passive TCP candidate',
+      { offerer: shortTimeout, candidates: (line) => [line.replace('udp', 'tcp')] },
+    ],
     ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: shortTimeout, candidates: () => [candidateLine('peer.local', 9)] }],
     ['turn-no-server', 'no turn: server', { offerer: { isRelayOnly: true } }],
   ])('with %s: %s', async (cause, expectedDetail, options) => {

@@ -25,6 +25,8 @@ export class LinkEnd {
   link!: WebrtcLink;
   readonly candidates: (string | null)[] = [];
   readonly reached: string[] = [];
+  readonly transports: string[] = [];
+  unsent = 0;
   readonly rtp: Buffer[] = [];
   readonly rtcp: Buffer[] = [];
   readonly rejected: string[] = [];
@@ -91,7 +93,11 @@ export class LinkHarness {
           end.candidates.push(line);
           if (line === null) gathered.resolve(end);
         },
-        reached: (_, kind) => end.reached.push(kind),
+        reached: (_, kind, transport) => {
+          end.reached.push(kind);
+          end.transports.push(transport);
+        },
+        unsent: () => end.unsent++,
         secured() {
           end.isSecured = true;
         },

@@ -121,7 +121,7 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
           reported.details.push(`${side}: ${detail}`);
         },
       },
-      { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
+      { clock, links, schedule, seriesOf: () => series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
     );
     return { peer, series, account, ...metricLog, ...reported };
   }

@@ -5,16 +5,19 @@
 import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
-import { networkCause } from '../../../base/network-cause.ts';
+import { networkCause, TLS_CODES, tlsFields } from '../../../base/network-cause.ts';
 import {
   formatIceAddress,
   type IceAddress,
   type IceCandidate,
   type IceServerAddress,
+  type IceTransport,
   parseCandidate,
   parseIceServerUrl,
+  transportOfServer,
   usableHost,
 } from './candidate.ts';
+import { STREAM_CODES } from './framed-stream.ts';
 import { MDNS_GROUP, queryMdns } from './mdns.ts';
 import type { RouteCache } from './routes.ts';
 import type { IceServer, LinkFailure, LinkInit } from './types.ts';
@@ -28,7 +31,7 @@ const USERNAME_LENGTH_MAX = 512;
 /** Maximum number of notes of each kind in a failure. */
 const NOTES_MAX = 4;
 
-export interface AddressGateInit extends Pick<LinkInit, 'toward' | 'admitTarget'> {
+export interface AddressGateInit extends Pick<LinkInit, 'toward' | 'admitTarget' | 'transport' | 'isRelayOnly'> {
   readonly clock: Clock;
   readonly routes: RouteCache;
   readonly towardAddresses: readonly string[];
@@ -42,11 +45,28 @@ export interface AdmittedServer extends IceServer, IceServerAddress {
 
 export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
 
+const STREAM_CAUSES: Readonly<Record<string, string>> = {
+  [STREAM_CODES.closed]: 'reset',
+  [STREAM_CODES.stalled]: 'stalled',
+  [STREAM_CODES.framing]: 'framing',
+};
+
+function tlsDetail(error: Error): string {
+  const { code = '', tlsError } = tlsFields(error);
+  if (code === TLS_CODES.notTls) return 'the server does not use TLS on this port';
+  if (code === TLS_CODES.wrongName) return `${code} (set \`serverName\` of this ICE server to a name in its certificate)`;
+  return /CERT|SIGNATURE/.test(code) && !code.startsWith('ERR_') ? `${code} (set \`tls.ca\` to trust a private CA)` : (tlsError ?? code);
+}
+
 /** Converts a system error that occurred while contacting `address`. */
 export function linkFailureOfError(phase: 'ice' | 'turn', address: string, thrown: unknown): LinkFailure {
   const error = thrown as NodeJS.ErrnoException;
+  const streamCause = STREAM_CAUSES[error.code ?? ''];
+  if (streamCause !== undefined) return linkTargetFailure(`${phase}-${streamCause}`, `${address} ${error.message}`);
   const { side, cause } = networkCause(error);
-  const detail = `${address}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
+  if (cause === 'tls' || error.code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE')
+    return linkTargetFailure(`${phase}-tls`, `${address}: ${tlsDetail(error)}`);
+  const detail = `${address}: ${error.code ?? error.message}`;
   // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
   if (error.code === 'EADDRNOTAVAIL' && address.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);
   if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
@@ -58,6 +78,12 @@ const notAdmitted = (cause: string, subject: string, patterns: readonly string[]
   cause,
   detail: `${subject} is not among the run's targets: if you are authorized to load it, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
 });
+
+/** Whether an ICE server is of use to a link that is restricted to `transport`. An invalid URL is reported elsewhere. */
+export function servesTransport(url: string, transport: IceTransport | undefined): boolean {
+  const server = parseIceServerUrl(url);
+  return server === null || transport === undefined || transportOfServer(server) === transport;
+}
 
 export class AddressGate {
   readonly #init: AddressGateInit;
@@ -102,7 +128,7 @@ export class AddressGate {
   async candidate(line: string): Promise<IceCandidate | null> {
     this.#lineCount++;
     const candidate = this.#candidateCount < CANDIDATES_MAX ? parseCandidate(line) : null;
-    if (candidate === null) return null;
+    if (candidate === null || !this.#protocols().includes(candidate.isTcp ? 'passive TCP' : 'UDP')) return null;
     if (++this.#candidateCount === CANDIDATES_MAX) this.#noteUnusable(`only its first ${CANDIDATES_MAX} candidates were considered`);
     const host = isIP(candidate.host) === 0 ? await this.#resolve(candidate.host) : candidate.host;
     return host !== null && this.admits({ host, port: candidate.port }, candidate.host) ? { ...candidate, host } : null;
@@ -110,7 +136,8 @@ export class AddressGate {
 
   /** Resolves to the ICE servers that may be contacted. Never rejects. */
   async servers(servers: readonly IceServer[]): Promise<AdmittedServer[]> {
-    const found = await Promise.all(servers.slice(0, SERVERS_MAX).map((server) => this.#admitServer(server)));
+    const usable = servers.filter(({ url }) => servesTransport(url, this.#init.transport));
+    const found = await Promise.all(usable.slice(0, SERVERS_MAX).map((server) => this.#admitServer(server)));
     return found.filter((server) => server !== undefined);
   }
 
@@ -121,21 +148,29 @@ export class AddressGate {
   /** Explains why a relay-only link has no relay. */
   noRelayFailure(): LinkFailure {
     const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
-    return first ?? linkTargetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
+    const { transport } = this.#init;
+    const missing =
+      transport === undefined ? 'no turn: server is configured' : `no ICE server among the run's targets provides ${transport}`;
+    return first ?? linkTargetFailure('turn-no-server', `only relayed paths are allowed, but ${missing}`);
   }
 
-  /** Explains why no path works. `rejection` is the peer's error response to the connectivity checks. */
-  noPathFailure(tried: readonly IceAddress[], rejection: string | null, waitedMs: number): LinkFailure {
+  /**
+   * Explains why no path works. `rejection` is the peer's error response to the connectivity checks, and `broken` is
+   * the failure of a TCP connection if the link had no other kind of path.
+   */
+  noPathFailure(tried: readonly IceAddress[], rejection: string | null, broken: LinkFailure | null, waitedMs: number): LinkFailure {
     const addresses = [...new Set(tried.map(formatIceAddress))].slice(0, NOTES_MAX).join(', ');
     const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
     if (rejection !== null)
       reasons.push(linkTargetFailure('ice-refused', `${addresses} rejected the connectivity checks with ${rejection}`));
+    else if (broken !== null) reasons.push(broken);
     else if (tried.length > 0) {
-      const hint = 'check that UDP is open and that the server advertises an address reachable from here';
+      const hint = `check that ${this.#init.transport === 'tcp' ? 'TCP' : 'UDP'} is open and that the server advertises an address reachable from here`;
       reasons.push(linkTargetFailure('ice-no-answer', `no response from ${addresses} within ${waitedMs} ms (${hint})`));
     }
     if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#rejectedPatterns));
-    const provided = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
+    const provided =
+      this.#lineCount === 0 ? 'no candidate' : `no usable ${this.#protocols().join(' or ')} candidate (out of ${this.#lineCount})`;
     const first =
       reasons[0] ??
       linkTargetFailure('ice-no-candidate', `the peer provided ${provided}, and sent no connectivity check within ${waitedMs} ms`);
@@ -152,6 +187,13 @@ export class AddressGate {
   close(): void {
     this.#isClosed = true;
     this.#abortController?.abort();
+  }
+
+  /** The kinds of remote candidates that the link can use. A relay reaches its peers over UDP. */
+  #protocols(): readonly ('UDP' | 'passive TCP')[] {
+    const { transport, isRelayOnly } = this.#init;
+    if (transport === 'tcp') return ['passive TCP'];
+    return transport === undefined && !isRelayOnly ? ['UDP', 'passive TCP'] : ['UDP'];
   }
 
   #noteUnusable(detail: string): null {

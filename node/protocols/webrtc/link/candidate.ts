@@ -1,5 +1,5 @@
 // Parses and formats ICE candidates (RFC 8839, 5.1), and parses STUN and TURN URLs (RFC 7064, RFC 7065). Only usable
-// candidates are accepted: UDP, component 1 and a unicast address.
+// candidates are accepted: UDP or passive TCP (RFC 6544), component 1 and a unicast address.
 
 import { isIP } from 'node:net';
 import { crc32 } from 'node:zlib';
@@ -13,6 +13,8 @@ export interface IceAddress {
 
 export interface IceCandidate extends IceAddress {
   readonly priority: number;
+  /** A remote TCP candidate is passive, and a local one is active. */
+  readonly isTcp?: true;
 }
 
 export interface IceServerAddress extends IceAddress {
@@ -20,9 +22,18 @@ export interface IceServerAddress extends IceAddress {
   readonly transport: 'udp' | 'tcp' | 'tls';
 }
 
+/** How a link reaches its peer: directly, or through a TURN server. */
+export const ICE_TRANSPORTS = ['udp', 'tcp', 'turn-udp', 'turn-tcp', 'turn-tls'] as const;
+export type IceTransport = (typeof ICE_TRANSPORTS)[number];
+
+export const isRelayTransport = (transport: IceTransport | undefined): boolean => transport?.startsWith('turn-') === true;
+/** Returns the transport that a server provides candidates for. */
+export const transportOfServer = ({ isRelay, transport }: IceServerAddress): IceTransport => (isRelay ? `turn-${transport}` : 'udp');
+
 /** RFC 8445, 5.1.2.2. */
 const TYPE_PREFERENCES = { host: 126, prflx: 110, srflx: 100, relay: 0 } as const;
-const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 udp (\d{1,10}) (\S{1,253}) (\d{1,5}) typ \w/i;
+const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 (udp|tcp) (\d{1,10}) (\S{1,253}) (\d{1,5}) typ \w/i;
+const PASSIVE = / tcptype passive\b/i;
 const SERVER_URL = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
 const HOSTNAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
 /** Unspecified, multicast and broadcast addresses. For IPv6 also IPv4-mapped ones, and link-local ones, which need a zone. */
@@ -37,6 +48,10 @@ export const formatIceAddress = ({ host, port }: { readonly host: string; readon
 export const candidatePriority = (type: keyof typeof TYPE_PREFERENCES, rank = 0): number =>
   (TYPE_PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
 
+/** Below UDP, with the type preferences of browsers and the direction preference of an active candidate (RFC 6544, 4.2). */
+export const tcpCandidatePriority = (type: 'host' | 'prflx'): number =>
+  ((type === 'host' ? 90 : 80) << 24) | (((6 << 13) | 8_191) << 8) | 255;
+
 /** Returns the host in canonical form, or null if it cannot be a destination. */
 export function usableHost(text: string): string | null {
   const family = text.includes('%') ? 0 : isIP(text);
@@ -46,15 +61,17 @@ export function usableHost(text: string): string | null {
 }
 
 export function parseCandidate(line: string): IceCandidate | null {
-  const [, priority, address = '', port] = CANDIDATE.exec(line.trim()) ?? [];
+  const [, protocol = '', priority, address = '', port] = CANDIDATE.exec(line.trim()) ?? [];
   const host = usableHost(address);
-  return host === null || !isPort(Number(port)) ? null : { host, port: Number(port), priority: Number(priority) };
+  const isTcp = protocol.toLowerCase() === 'tcp';
+  if (host === null || !isPort(Number(port)) || (isTcp && !PASSIVE.test(line))) return null;
+  return { host, port: Number(port), priority: Number(priority), ...(isTcp && { isTcp }) };
 }
 
-export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority }: IceCandidate): string {
+export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority, isTcp }: IceCandidate): string {
   // The grammar requires a related address, but allows it to be masked.
   const related = type === 'host' ? '' : ` raddr ${host.includes(':') ? '::' : '0.0.0.0'} rport 9`;
-  return `candidate:${crc32(`${priority} ${host}`)} 1 udp ${priority} ${host} ${port} typ ${type}${related}`;
+  return `candidate:${crc32(`${priority} ${host}`)} 1 ${isTcp ? 'tcp' : 'udp'} ${priority} ${host} ${port} typ ${type}${related}${isTcp ? ' tcptype active' : ''}`;
 }
 
 /** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */

@@ -5,15 +5,18 @@
 import { isIPv6 } from 'node:net';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
 import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import type { FramedStreamListener, StreamContext } from './framed-stream.ts';
 import type { LinkPaths, LinkPathsInit } from './paths.ts';
 import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
 import { sendStunRequest } from './stun-transaction.ts';
 import { TurnRelay, type TurnRelayInit } from './turn.ts';
-import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportListener } from './turn-transport.ts';
+import { createStreamTurnTransport, createUdpTurnTransport } from './turn-transport.ts';
 import type { LinkInit } from './types.ts';
 
 export interface GatherContext
   extends Pick<LinkPathsInit, 'network' | 'ports' | 'routes' | 'gate'>,
+    StreamContext,
+    Pick<LinkInit, 'tls'>,
     Pick<TurnRelayInit, 'clock' | 'onCheck' | 'onFailure'> {
   readonly paths: LinkPaths;
   readonly onCandidate: (line: string) => void;
@@ -65,8 +68,8 @@ async function gatherRelayed(server: AdmittedServer, timeoutMs: number, context:
   const to = network.address(server.address, server.port);
   for (let attempt = 0; attempt < ALLOCATE_ATTEMPTS_MAX && !gate.signal.aborted; attempt++) {
     const socket = server.transport === 'udp' ? await ports.acquire(await routes.sourceToward(server.address), false) : null;
-    const openTransport = (user: TurnTransportListener) =>
-      socket === null ? createStreamTurnTransport(server, clock, user) : createUdpTurnTransport(socket, to, user);
+    const openTransport = (user: FramedStreamListener) =>
+      socket === null ? createStreamTurnTransport(server, context, user) : createUdpTurnTransport(socket, to, user);
     const relay = new TurnRelay({ clock, network, transactions: ports.transactions, server, openTransport, onCheck, onFailure });
     paths.adopt(relay);
     const outcome = await relay.allocate(isIPv6(gate.source), timeoutMs);

@@ -3,7 +3,7 @@
 // randomness and sending are injected. An ICE restart creates a new agent.
 
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
-import { candidatePriority, type IceAddress } from './candidate.ts';
+import { candidatePriority, type IceAddress, tcpCandidatePriority } from './candidate.ts';
 import {
   ATTRIBUTE,
   CLASS,
@@ -28,6 +28,8 @@ export interface IceCredentials {
 export interface IcePath {
   readonly remote: IceAddress;
   readonly isRelayed: boolean;
+  /** Whether the whole path is a TCP connection (RFC 6544). */
+  readonly isTcp?: boolean;
   /** Priority of the peer's candidate. */
   readonly priority: number;
   send(bytes: Uint8Array): void;
@@ -38,6 +40,8 @@ export interface IceInit<Path extends IcePath> {
   readonly randomBytes: (count: number) => Buffer;
   readonly local: IceCredentials;
   readonly isControlling: boolean;
+  /** If true, TCP paths do not wait for UDP candidates. */
+  readonly isTcpImmediate?: boolean;
   /** Called again if the peer nominates another path. `mapped` is the local address as the peer sees it. */
   readonly onSelected: (path: Path, mapped: IceAddress | null, atMs: number) => void;
   /** Called once, after the agent has closed itself. */
@@ -75,12 +79,22 @@ const RETRANSMIT_MS_FIRST = 100;
 const RETRANSMIT_MS_MAX = 1_600;
 /** Head start for direct paths, so that a relay does not win because of one lost packet. */
 const RELAY_WAIT_MS = 400;
+/** Head start for UDP, long enough for five checks, so that neither loss nor a slow server moves a connection to TCP. */
+export const TCP_WAIT_MS = 2_000;
+/** How long a TCP path waits for a UDP candidate that is signaled just after it. */
+const TCP_WAIT_MS_ALONE = 50;
+/**
+ * Checks are not retransmitted over TCP (RFC 6544, 7.1). A new one follows an unanswered one after this time, because a
+ * peer ignores checks until it has the local description.
+ */
+const TCP_CHECK_TIMEOUT_MS = 2_500;
 const PENDING_CHECKS_MAX = 8;
 const FORBIDDEN = 403;
 const ROLE_CONFLICT = 487;
 const NEVER = Number.POSITIVE_INFINITY;
 
-const rankOf = ({ path }: Pair<IcePath>): number => path.priority - (path.isRelayed ? 2 ** 34 : 0);
+const rankOf = ({ path }: Pair<IcePath>): number => path.priority - (path.isRelayed ? 2 ** 34 : path.isTcp ? 2 ** 33 : 0);
+const retransmitMs = ({ checks }: Pair<IcePath>): number => Math.min(RETRANSMIT_MS_MAX, RETRANSMIT_MS_FIRST << checks.length);
 
 export class IceAgent<Path extends IcePath> {
   isControlling: boolean;
@@ -152,6 +166,7 @@ export class IceAgent<Path extends IcePath> {
       // No error stops the checks, because a peer that has not received the description yet also rejects them.
       const { code, text } = stunErrorOf(response);
       this.lastRejection = text;
+      if (path.isTcp) pair.dueMs = Math.min(pair.dueMs, check.sentMs + retransmitMs(pair));
       if (isSigned && code === FORBIDDEN && pair === this.#selected) return this.#loseConsent(pair, 'revoked');
       if (isSigned && code === ROLE_CONFLICT) this.#setRole(!check.wasControlling);
     } else if (isSigned) {
@@ -186,16 +201,27 @@ export class IceAgent<Path extends IcePath> {
     if (existing !== undefined) return existing;
     const pair = { path, checks: [], dueMs: this.#firstDueMs(path), answeredMs: null, mapped: null, isNominated: false };
     this.#pairs.push(pair);
+    if (!path.isTcp)
+      for (const other of this.#pairs)
+        if (
+          other.path.isTcp &&
+          other.answeredMs === null &&
+          other.checks.length === 0 &&
+          this.#pairs.every((each) => each === pair || each.path.isTcp)
+        )
+          other.dueMs = this.#firstDueMs(other.path);
     this.#pairs.sort((one, other) => rankOf(other) - rankOf(one));
     return pair;
   }
 
   #isDeferredRelay(path: Path): boolean {
-    return path.isRelayed && this.#pairs.some((pair) => !pair.path.isRelayed);
+    return path.isRelayed && this.#pairs.some((pair) => !pair.path.isRelayed && !pair.path.isTcp);
   }
 
   #firstDueMs(path: Path): number {
-    return this.#init.clock.nowMs() + (this.#isDeferredRelay(path) ? RELAY_WAIT_MS : 0);
+    const nowMs = this.#init.clock.nowMs();
+    if (!path.isTcp || this.#init.isTcpImmediate) return nowMs + (this.#isDeferredRelay(path) ? RELAY_WAIT_MS : 0);
+    return nowMs + (this.#pairs.some((pair) => !pair.path.isTcp) ? TCP_WAIT_MS : TCP_WAIT_MS_ALONE);
   }
 
   #nextConsentCheckMs(): number {
@@ -237,11 +263,11 @@ export class IceAgent<Path extends IcePath> {
     const attributes: StunAttribute[] = [
       [ATTRIBUTE.username, `${this.remote.ufrag}:${this.local.ufrag}`],
       [this.#roleAttribute(), this.#tieBreaker],
-      [ATTRIBUTE.priority, candidatePriority(pair.path.isRelayed ? 'relay' : 'prflx')],
+      [ATTRIBUTE.priority, pair.path.isTcp ? tcpCandidatePriority('prflx') : candidatePriority(pair.path.isRelayed ? 'relay' : 'prflx')],
     ];
     if (nominates) attributes.push([ATTRIBUTE.useCandidate, '']);
     const isConsentCheck = pair.answeredMs !== null && !this.#wantsNomination(pair);
-    pair.dueMs = sentMs + (isConsentCheck ? RETRANSMIT_MS_MAX : Math.min(RETRANSMIT_MS_MAX, RETRANSMIT_MS_FIRST << pair.checks.length));
+    pair.dueMs = sentMs + (pair.path.isTcp ? TCP_CHECK_TIMEOUT_MS : isConsentCheck ? RETRANSMIT_MS_MAX : retransmitMs(pair));
     pair.checks = [...pair.checks.slice(1 - PENDING_CHECKS_MAX), { id, sentMs, wasControlling: this.isControlling, nominates }];
     pair.path.send(encodeStun(METHOD.binding | CLASS.request, id, attributes, this.remote.password));
   }

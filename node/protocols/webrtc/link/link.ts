@@ -2,21 +2,24 @@
 // path and sent on the selected one. During an ICE restart, the old agent keeps its path alive until the new agent has
 // selected one.
 
-import type { Clock, TimerEntry } from '../../../base/clock.ts';
-import { linkTargetFailure } from './address-gate.ts';
-import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import type { TimerEntry } from '../../../base/clock.ts';
+import type { NetAddress } from '../../media/udp/udp.ts';
+import { linkFailureOfError, linkTargetFailure } from './address-gate.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress, tcpCandidatePriority } from './candidate.ts';
+import type { FramedStreams, StreamContext } from './framed-stream.ts';
 import { gatherServerCandidates } from './gather.ts';
 import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
 import { areSameCredentials, checkLinkParameters, localDtlsSetup } from './parameters.ts';
 import { type LinkPath, type LinkPathOwner, LinkPaths, type LinkPathsInit } from './paths.ts';
-import { type CheckHandler, randomText } from './ports.ts';
+import { type CheckHandler, type IceBase, randomText } from './ports.ts';
 import { type DatagramCarrier, isDtls, isMediaPacket, type LinkSecurity } from './security.ts';
 import { randomBytes } from './small-crypto.ts';
 import { ATTRIBUTE, decodeStun, isResponse, stunNumberOf } from './stun.ts';
+import { DISCARD_PORT } from './tcp-base.ts';
 import type { LinkFailure, LinkInit, LinkListener, LinkParameters, WebrtcLink } from './types.ts';
 
-export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | 'impairedLink' | 'owner'> {
-  readonly clock: Clock;
+export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | 'impairedLink' | 'owner' | 'tcp'> {
+  readonly streams: FramedStreams;
   readonly security: LinkSecurity;
   readonly onFreed: (link: IceLink) => void;
 }
@@ -33,6 +36,9 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   readonly #security: LinkSecurity;
   readonly #ufragPrefix: string;
   readonly #paths: LinkPaths;
+  readonly #streamContext: StreamContext;
+  /** Why the latest TCP connection that was being checked has ended. */
+  #tcpFailure: LinkFailure | null = null;
   /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
   readonly #candidates: (string | null)[] = [];
   #emittedCount = 0;
@@ -46,14 +52,17 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   #isClosed = false;
 
   constructor(init: LinkInit, components: IceLinkComponents) {
-    const { network, ports, routes, gate, sharing, line } = components;
+    const { clock, network, ports, routes, gate, sharing, line, streams } = components;
     this.#init = init;
     this.#components = components;
     this.#listener = init.listener;
     this.#security = components.security;
     this.#remote = init.offered;
     this.#ufragPrefix = ports.register(this.#onCheck);
+    this.#streamContext = { streams, stallMs: init.timeoutMs, onUnsent: () => this.#listener.unsent?.() };
     this.#paths = new LinkPaths({
+      clock,
+      tcp: { ...this.#streamContext, onCheck: this.#onCheck, onError: (error, base, remote) => this.#onTcpError(error, base, remote) },
       network,
       ports,
       routes,
@@ -69,8 +78,12 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   /** Rejects if no socket can be opened. */
   async open(): Promise<void> {
-    const { offered, isRelayOnly } = this.#init;
-    if (!isRelayOnly) {
+    const { offered, isRelayOnly, transport } = this.#init;
+    // Otherwise the peer learns the active candidate from its check, which spares connections over UDP a signaling message.
+    if (transport === 'tcp') {
+      const host = this.#components.gate.source;
+      this.#candidates.push(formatCandidate('host', { host, port: DISCARD_PORT, priority: tcpCandidatePriority('host'), isTcp: true }));
+    } else if (!isRelayOnly) {
       const { host, port } = (await this.#paths.socketAt(this.#components.gate.source)).local;
       this.#candidates.push(formatCandidate('host', { host, port, priority: candidatePriority('host') }));
     }
@@ -113,8 +126,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     if (this.#ice !== this.#selectedAgent) this.#ice.close();
     this.#ice = this.#createAgent(this.#ice.isControlling);
     this.#components.gate.restart();
-    this.#paths.restart(this.#path);
-    for (const path of this.#paths.all) this.#ice.add(path);
+    this.#tcpFailure = null;
+    for (const path of this.#paths.restart(this.#path)) this.#ice.add(path);
     this.#emittedCount = 0;
     this.#after(0, () => this.#emitCandidates());
   }
@@ -185,6 +198,18 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     if (path !== null) agent?.handleBindingRequest(request, path, atMs);
   };
 
+  #onTcpError(error: Error, base: IceBase, remote: NetAddress): void {
+    const failure = linkFailureOfError('ice', `${formatIceAddress(remote)} (TCP)`, error);
+    const path = this.#path;
+    if (path?.base !== base) {
+      this.#tcpFailure = failure;
+      return this.#components.gate.note(failure);
+    }
+    if (this.#ice === this.#selectedAgent) return this.#fail(failure);
+    // A server may close the old connection as soon as it accepts an ICE restart.
+    this.#paths.remove(path);
+  }
+
   #agents(): IceAgent<LinkPath>[] {
     return this.#selectedAgent === null || this.#selectedAgent === this.#ice ? [this.#ice] : [this.#ice, this.#selectedAgent];
   }
@@ -194,6 +219,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#emitCandidates();
     await gatherServerCandidates(this.#init, {
       ...this.#components,
+      ...this.#streamContext,
+      tls: this.#init.tls,
       paths: this.#paths,
       onCheck: this.#onCheck,
       onCandidate: (line) => this.#emitCandidates(line),
@@ -219,6 +246,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
       randomBytes,
       local: { ufrag: this.#ufragPrefix + randomText(8), password: randomText(32) },
       isControlling,
+      isTcpImmediate: this.#init.transport === 'tcp' || this.#path?.isTcp === true,
       onSelected: (path, mapped, atMs) => this.#select(agent, path, mapped, atMs),
       onConsentLost: ({ remote }, reason) => {
         // Without consent, not even a close_notify may be sent.
@@ -237,13 +265,14 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   #select(agent: IceAgent<LinkPath>, path: LinkPath, mapped: IceAddress | null, atMs: number): void {
     this.#path = path;
+    if (agent === this.#ice) this.#paths.onSelected(path, agent.isControlling);
     if (agent === this.#selectedAgent) return;
     const isFirst = this.#selectedAgent === null;
     this.#selectedAgent?.close();
     this.#selectedAgent = agent;
     this.#clearDeadline();
-    const directType = mapped === null || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
-    this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType);
+    const directType = mapped === null || path.isTcp || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
+    this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType, path.base.transport);
     if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
   }
 
@@ -259,7 +288,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   #failWithNoPath(): void {
     const tried = this.#paths.all.map(({ remote }) => remote);
-    this.#fail(this.#components.gate.noPathFailure(tried, this.#ice.lastRejection, this.#init.timeoutMs));
+    const broken = this.#paths.all.every(({ isTcp }) => isTcp) ? this.#tcpFailure : null;
+    this.#fail(this.#components.gate.noPathFailure(tried, this.#ice.lastRejection, broken, this.#init.timeoutMs));
   }
 
   #fail(failure: LinkFailure): void {

@@ -4,8 +4,15 @@
 import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
+import { linuxCalls } from '../../media/udp/linux-calls.ts';
+import { LinuxDialer } from '../../websocket/dial-linux.ts';
+import type { ByteStreamFactory } from '../../websocket/stream.ts';
+import { LinuxStreams } from '../../websocket/stream-linux.ts';
+import { NodeStreams } from '../../websocket/stream-node.ts';
 import { AddressGate } from './address-gate.ts';
+import { isRelayTransport } from './candidate.ts';
 import { fingerprintOf } from './dtls.ts';
+import { FramedStreams } from './framed-stream.ts';
 import { openLibrarySecurity } from './library-security.ts';
 import { IceLink } from './link.ts';
 import { OpenSslSecurity } from './openssl-security.ts';
@@ -18,12 +25,33 @@ import type { LinkInit, LinksInit, WebrtcLinks } from './types.ts';
 const OUT_BYTES = 2_100;
 /** Links to hosts beyond this number get dedicated sockets. */
 const SHARED_HOSTS_MAX = 1_024;
+/**
+ * One wake-up serves all TCP connections that became readable in this time. Packets that are read together get the
+ * kernel's receive time of the last one, so a longer interval would add jitter.
+ */
+const TCP_POLL_INTERVAL_MS = 2;
+
+/** Uses direct system calls for plain TCP if the network does. Nothing is allocated before the first connection. */
+function streamOpener({ clock, network }: LinksInit): ByteStreamFactory['open'] {
+  let direct: ByteStreamFactory | undefined;
+  let portable: ByteStreamFactory | undefined;
+  return (init, listener) => {
+    const calls = network.kind === 'mmsg' ? linuxCalls() : null;
+    if (calls !== null && init.link === null) {
+      direct ??= new LinuxStreams(calls, clock, 'batched', TCP_POLL_INTERVAL_MS);
+      return direct.open(init, listener);
+    }
+    portable ??= new NodeStreams(clock.nowMs, calls && new LinuxDialer(calls));
+    return portable.open(init, listener);
+  };
+}
 
 /** `library` is OpenSSL, or the reason it is unavailable. */
 export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): WebrtcLinks {
   const out = new PacketScratch(OUT_BYTES);
   const ports = new LinkSockets(network);
   const line = new DelayLine(network, clock.nowMs);
+  const streams = new FramedStreams(clock, streamOpener({ clock, network }));
   const routes = createRouteCache(clock);
   const sharingByHost = new Map<string, SocketSharing>();
   const links = new Set<IceLink>();
@@ -48,13 +76,26 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
     out: out.bytes,
     fallback:
       typeof library === 'string' ? `${library}; WebRTC falls back to node-datachannel, which uses three to seven times as much CPU` : null,
-    async open(init) {
+    async open(given) {
+      const init = { ...given, isRelayOnly: given.isRelayOnly || isRelayTransport(given.transport) };
+      const { admitTarget, transport, isRelayOnly } = init;
       const toward = init.toward.replace(/^\[|\]$/g, '');
       const towardAddresses = await routes.addressesOf(toward);
       const source = await routes.sourceToward(towardAddresses[0] as string);
-      const gate = new AddressGate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
+      const gate = new AddressGate({ clock, routes, toward, towardAddresses, source, admitTarget, transport, isRelayOnly });
       const sharing = init.ports === 'shared' ? sharingOf(toward) : null;
-      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, line, onFreed, security: await createSecurity(init) });
+      const link = new IceLink(init, {
+        clock,
+        network,
+        ports,
+        routes,
+        gate,
+        sharing,
+        line,
+        streams,
+        onFreed,
+        security: await createSecurity(init),
+      });
       links.add(link);
       try {
         if (isClosed) throw Object.assign(new Error('the links are closed'), { code: 'ECANCELED' });
@@ -71,6 +112,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
       isClosed = true;
       for (const link of links) link.close();
       for (const lingering of links) lingering.free();
+      streams.close();
     },
   };
 }

@@ -1,10 +1,12 @@
 // Manages the candidate pairs (paths) of one link. Each remote candidate is paired with every relay and with the socket
 // that the routing table selects for it, which is opened on demand and which the peer discovers through checks. This
 // one mechanism covers multiple interfaces, IPv6, and a shared socket on which the peer's address is taken. ice.ts
-// selects the path, and all traffic passes through the participant's impaired link, if any.
+// selects the path, and all traffic passes through the participant's impaired link, if any. A passive TCP
+// candidate is paired with a connection of its own.
 
 import { isIP } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { Clock } from '../../../base/clock.ts';
 import type { DelayLine } from '../../media/delay-line.ts';
 import { ImpairedPath } from '../../media/impaired-path.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
@@ -12,8 +14,10 @@ import type { NetAddress } from '../../media/udp/udp.ts';
 import { type AddressGate, linkFailureOfError } from './address-gate.ts';
 import { formatIceAddress, type IceCandidate } from './candidate.ts';
 import type { IcePath } from './ice.ts';
+import { ImpairedStream } from './impaired-stream.ts';
 import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
 import type { RouteCache } from './routes.ts';
+import { TcpBase, type TcpBaseInit } from './tcp-base.ts';
 
 /** Leaves room for peer-reflexive addresses, which are learned from the peer's checks. */
 const CANDIDATES_MAX = 24;
@@ -25,6 +29,8 @@ export interface LinkPathOwner {
 }
 
 export interface LinkPathsInit {
+  readonly clock: Clock;
+  readonly tcp: TcpBaseInit;
   readonly network: PacketNetwork;
   readonly ports: LinkSockets;
   readonly routes: RouteCache;
@@ -48,14 +54,34 @@ export class LinkPath implements IcePath, DatagramReceiver {
   #impairedLink: ImpairedLink | undefined;
   #up: ImpairedPath | null = null;
   #down: ImpairedPath | null = null;
+  /** These replace `#up` and `#down` if the access link carries TCP. */
+  readonly #streams: Readonly<Record<'up' | 'down', ImpairedStream>> | null = null;
 
-  constructor(base: IceBase, remote: NetAddress, priority: number, { owner, impairedLink, line }: LinkPathsInit) {
+  constructor(base: IceBase, remote: NetAddress, priority: number, { owner, impairedLink, line, clock, tcp }: LinkPathsInit) {
     this.base = base;
     this.remote = remote;
     this.priority = priority;
     this.#owner = owner;
     this.#impairedLink = impairedLink;
     this.#line = line;
+    if (impairedLink === undefined || base.transport.endsWith('udp')) return;
+    this.#streams = {
+      up: new ImpairedStream({
+        clock,
+        direction: () => impairedLink.up,
+        deliver: (packet) => base.send(packet, remote),
+        onOverflow: tcp.onUnsent,
+      }),
+      down: new ImpairedStream({
+        clock,
+        direction: () => impairedLink.down,
+        deliver: (packet, atMs) => owner.receive(this, packet, 0, packet.length, atMs),
+      }),
+    };
+  }
+
+  get isTcp(): boolean {
+    return this.base.transport === 'tcp';
   }
 
   get isRelayed(): boolean {
@@ -65,13 +91,17 @@ export class LinkPath implements IcePath, DatagramReceiver {
   send(bytes: Uint8Array): void {
     const impairedLink = this.#impairedLink;
     if (impairedLink?.isCut) return;
-    if (impairedLink?.up) (this.#up ?? this.#openUp()).carry(impairedLink.up, bytes, 0, bytes.length, this.#line.nowMs());
+    const stream = this.#streams?.up;
+    if (stream !== undefined && (impairedLink?.up || stream.isBusy)) stream.carry(bytes, 0, bytes.length, this.#line.nowMs());
+    else if (impairedLink?.up) (this.#up ?? this.#openUp()).carry(impairedLink.up, bytes, 0, bytes.length, this.#line.nowMs());
     else this.base.send(bytes, this.remote);
   }
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const direction = this.#impairedLink?.down;
-    if (direction) (this.#down ?? this.#openDown()).carry(direction, bytes, start, end, atMs);
+    const stream = this.#streams?.down;
+    if (stream !== undefined && (direction || stream.isBusy)) stream.carry(bytes, start, end, atMs);
+    else if (direction) (this.#down ?? this.#openDown()).carry(direction, bytes, start, end, atMs);
     else this.#owner.receive(this, bytes, start, end, atMs);
   }
 
@@ -80,6 +110,8 @@ export class LinkPath implements IcePath, DatagramReceiver {
     this.#impairedLink = undefined;
     this.#up?.close();
     this.#down?.close();
+    this.#streams?.up.close();
+    this.#streams?.down.close();
   }
 
   #openUp(): ImpairedPath {
@@ -102,6 +134,8 @@ export class LinkPaths {
   readonly #bases: IceBase[] = [];
   /** The remote candidates and their priorities, kept for relays that are allocated later. */
   readonly #candidates = new Map<NetAddress, number>();
+  /** The TCP path that was in use before an ICE restart. The new session does not check it. */
+  #retired: LinkPath | null = null;
   #isClosed = false;
 
   constructor(init: LinkPathsInit) {
@@ -133,9 +167,11 @@ export class LinkPaths {
   async add(candidate: IceCandidate): Promise<void> {
     const { network, routes, gate, isRelayOnly } = this.#init;
     const { host, port, priority } = candidate;
-    if (this.#isClosed || this.#candidates.size >= CANDIDATES_MAX) return;
+    if (this.#isClosed || (candidate.isTcp ? this.all.filter(({ isTcp }) => isTcp).length : this.#candidates.size) >= CANDIDATES_MAX)
+      return;
     let remote: NetAddress | null = null;
     try {
+      if (candidate.isTcp) return void this.#pairTcp(await routes.sourceToward(host), network.address(host, port), priority);
       remote = network.address(host, port);
       this.#candidates.set(remote, priority);
       if (!isRelayOnly) {
@@ -151,15 +187,34 @@ export class LinkPaths {
 
   /** Returns the path on which an authenticated check arrived, or null if responding on it is not allowed. */
   pathForCheck(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
+    if (base.transport === 'tcp') return this.all.find((path) => path.base === base) ?? null;
     const isAdmitted = this.all.some((path) => path.remote === remote) || this.#init.gate.admits(remote);
     return isAdmitted && this.#bases.includes(base) ? this.#pair(base, remote, priority) : null;
   }
 
-  /** Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early. */
-  restart(inUse: LinkPath | null): void {
-    this.#retainPaths((path) => path.isFresh || path === inUse);
+  /**
+   * Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early.
+   * TCP paths get new connections, because servers assign a connection to the credentials of its first check. Returns
+   * the paths to check.
+   */
+  restart(inUse: LinkPath | null): LinkPath[] {
+    const renewed = this.all.filter((path) => path.isTcp && (path.isFresh || path === inUse));
+    this.#retainPaths((path) => (path.isFresh && !path.isTcp) || path === inUse);
+    this.#retired = inUse?.isTcp ? inUse : null;
+    for (const { base, remote, priority } of renewed) this.#pairTcp(base.local.host, remote, priority);
     for (const path of this.all) path.isFresh = false;
     this.#candidates.clear();
+    return this.all.filter((path) => path !== this.#retired);
+  }
+
+  /** Closes the connections that the selected path has replaced. If the peer nominates, it may still choose another. */
+  onSelected(selected: LinkPath, isFinal: boolean): void {
+    if (this.#retired !== null && this.#retired !== selected) this.remove(this.#retired);
+    if (isFinal) for (const path of this.all) if (path.isTcp && path !== selected) path.base.close();
+  }
+
+  remove(removed: LinkPath): void {
+    this.#retainPaths((path) => path !== removed);
   }
 
   drops(): number {
@@ -177,9 +232,14 @@ export class LinkPaths {
       const { base, remote } = path;
       path.close();
       base.release(remote);
-      this.#init.sharing?.removeAddress(remote, this);
+      if (!path.isTcp) this.#init.sharing?.removeAddress(remote, this);
     }
     this.all = this.all.filter(isKept);
+  }
+
+  #pairTcp(source: string, remote: NetAddress, priority: number): void {
+    const existing = this.all.find((path) => path.isTcp && path.remote === remote && path !== this.#retired);
+    this.#pair(existing?.base ?? new TcpBase(source, remote, this.#init.tcp), remote, priority);
   }
 
   #pair(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
@@ -192,7 +252,7 @@ export class LinkPaths {
     if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
     const path = new LinkPath(base, remote, priority, this.#init);
     if (!base.claim(remote, path)) return null;
-    sharing?.recordAddress(remote, this);
+    if (!path.isTcp) sharing?.recordAddress(remote, this);
     this.all = [...this.all, path];
     owner.onPathAdded(path);
     return path;

@@ -5,7 +5,7 @@
 
 import type { PacketNetwork, PacketSink, PacketSocket } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
-import type { IceAddress } from './candidate.ts';
+import type { IceAddress, IceTransport } from './candidate.ts';
 import { randomBytes } from './small-crypto.ts';
 import { decodeStun, METHOD, type StunMessage, usernameOf } from './stun.ts';
 
@@ -14,10 +14,11 @@ export interface DatagramReceiver {
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void;
 }
 
-/** An ICE base: a local address from which packets are sent, either a socket or a relay. */
+/** An ICE base: a local address from which packets are sent, which is a UDP socket, a TCP connection or a relay. */
 export interface IceBase {
   readonly local: IceAddress;
   readonly isRelay: boolean;
+  readonly transport: IceTransport;
   /** Returns false if another receiver has claimed the address. */
   claim(remote: NetAddress, receiver: DatagramReceiver): boolean;
   release(remote: NetAddress): void;
@@ -77,6 +78,7 @@ export class SocketSharing {
 
 class SocketBase implements IceBase {
   readonly isRelay = false;
+  readonly transport = 'udp';
   readonly receivers = new Map<number, DatagramReceiver>();
   readonly local: IceAddress;
   readonly send: IceBase['send'];

@@ -10,7 +10,8 @@ import type { PacketNetwork } from '../../media/packet-batch.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
-import { formatIceAddress, type IceAddress } from './candidate.ts';
+import { formatIceAddress, type IceAddress, type IceTransport, transportOfServer } from './candidate.ts';
+import type { FramedStreamListener } from './framed-stream.ts';
 import { type CheckHandler, type DatagramReceiver, type IceBase, isBindingRequest } from './ports.ts';
 import {
   ATTRIBUTE,
@@ -27,13 +28,13 @@ import {
   stunNumberOf,
 } from './stun.ts';
 import { type StunTransactionContext, sendStunRequest, transactionId } from './stun-transaction.ts';
-import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport, type TurnTransportListener } from './turn-transport.ts';
+import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport } from './turn-transport.ts';
 import type { LinkFailure } from './types.ts';
 
 export interface TurnRelayInit extends Pick<StunTransactionContext, 'clock' | 'transactions'> {
   readonly network: PacketNetwork;
   readonly server: AdmittedServer;
-  readonly openTransport: (listener: TurnTransportListener) => TurnTransport;
+  readonly openTransport: (listener: FramedStreamListener) => TurnTransport;
   readonly onCheck: CheckHandler;
   /** Reports that `remote` can no longer be reached, or that no peer can if it is null. */
   readonly onFailure: (failure: LinkFailure, relay: IceBase, remote: NetAddress | null) => void;
@@ -67,8 +68,9 @@ const HINTS: Readonly<Record<number, string>> = {
 
 const scratch = new PacketScratch(2_200);
 
-export class TurnRelay implements IceBase, TurnTransportListener {
+export class TurnRelay implements IceBase, FramedStreamListener {
   readonly isRelay = true;
+  readonly transport: IceTransport;
   /** The relayed address, known after allocation. */
   local: IceAddress = { host: '', port: 0 };
   readonly #init: TurnRelayInit;
@@ -82,6 +84,7 @@ export class TurnRelay implements IceBase, TurnTransportListener {
 
   constructor(init: TurnRelayInit) {
     this.#init = init;
+    this.transport = transportOfServer(init.server);
     this.#transport = init.openTransport(this);
     setMaxListeners(0, this.#abortController.signal);
   }

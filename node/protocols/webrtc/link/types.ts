@@ -4,8 +4,10 @@
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { Clock } from '../../../base/clock.ts';
+import type { ConnectionSettings } from '../../http/transport/connection-settings.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../media/sdp/sdp-webrtc.ts';
+import type { IceTransport } from './candidate.ts';
 
 /** The transport parameters in one side's description. */
 export type LinkParameters = RtcTransport;
@@ -15,6 +17,8 @@ export interface IceServer {
   readonly url: string;
   readonly username?: string | undefined;
   readonly credential?: string | undefined;
+  /** For `turns:`, the name to send (SNI) and verify instead of the URL's host. */
+  readonly serverName?: string | undefined;
 }
 
 export interface LinkFailure {
@@ -41,7 +45,7 @@ export interface LinkListener {
   /** A local candidate in SDP form without `a=`, or null after the last. */
   candidate(line: string | null): void;
   /** A candidate pair works. Called again after a restart. `kind` is the type of the local candidate. */
-  reached(atMs: number, kind: 'host' | 'srflx' | 'relay'): void;
+  reached(atMs: number, kind: 'host' | 'srflx' | 'relay', transport: IceTransport): void;
   /** Called once, when keys are established and the peer's fingerprint is verified. */
   secured(atMs: number): void;
   /** An authenticated, non-replayed packet, decrypted in bytes[start, end). The bytes are valid only during the callback. */
@@ -49,6 +53,8 @@ export interface LinkListener {
   rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void;
   /** An unusable packet: `auth`, `replayed` or `malformed`. */
   rejected(kind: string): void;
+  /** A packet was dropped because its TCP connection does not accept data fast enough. */
+  unsent?(): void;
   /** A local or remote data channel has opened. */
   channel(channel: DataChannel): void;
   /** Called once, after the link has closed itself. */
@@ -62,6 +68,10 @@ export interface LinkInit {
   readonly toward: string;
   readonly iceServers: readonly IceServer[];
   readonly isRelayOnly: boolean;
+  /** The only transport that the link may use. By default it prefers UDP, then a relay, then TCP. */
+  readonly transport?: IceTransport | undefined;
+  /** For `turns:` servers. By default their certificates are verified against Node's trusted ones. */
+  readonly tls?: Pick<ConnectionSettings, 'isVerified' | 'secureContext'> | undefined;
   /** With `shared`, links share a socket as long as their peers' addresses differ. */
   readonly ports: 'shared' | 'own';
   /** Labels of the data channels to open. If null, the link has no data channels, not even the peer's. */

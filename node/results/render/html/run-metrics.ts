@@ -2,7 +2,7 @@
 
 import { isMediaMetric } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
-import { browserTable, metricTables, worstStreamTable } from '../view/metrics.ts';
+import { browserTable, metricTables, transportTable, worstStreamTable } from '../view/metrics.ts';
 import { collapsible, modelTable, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
@@ -23,7 +23,9 @@ export function mediaSection(view: ReportContext): HtmlContent {
   const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
   const media = view.metrics.filter(isMediaMetric).sort((left, right) => rank(left) - rank(right));
   const [streams, browsers] = [worstStreamTable(view.summary), browserTable(view.summary)];
+  const transports = transportTable(view.summary);
   return [
+    titled(transports.title, modelTable(transports)),
     gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
     metricsContent(media),
     collapsible(`${streams.title}: ${streams.note}`, modelTable(streams)),

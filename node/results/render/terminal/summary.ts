@@ -4,7 +4,7 @@
 
 import type { Summary } from '../../schemas/summary-types.ts';
 import { deliveryTable } from '../view/delivery.ts';
-import { browserTable, worstStreamTable } from '../view/metrics.ts';
+import { browserTable, transportTable, worstStreamTable } from '../view/metrics.ts';
 import { costText, fileTable } from '../view/run.ts';
 import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';
@@ -36,6 +36,7 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
     sectionLines(deliveryTable(summary.delivery), page),
     loadLines(summary, page),
     ...categoryLines(summary, page),
+    sectionLines(transportTable(summary), page),
     sectionLines(browserTable(summary), page),
     sectionLines(worstStreamTable(summary), page),
     locationLines(summary, page),

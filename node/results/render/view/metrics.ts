@@ -1,5 +1,5 @@
-// The tables of metrics, and the two tables on WebRTC media: simulated participants compared with real browsers, and the
-// streams with the lowest scores.
+// The tables of metrics, and the tables on WebRTC media: the quality by transport, simulated participants compared with
+// real browsers, and the streams with the lowest scores.
 
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
@@ -133,6 +133,26 @@ export function browserTable({ webrtc }: Summary): TableSection {
     ]),
   };
 }
+
+const measured = (value: number | null, unit: MetricSummary['unit']): string => (value === null ? EMPTY_CELL : formatValue(value, unit));
+const failureCell = (count: number): TableCell => ({ text: formatCount(count), tone: count > 0 ? 'bad' : 'dim' });
+
+export const transportTable = ({ webrtc }: Summary): TableSection => ({
+  title: 'Quality by transport',
+  note: 'WebRTC participants',
+  ...buildTable(webrtc?.transports ?? [], [
+    { title: 'transport', short: '', kind: 'text', tone: 'name', cell: ({ transport }) => transport },
+    { title: 'joined', cell: ({ joined }) => formatCount(joined) },
+    { title: 'failed', cell: ({ failed }) => failureCell(failed) },
+    { title: 'dropped', optional: 1, cell: ({ dropped }) => failureCell(dropped) },
+    { title: 'join p95', cell: ({ joinP95Ms }) => measured(joinP95Ms, 'ms') },
+    { title: 'loss', cell: ({ lostRatio }) => measured(lostRatio, 'percent') },
+    { title: 'RTT p95', optional: 2, cell: ({ roundTripP95Ms }) => measured(roundTripP95Ms, 'ms') },
+    { title: 'frozen', cell: ({ frozenRatio }) => measured(frozenRatio, 'percent') },
+    { title: 'MOS p50', optional: 3, cell: ({ mosP50 }) => measured(mosP50, 'mos') },
+    { title: 'MOS p5', isBold: true, cell: ({ mosP5 }) => measured(mosP5, 'mos') },
+  ]),
+});
 
 export const worstStreamTable = ({ webrtc }: Summary): TableSection => ({
   title: 'Worst streams',

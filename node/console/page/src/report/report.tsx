@@ -4,7 +4,7 @@
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
 import { deliveryTable } from '../../../../results/render/view/delivery.ts';
-import { browserTable, metricTables, worstStreamTable } from '../../../../results/render/view/metrics.ts';
+import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
 import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../results/render/view/run.ts';
@@ -112,6 +112,7 @@ export function ReportView({
       {summary.categories.map(({ category, metrics }) => (
         <Category key={category} category={category} metrics={metrics} />
       ))}
+      <TableCard section={transportTable(summary)} id="run-transports" />
       <TableCard section={browserTable(summary)} id="run-browsers" />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
