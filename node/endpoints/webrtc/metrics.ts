@@ -13,6 +13,13 @@ export const withTransportTag = (metric: MetricDeclaration): MetricDeclaration =
 });
 
 export const visitMetrics: readonly MetricDeclaration[] = [
+  withTransportTag({
+    name: 'webrtc_packets_unsent',
+    kind: 'counter',
+    unit: 'count',
+    help: 'packets dropped because the server or the network did not accept them fast enough over TCP',
+    remark: { of: 'webrtc_packets_sent', text: 'packets were dropped because the server or the network did not accept them over TCP' },
+  }),
   {
     name: 'webrtc_req_duration',
     kind: 'trend',

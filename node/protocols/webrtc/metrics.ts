@@ -46,9 +46,5 @@ export const peerMetrics: readonly MetricDeclaration[] = [
   counter('bytes_sent', 'bytes', 'RTP bytes sent, including the RTP header', 'media'),
   counter('bytes_received', 'bytes', 'RTP bytes received, including the RTP header', 'media'),
   counter('rejected', 'count', 'unusable packets: unauthenticated, replayed, malformed, or matching no stream', 'kind'),
-  {
-    ...counter('packets_unsent', 'count', 'packets dropped because the server or the network did not accept them fast enough over TCP'),
-    remark: { of: 'webrtc_packets_sent', text: 'packets were dropped because the server or the network did not accept them over TCP' },
-  },
   trend('send_lateness', 'ms', 'how late the generator sent its packets'),
 ];

@@ -192,8 +192,8 @@ export class AddressGate {
   /** The kinds of remote candidates that the link can use. A relay reaches its peers over UDP. */
   #protocols(): readonly ('UDP' | 'passive TCP')[] {
     const { transport, isRelayOnly } = this.#init;
-    if (transport === 'tcp') return ['passive TCP'];
-    return transport === undefined && !isRelayOnly ? ['UDP', 'passive TCP'] : ['UDP'];
+    if (isRelayOnly || transport === 'udp') return ['UDP'];
+    return transport === 'tcp' ? ['passive TCP'] : ['UDP', 'passive TCP'];
   }
 
   #noteUnusable(detail: string): null {

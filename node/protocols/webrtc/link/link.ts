@@ -80,7 +80,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   async open(): Promise<void> {
     const { offered, isRelayOnly, transport } = this.#init;
     // Otherwise the peer learns the active candidate from its check, which spares connections over UDP a signaling message.
-    if (transport === 'tcp') {
+    if (transport === 'tcp' && !isRelayOnly) {
       const host = this.#components.gate.source;
       this.#candidates.push(formatCandidate('host', { host, port: DISCARD_PORT, priority: tcpCandidatePriority('host'), isTcp: true }));
     } else if (!isRelayOnly) {
