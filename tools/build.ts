@@ -35,12 +35,14 @@ const separateEntries: readonly Entry[] = [
   ['node/main.ts', 'scout.mjs'],
   ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
   ['node/app/media/demuxer-main.ts', 'demuxer.mjs'],
+];
+/** The entries of one list share their code as chunks, which keeps the package small. */
+const onDemandEntries: readonly Entry[] = [
   ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
 ];
-/** The entries of one list share their code as chunks, which keeps the package small. */
-const workerEntries: readonly Entry[] = [['node/runtime/worker/worker.ts', 'worker.mjs']];
 const nodeEntries: readonly Entry[] = [
+  ['node/runtime/worker/worker.ts', 'worker.mjs'],
   ['node/app/statistics-main.ts', 'statistics.mjs'],
   ['node/app/launch/mirror-main.ts', 'mirror.mjs'],
   ['node/main.ts', 'quilt-swarm.mjs'],
@@ -93,7 +95,7 @@ const generatedRegistry: Plugin = {
 };
 
 /**
- * Keeps the lazily imported modules external. Their importers are all in the node's or the worker's bundle, which are
+ * Keeps the lazily imported modules external. Their importers are all in the node's entries and chunks, which are
  * in the same folder.
  */
 const lazyBundles: Plugin = {
@@ -240,7 +242,7 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
 
 await buildLibrary(join(distPath, 'library'), [cheaperPackages]);
 for (const entry of separateEntries) await bundleEntries([entry], false);
-await bundleEntries(workerEntries, true);
+await bundleEntries(onDemandEntries, true);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
 await bundleEntries(nodeEntries, true);
 out(`built in ${wallNowMs() - startedMs} ms`);
