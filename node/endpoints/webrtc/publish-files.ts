@@ -10,7 +10,6 @@ import { loadClip } from '../../protocols/media/clip/load.ts';
 import { BUILTIN_CLIP } from '../../protocols/media/clip/options.ts';
 import { clipWarnings, resolveClip } from '../../protocols/media/clip/resolve.ts';
 import type { ClipRequest, ClipSummary } from '../../protocols/media/clip/types.ts';
-import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
 import type { PacketScript } from '../../protocols/media/packet-script.ts';
 import type { AudioOptions } from '../../protocols/media/stream-options.ts';
 import { checkStream, scriptsOf } from '../../protocols/media/stream-scripts.ts';
@@ -68,18 +67,8 @@ function audioFileProblems(options: WebrtcOptions, environment: ValidationEnviro
   if (telephony?.file === BUILTIN_CLIP)
     return [problemOf(`${AUDIO_KEY}.file`, `the built-in speech is Opus, not ${telephony.codec}`, 'remove codec, or name a file')];
   if (telephony !== null) return checkStream(telephony, AUDIO_KEY, environment);
-  const clip = options.clips?.audio;
-  if (clip === undefined) return [];
-  if (overridesOf(options).audio.rate !== undefined) return [problemOf(`${AUDIO_KEY}.rate`, 'the file sets the bitrate', 'remove it')];
-  if (clip.frameBytesMax <= VIDEO_PAYLOAD_BYTES) return [];
-  const message = `${clip.file} has Opus packets of ${clip.frameBytesMax} bytes; the maximum is ${VIDEO_PAYLOAD_BYTES}`;
-  return [
-    problemOf(
-      `${AUDIO_KEY}.file`,
-      message,
-      `convert it: ffmpeg -i ${clip.file} -vn -c:a libopus -b:a 64k -frame_duration 20 converted.ogg`,
-    ),
-  ];
+  const isContradicted = options.clips?.audio !== undefined && overridesOf(options).audio.rate !== undefined;
+  return isContradicted ? [problemOf(`${AUDIO_KEY}.rate`, 'the file sets the bitrate', 'remove it')] : [];
 }
 
 function videoFileProblems(options: WebrtcOptions): Problem[] {

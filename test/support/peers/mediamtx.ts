@@ -1,0 +1,42 @@
+// Starts MediaMTX on loopback, with WHIP, WHEP and RTSP. Debian has no package of it, so tests that need it are skipped
+// in CI too.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { needsCapability, type Prerequisite, type SystemProgram } from '../prerequisites.ts';
+import { declarePrograms } from '../program-gate.ts';
+import { startDaemon, whenReady } from './daemon.ts';
+import { freePort, isTcpPortListening } from './ports.ts';
+
+export const needsMediamtx = (...parts: SystemProgram[]): Prerequisite =>
+  needsCapability(() => (declarePrograms('mediamtx').length === 0 ? '' : 'mediamtx not found; conda-forge has it'), ...parts);
+
+/** Stops when the test finishes. `settings` are added to its configuration. */
+export async function startMediamtx(folder: string, settings: object = {}) {
+  const [webrtcPort, rtspPort] = [await freePort(), await freePort()];
+  const configuration = {
+    rtmp: false,
+    hls: false,
+    srt: false,
+    rtspAddress: `127.0.0.1:${rtspPort}`,
+    rtspTransports: ['tcp'],
+    webrtcAddress: `127.0.0.1:${webrtcPort}`,
+    webrtcLocalUDPAddress: `127.0.0.1:${webrtcPort}`,
+    webrtcIPsFromInterfaces: false,
+    webrtcAdditionalHosts: ['127.0.0.1'],
+    webrtcICEServers2: [],
+    paths: { all_others: {} },
+    ...settings,
+  };
+  writeFileSync(join(folder, 'mediamtx.yml'), JSON.stringify(configuration));
+  const daemon = startDaemon('mediamtx', ['mediamtx.yml'], folder);
+  onTestFinished(daemon.stop);
+  await whenReady(daemon, () => isTcpPortListening(webrtcPort) && isTcpPortListening(rtspPort));
+  return {
+    ...daemon,
+    url: `http://127.0.0.1:${webrtcPort}`,
+    rtspUrl: `rtsp://127.0.0.1:${rtspPort}`,
+    whenPublished: (path: string) => whenReady(daemon, () => daemon.output().includes(`[path ${path}] stream is available`), 60_000),
+  };
+}
