@@ -44,6 +44,7 @@ const streamSchema = z.object({
   pliCount: total,
   firCount: total,
   framesDecoded: total,
+  frameWidth: total,
   frameHeight: total,
   freezeCount: total,
   totalFreezesDuration: total,

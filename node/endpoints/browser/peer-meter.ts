@@ -170,7 +170,7 @@ export class PeerMeter {
     stream.ongoingFreezeMs = isStill ? stream.ongoingFreezeMs + intervalMs : 0;
     const height = stream.stats.frameHeight;
     const score = videoScore({
-      height,
+      height: Math.min(height, stream.stats.frameWidth || height),
       framesPerSecond,
       rateBps: (8000 * delta('bytesReceived')) / intervalMs,
       frozenRatio: frozenMs / intervalMs,

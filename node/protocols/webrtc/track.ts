@@ -17,7 +17,14 @@ import type { ReceiveParameters } from './negotiation.ts';
 import { PlayoutPace } from './playout-pace.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
 import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
-import { NO_PAYLOAD, NOT_KEY_FRAME, type PlaybackStats, VideoPlayback, type VideoPlaybackListener } from './video-playback.ts';
+import {
+  BLANK_HEIGHT_MAX,
+  NO_PAYLOAD,
+  NOT_KEY_FRAME,
+  type PlaybackStats,
+  VideoPlayback,
+  type VideoPlaybackListener,
+} from './video-playback.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet, with and without retransmission. */
@@ -36,6 +43,8 @@ const PACKETS_PER_MS = 0.05;
 const SILENCE_BYTES_MAX = 10;
 /** A sender report is evidence of a pause for three report intervals. */
 const PAUSE_EVIDENCE_MS = 15_000;
+
+const keySize = { width: 0 };
 
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
@@ -66,6 +75,8 @@ export class RemoteTrack implements VideoPlaybackListener {
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
   #format: ReturnType<typeof formatOf>;
+  /** The picture's shorter side relative to its height, which is below 1 for portrait video. */
+  #shortSideRatio = 1;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -155,9 +166,15 @@ export class RemoteTrack implements VideoPlaybackListener {
       sequence,
       timestamp,
       markerAndType >= 0x80,
-      isMedia ? (this.#format?.keyHeight(bytes, payloadAt, to) ?? NOT_KEY_FRAME) : NO_PAYLOAD,
+      isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD,
       atMs,
     );
+  }
+
+  #readKeyHeight(bytes: Uint8Array, from: number, to: number): number {
+    const height = this.#format?.keyHeight(bytes, from, to, keySize) ?? NOT_KEY_FRAME;
+    if (height > BLANK_HEIGHT_MAX) this.#shortSideRatio = Math.min(1, keySize.width / height);
+    return height;
   }
 
   #readStamp(bytes: Uint8Array, from: number, to: number, atMs: number): void {
@@ -343,7 +360,12 @@ export class RemoteTrack implements VideoPlaybackListener {
     const framesPerSecond = (stats.frames * 1000) / stats.spanMs;
     this.#series.frameRate.record(framesPerSecond);
     if (this.playback?.height) this.#series.frameHeight.record(this.playback.height);
-    return videoScore({ height: stats.meanHeight, framesPerSecond, rateBps, frozenRatio: stats.frozenMs / stats.spanMs });
+    return videoScore({
+      height: stats.meanHeight * this.#shortSideRatio,
+      framesPerSecond,
+      rateBps,
+      frozenRatio: stats.frozenMs / stats.spanMs,
+    });
   }
 
   firstFrame(atMs: number): void {

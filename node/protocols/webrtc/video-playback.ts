@@ -9,7 +9,7 @@ const FREEZE_MS_MIN = 150;
 const ONGOING_FREEZE_MS_MIN = 1_000;
 const BUFFERED_PACKETS_MAX = 2_000;
 /** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
-const BLANK_HEIGHT_MAX = 16;
+export const BLANK_HEIGHT_MAX = 16;
 
 /** Sentinel values for a keyframe's height. */
 export const NOT_KEY_FRAME = -1;

@@ -7,7 +7,7 @@ const BITS_PER_PIXEL_MIN = 0.04;
 const FULL = { height: 720, framesPerSecond: 24 };
 
 export interface VideoScoreInput {
-  /** 0 if unknown, which counts as full resolution. */
+  /** The shorter side of the picture, so that portrait video scores as it would in landscape. 0 if unknown, which counts as full resolution. */
   readonly height: number;
   readonly framesPerSecond: number;
   /** Payload bitrate. */

@@ -54,6 +54,17 @@ describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 1
       .toMatchObject({ ...flawless, frame_height: 360, frame_rate: between(24, 34), 'paths{kind:host}': 1, join: between(1) });
   });
 
+  // AV1 needs the most from the sender: Chromium orders its frames by their dependency descriptors.
+  it('decodes the built-in clip across its loops, and plays the built-in speech', async () => {
+    const { stats, troubles } = await call({ codec: 'AV1', offerer: 'we', isLayered: false, hasFiles: true });
+    const received = stats['inbound-rtp video']!;
+    expect(troubles).toEqual([]);
+    expect(stats).toMatchObject({
+      'inbound-rtp video': { frameHeight: 360, framesDecoded: between(0.9 * received.framesReceived!), keyFramesDecoded: between(4) },
+      'inbound-rtp audio': { packetsLost: 0, totalAudioEnergy: between(1e-6) },
+    });
+  });
+
   it.skipIf(nft.isMissing)(nft.title('both sides detect and repair the loss of one packet in twenty'), async () => {
     const { ours, browser, troubles } = await call({ codec: 'VP8', offerer: 'we', isLayered: false, dropsEvery: 20 });
     expect(troubles).toEqual([]);

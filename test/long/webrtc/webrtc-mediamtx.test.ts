@@ -90,7 +90,9 @@ describe.skipIf(need.isMissing)(need.title('against MediaMTX'), () => {
     for (const [name, { layers, video }] of Object.entries(cases)) {
       const recordings = codec === 'VP8' ? [] : readdirSync(join(harness.folder, codec, name)).sort();
       const received = codec === 'VP8' ? `${name}.nut` : join(codec, name, recordings.at(-1) ?? '');
-      const tracks = await picturesOf(received);
+      // A recording of several tracks may begin after a track's first keyframe. A copy begins at the next.
+      await ffmpeg(`-i ${received} -map 0:v -c copy video.nut`);
+      const tracks = await picturesOf('video.nut');
       expect(tracks, name).toHaveLength(layers);
       for (const pictures of tracks) {
         expect(pictures.length, name).toBeGreaterThan(3 * LOOP_FRAMES);

@@ -11,15 +11,20 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import type { EndpointContext } from '../../../node/api/endpoint.ts';
+import { assert } from '../../../node/base/assert.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { endpointType } from '../../../node/endpoints/browser/index.ts';
+import { optionsSchema } from '../../../node/endpoints/webrtc/options.ts';
+import { loadPublishProfile, resolvePublishedFiles } from '../../../node/endpoints/webrtc/publish-files.ts';
 import type { RtcVideoCodec } from '../../../node/protocols/media/codec/video/types.ts';
 import { openPeers } from '../../../node/protocols/webrtc/peers.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
+import type { PublishProfile } from '../../../node/protocols/webrtc/types.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { seriesLabel } from '../../../node/stats/series.ts';
 import { createStatistics, type Statistics } from '../../../node/stats/stats.ts';
+import { derivedFilesIn } from '../../../tools/bench/shared/derived-files.ts';
 import { NAMESPACE_ADDRESS } from '../faults/network-namespace.ts';
 import { createSessionAccount } from '../session-account.ts';
 import { until } from '../until.ts';
@@ -28,6 +33,8 @@ export interface CallInit {
   readonly codec: RtcVideoCodec;
   readonly offerer: 'we' | 'chromium';
   readonly isLayered: boolean;
+  /** Publishes the built-in clip and speech. */
+  readonly hasFiles?: boolean;
   /** Drops every nth video packet in both directions. */
   readonly dropsEvery?: number;
   /** Leaves our address out of the browser's targets, and ignores the browser's candidates. */
@@ -99,11 +106,21 @@ const ourStatistics = createStatistics();
 const browserStatistics = createStatistics();
 const peers = openPeers({ clock, health, recorder: ourStatistics, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
 const { audio, video } = PUBLISH_PROFILES['camera-360p'];
+function builtinProfile(): PublishProfile {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
+  const publish = { audio: { file: 'builtin' }, video: { file: 'builtin', codec: call.codec } };
+  const options = resolvePublishedFiles(optionsSchema.parse({ whip: { url: 'http://127.0.0.1/' }, publish }), derivedFilesIn(folder));
+  assert(options.ok, 'the built-in clip resolves');
+  const profile = loadPublishProfile(options.value, folder);
+  rmSync(folder, { recursive: true });
+  return profile;
+}
+
 const peer = peers.open({
   name: 'light',
   rng: createRng(1),
   dueMs: clock.nowMs(),
-  sends: { audio, video: { ...video, codecs: [call.codec], isLayered: call.isLayered } },
+  sends: call.hasFiles ? builtinProfile() : { audio, video: { ...video, codecs: [call.codec], isLayered: call.isLayered } },
   receives: { audio: 1, video: 1 },
   toward: NAMESPACE_ADDRESS,
   iceServers: [],

@@ -85,6 +85,12 @@ describe('a video file', () => {
     expect(viewer.of('rtp_delay video')).toEqual([20, 20, 20, 20, 20]);
   });
 
+  it('scores the same in portrait and in landscape format', async () => {
+    const links = await Promise.all([videoClip(360, 640), videoClip(640, 360)].map((clip) => connected(profileOf(clip))));
+    for (const { play } of links) play(10_000);
+    expect(links.map(({ viewer }) => viewer.of('video_score')[1])).toEqual([near(4.36, 0.002), near(4.36, 0.002)]);
+  });
+
   it('answers a keyframe request with its next keyframe, but not within 300 ms of the last', async () => {
     const link = await connected(profileOf(videoClip(640, 360)));
     link.play(100);

@@ -4,8 +4,10 @@
 import { describe, expect, it } from 'vitest';
 import { publishProfileOf } from '../../../../node/endpoints/webrtc/publish-subscribe.ts';
 import { decodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../../../../node/protocols/media/codec/video/formats.ts';
 import { h265 } from '../../../../node/protocols/media/codec/video/h265.ts';
 import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
+import { CODECS, payloadsOf } from '../../../support/webrtc/video-frames.ts';
 import { createSimulatedLink } from '../../../support/webrtc/webrtc-simulated-link.ts';
 
 describe('H.265', () => {
@@ -27,10 +29,22 @@ describe('H.265', () => {
     expect(packets.map(heightOf)).toEqual(packets.map(() => Number(height)));
   });
 
+  it('reads the width', () => {
+    const size = { width: 0 };
+    h265.keyHeight(Buffer.from(SPS[640], 'hex'), 0, SPS[640].length / 2, size);
+    expect(size.width).toBe(360);
+  });
+
   it('finds no keyframe in other packets, and no height in a truncated parameter set', () => {
     const packets = ['', '0201d0', '6201', '620181d0', '620121d0', `6001${sized(VPS)}`, '6001ffff02', SPS[180].slice(0, 30)];
     expect(packets.map(heightOf)).toEqual([-1, -1, -1, -1, -1, -1, -1, 0]);
   });
+});
+
+it.each(CODECS)('%s gives the width of a keyframe', (codec) => {
+  const [payload] = payloadsOf(codec, { height: 360, bytes: 2_000, number: 0, sinceKey: 0, isLayered: false, baseNumber: 0 });
+  const size = { width: 0 };
+  expect([VIDEO_PAYLOAD_FORMATS[codec].keyHeight(payload!, 0, payload!.length, size), size.width]).toEqual([360, 640]);
 });
 
 describe('telephony audio', () => {

@@ -4,7 +4,7 @@
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './gray-frames.ts';
 import { byHeight, createZeroPaddedPacketizer } from './payload-helpers.ts';
-import type { VideoPayloadFormat } from './types.ts';
+import type { PictureWidth, VideoPayloadFormat } from './types.ts';
 
 // The aggregation header: Z, Y, the position of W, and N.
 const IS_CONTINUATION = 0x80;
@@ -57,19 +57,20 @@ export function skipOperatingPoints(reader: BitReader): void {
 }
 
 /** AV1, 5.5.1. */
-function sequenceHeight(reader: BitReader): number {
+function sequenceHeight(reader: BitReader, size?: PictureWidth): number {
   reader.skip(4);
   const isReduced = reader.flag();
   if (isReduced) reader.skip(5);
   else skipOperatingPoints(reader);
   const widthBits = reader.bits(4) + 1;
   const heightBits = reader.bits(4) + 1;
-  reader.skip(widthBits);
+  const width = reader.bits(widthBits) + 1;
+  if (size) size.width = width;
   const height = reader.bits(heightBits) + 1;
   return reader.isOverrun ? 0 : height;
 }
 
-function keyHeight(bytes: Uint8Array, start: number, end: number): number {
+function keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number {
   const first = bytes[start] as number;
   if (start >= end || (first & (IS_CONTINUATION | NEW_SEQUENCE)) !== NEW_SEQUENCE) return -1;
   const count = (first >> COUNT_SHIFT) & 3;
@@ -81,7 +82,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
     if ((header & OBU_TYPE_MASK) === SEQUENCE_HEADER) {
       if (header & HAS_EXTENSION) reader.skip(8);
       if (header & HAS_SIZE) readLength(reader);
-      return sequenceHeight(reader);
+      return sequenceHeight(reader, size);
     }
     if (length === 0) return 0;
     reader.skip(8 * (length - 1));

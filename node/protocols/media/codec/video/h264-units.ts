@@ -4,7 +4,7 @@
 
 import { BitReader, BitWriter, withoutEmulationPrevention } from './bits.ts';
 import { frameWidthOf, macroblockCount } from './payload-helpers.ts';
-import type { FrameHeight } from './types.ts';
+import type { FrameHeight, PictureWidth } from './types.ts';
 
 const FRAME_NUMBER_BITS = 4;
 const PICTURE_ORDER_BITS = 7;
@@ -148,4 +148,8 @@ export function readSequenceParameters(escaped: Uint8Array): SequenceParameters 
 }
 
 /** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
-export const sequenceHeight = (escaped: Uint8Array): number => readSequenceParameters(escaped)?.height ?? 0;
+export function sequenceHeight(escaped: Uint8Array, size?: PictureWidth): number {
+  const parameters = readSequenceParameters(escaped);
+  if (size && parameters) size.width = parameters.width;
+  return parameters?.height ?? 0;
+}

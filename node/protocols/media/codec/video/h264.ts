@@ -6,7 +6,7 @@
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
 import { aggregate, fragments } from './packetize-h264.ts';
 import { byHeight, copyBytes } from './payload-helpers.ts';
-import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
+import { type FrameHeight, type PictureWidth, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
 const NAL_TYPE_MASK = 0x1f;
 const SPS = 7;
@@ -82,17 +82,17 @@ function write(frame: VideoFrameInfo, index: number, into: Uint8Array, at: numbe
   return end;
 }
 
-function unitHeight(bytes: Uint8Array, start: number, end: number): number {
-  return start < end && ((bytes[start] as number) & NAL_TYPE_MASK) === SPS ? sequenceHeight(bytes.subarray(start + 1, end)) : -1;
+function unitHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number {
+  return start < end && ((bytes[start] as number) & NAL_TYPE_MASK) === SPS ? sequenceHeight(bytes.subarray(start + 1, end), size) : -1;
 }
 
-function keyHeight(bytes: Uint8Array, start: number, end: number): number {
+function keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number {
   const type = (bytes[start] as number) & NAL_TYPE_MASK;
-  if (type === FU_A) return (bytes[start + 1] as number) & FU_START ? unitHeight(bytes, start + 1, end) : -1;
-  if (type !== STAP_A) return unitHeight(bytes, start, end);
+  if (type === FU_A) return (bytes[start + 1] as number) & FU_START ? unitHeight(bytes, start + 1, end, size) : -1;
+  if (type !== STAP_A) return unitHeight(bytes, start, end, size);
   for (let at = start + 1 + LENGTH_BYTES; at < end; ) {
     const until = at + (((bytes[at - 2] as number) << 8) | (bytes[at - 1] as number));
-    const height = unitHeight(bytes, at, Math.min(until, end));
+    const height = unitHeight(bytes, at, Math.min(until, end), size);
     if (height >= 0) return height;
     at = until + LENGTH_BYTES;
   }

@@ -23,6 +23,11 @@ export interface VideoFrameInfo {
   readonly baseNumber: number;
 }
 
+/** Receives a keyframe's width, so that no object is created for each packet. */
+export interface PictureWidth {
+  width: number;
+}
+
 export interface VideoPayloadFormat {
   /** Format parameters for an offer (a=fmtp). */
   readonly fmtp?: string;
@@ -31,7 +36,7 @@ export interface VideoPayloadFormat {
   write(frame: VideoFrameInfo, index: number, into: Uint8Array, at: number): number;
   /**
    * Inspects the payload in bytes[start, end). Returns -1 unless it starts a keyframe, and otherwise the frame's height
-   * (of the highest spatial layer), or 0 if that is unspecified. Never throws.
+   * (of the highest spatial layer), or 0 if that is unspecified. With a height, it sets `size.width`. Never throws.
    */
-  keyHeight(bytes: Uint8Array, start: number, end: number): number;
+  keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number;
 }

@@ -10,7 +10,7 @@ import {
   temporalLayer,
   writePictureId,
 } from './payload-helpers.ts';
-import type { FrameHeight, VideoPayloadFormat } from './types.ts';
+import type { FrameHeight, PictureWidth, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its extension byte and its layer byte.
 const EXTENDED = 0x80;
@@ -43,7 +43,9 @@ function keyFrame(height: FrameHeight): Uint8Array {
 
 const KEYFRAMES = byHeight(keyFrame);
 
-function keyHeight(bytes: Uint8Array, start: number, end: number): number {
+const dimensionAt = (bytes: Uint8Array, at: number): number => ((bytes[at] as number) | ((bytes[at + 1] as number) << 8)) & 0x3fff;
+
+function keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number {
   let at = start;
   const first = bytes[at++] as number;
   if ((first & (START | PARTITION)) !== START) return -1;
@@ -54,7 +56,9 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
     if (present & (HAS_LAYER | HAS_KEY_INDEX)) at++;
   }
   if (at >= end || (bytes[at] as number) & 1) return -1;
-  return at + KEY_HEADER_BYTES > end ? 0 : ((bytes[at + 8] as number) | ((bytes[at + 9] as number) << 8)) & 0x3fff;
+  if (at + KEY_HEADER_BYTES > end) return 0;
+  if (size) size.width = dimensionAt(bytes, at + 6);
+  return dimensionAt(bytes, at + 8);
 }
 
 export const vp8: VideoPayloadFormat = {

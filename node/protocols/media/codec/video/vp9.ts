@@ -4,7 +4,7 @@
 import { BitReader, BitWriter } from './bits.ts';
 import { VP9_KEY, VP9_REPEAT } from './gray-frames.ts';
 import { byHeight, createZeroPaddedPacketizer, frameWidthOf, temporalLayer, writePictureId } from './payload-helpers.ts';
-import type { FrameHeight, VideoPayloadFormat } from './types.ts';
+import type { FrameHeight, PictureWidth, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its layer byte and the first byte of the scalability structure.
 const HAS_ID = 0x80;
@@ -43,11 +43,13 @@ const LAYERED_KEYFRAMES = byHeight((height) =>
 );
 
 /** Reads the scalability structure. Returns the height of its last layer, or 0. */
-function structureHeight(reader: BitReader): number {
+function structureHeight(reader: BitReader, size?: PictureWidth): number {
   const first = reader.bits(8);
   let height = 0;
   if (first & HAS_SIZES) {
-    reader.skip((first >> 5) * 32 + 16);
+    reader.skip((first >> 5) * 32);
+    const width = reader.bits(16);
+    if (size) size.width = width;
     height = reader.bits(16);
   }
   for (let remaining = first & HAS_GROUP ? reader.bits(8) : 0; remaining > 0; remaining--) reader.skip(8 * ((reader.bits(8) >> 2) & 3));
@@ -55,7 +57,7 @@ function structureHeight(reader: BitReader): number {
 }
 
 /** Reads the uncompressed header (VP9, 6.2). The descriptor is not enough, because some senders never set its P bit. */
-function frameHeight(reader: BitReader): number {
+function frameHeight(reader: BitReader, size?: PictureWidth): number {
   reader.skip(2);
   const profile = reader.bits(1) + 2 * reader.bits(1);
   if (profile === 3) reader.skip(1);
@@ -63,12 +65,14 @@ function frameHeight(reader: BitReader): number {
   if (reader.bits(4) >> 2 !== 0 || reader.bits(24) !== SYNC_CODE) return -1;
   if (profile >= 2) reader.skip(1);
   const hasSubsampling = reader.bits(3) !== RGB && profile % 2 === 1;
-  reader.skip((hasSubsampling ? 4 : 1) + 16);
+  reader.skip(hasSubsampling ? 4 : 1);
+  const width = reader.bits(16) + 1;
+  if (size) size.width = width;
   const height = reader.bits(16) + 1;
   return reader.isOverrun ? 0 : height;
 }
 
-function keyHeight(bytes: Uint8Array, start: number, end: number): number {
+function keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number {
   const first = bytes[start] as number;
   if (start >= end || (first & (PREDICTED | START_OF_FRAME)) !== START_OF_FRAME) return -1;
   const reader = new BitReader(bytes.subarray(start + 1, end));
@@ -77,8 +81,8 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
     if (reader.bits(8) & SPATIAL_LAYER) return -1;
     if (!(first & FLEXIBLE)) reader.skip(8);
   }
-  const topHeight = first & HAS_STRUCTURE ? structureHeight(reader) : 0;
-  const height = frameHeight(reader);
+  const topHeight = first & HAS_STRUCTURE ? structureHeight(reader, size) : 0;
+  const height = frameHeight(reader, topHeight === 0 ? size : undefined);
   return height < 0 ? -1 : topHeight || height;
 }
 
