@@ -83,6 +83,8 @@ export interface OpenPeerOptions {
   readonly url: string;
   /** ICE servers advertised by the server. */
   readonly iceServers?: readonly IceServer[];
+  /** The server asks for relayed paths only. A transport that the scenario assigns to the participant takes precedence. */
+  readonly isRelayForced?: boolean;
   readonly onCandidate?: PeerInit['onCandidate'] | undefined;
   /** Data channels that the protocol defines. Messages use the first. */
   readonly channels?: readonly string[] | null;

@@ -12,7 +12,7 @@ import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
-import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
+import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
@@ -167,6 +167,7 @@ export class Visit implements SignalingHost {
     const { isSending, onCandidate } = peerOptions;
     // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
     const { channels = options.data === undefined ? null : [options.data.label] } = peerOptions;
+    const isRelayOnly = options.ice.relayOnly || (peerOptions.isRelayForced === true && this.#transport === undefined);
     const peer = peers.open({
       name: this.name,
       rng: this.rng,
@@ -175,8 +176,8 @@ export class Visit implements SignalingHost {
       sends: isSending ? sends : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
-      iceServers: this.#iceServers(peerOptions.iceServers ?? []),
-      isRelayOnly: options.ice.relayOnly,
+      iceServers: this.#iceServers(peerOptions.iceServers ?? [], isRelayOnly || isRelayTransport(this.#transport)),
+      isRelayOnly,
       transport: this.#transport,
       tls: this.#group.link,
       ports: options.ice.ports,
@@ -226,15 +227,17 @@ export class Visit implements SignalingHost {
 
   /**
    * Uses the behavior's ICE servers if there are any. Otherwise uses the advertised ones that are allowed targets,
-   * because many servers advertise public ones.
+   * because many servers advertise public ones. If a relay is needed and none is allowed, the link gets the refused
+   * ones, so that its error names the target to add.
    */
-  #iceServers(advertised: readonly IceServer[]): IceServer[] {
+  #iceServers(advertised: readonly IceServer[], needsRelay: boolean): IceServer[] {
     const { iceServers } = this.#group;
     const { client } = this;
-    if (iceServers.length === 0)
-      return advertised
-        .filter(({ url }) => servesTransport(url, this.#transport) && client.isTarget(iceTargetOf(url)))
-        .slice(0, ICE_SERVERS_MAX);
+    if (iceServers.length === 0) {
+      const usable = advertised.filter(({ url }) => servesTransport(url, this.#transport) && (!needsRelay || /^turns?:/i.test(url)));
+      const allowed = usable.filter(({ url }) => client.isTarget(iceTargetOf(url)));
+      return (needsRelay && allowed.length === 0 ? usable : allowed).slice(0, ICE_SERVERS_MAX);
+    }
     return iceServers.map(({ url, username, credential, serverName }) => ({
       url: client.render(url),
       username: client.render(username),

@@ -1,11 +1,12 @@
 // Tests the LiveKit signaling against the behaviors of the real server that the mock reproduces.
 
-import { ParticipantInfo_State, VideoQuality } from '@livekit/protocol';
+import { DisconnectReason, ParticipantInfo_State, VideoQuality } from '@livekit/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
+import { startTcpBridge } from '../../support/webrtc/tcp-bridge.ts';
 import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
 const video = { rate: '200kbit', frameRate: 10, adaptive: false };
@@ -44,6 +45,26 @@ it('follows a publisher that rejoins with a refreshed token, although its old se
   await viewer.waitForSamples('req_duration:keep alive', viewer.values('req_duration:keep alive').length + 1);
   await viewer.leaveCleanly();
   expect(subscriptions()).toBe(before);
+});
+
+it('returns over TCP when the server offers nothing else after an outage', async () => {
+  const { room, sessionOf, livekit } = await openRoom();
+  const camera = await startParticipants({ livekit, publish: { video }, reconnect: { attempts: 1, wait: '10ms' } }, 1, 'camera');
+  const viewer = await startParticipants({ livekit, publish: 'viewer' }, 1, 'viewer');
+  await viewer.waitForSamples('first_key_frame');
+  const bridges = [await startTcpBridge(), await startTcpBridge()];
+  room.fallbacks.set('camera-0', { bridges });
+  sessionOf('camera-0').send({ case: 'leave', value: { reason: DisconnectReason.STATE_MISMATCH, canReconnect: true } });
+  await viewer.waitForSamples('first_key_frame', 2);
+  expect([camera.causes(), bridges.map(({ connections }) => connections.length)]).toEqual([['hung-up'], [1, 1]]);
+});
+
+it('names the relay that the server forces, if it is not among the targets', async () => {
+  const { room, livekit } = await openRoom();
+  room.fallbacks.set('camera-0', { relayUrl: 'turns:127.0.0.2:443?transport=tcp' });
+  const camera = await startParticipants({ livekit, publish: 'audio' }, 1, 'camera');
+  await camera.ended();
+  expect([camera.failures, camera.broken]).toEqual([[], [expect.stringMatching(/turn-not-admitted.*127\.0\.0\.2:443/)]]);
 });
 
 it.each([

@@ -5,6 +5,7 @@
 // - A session outlives its signaling connection. When the same identity joins again, the others get no update about the
 //   end of the old session.
 // - VP9 without a layer mode is one SVC stream, so only the first simulcast stream to arrive is kept.
+// - After an ICE failure, an identity gets only TCP candidates or is told to use a relay. Tests set `fallbacks` for that.
 // - A participant gets a fresh token when it joins, and is told which qualities have subscribers, whether or not it uses dynacast.
 // test/long/webrtc/webrtc-livekit.test.ts validates the mock against LiveKit's official client.
 
@@ -13,6 +14,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
+  ClientConfigSetting,
   DataPacket,
   DisconnectReason,
   ParticipantInfo,
@@ -41,6 +43,7 @@ import { answerSections, offerSections, RIDS } from '../../../node/protocols/web
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { LinkHarness } from './link-harness.ts';
+import type { TcpBridge } from './tcp-bridge.ts';
 
 export const API = { apiKey: 'key', apiSecret: 'a secret of thirty-two characters' };
 
@@ -78,6 +81,8 @@ export class LivekitRoom {
   readonly hosts: readonly string[];
   /** Tokens that count as expired. */
   readonly expiredTokens = new Set<string>();
+  /** By identity: the bridges that replace the UDP candidates of its two connections, or the relay that it must use. */
+  readonly fallbacks = new Map<string, { bridges?: TcpBridge[]; relayUrl?: string }>();
   url = '';
   sessions = 0;
   readonly #server = createServer((_, response) => response.writeHead(404).end());
@@ -138,6 +143,7 @@ class MockParticipant {
     this.#socket = socket;
     const permission = { canPublish: true, canSubscribe: true, canPublishData: true };
     this.info = new ParticipantInfo({ sid: `PA_${room.sessions++}`, identity, state: ParticipantInfo_State.JOINED, permission });
+    const relayUrl = room.fallbacks.get(identity)?.relayUrl;
     const otherParticipants = room.active.map(({ info }) => info);
     this.send({
       case: 'join',
@@ -146,6 +152,10 @@ class MockParticipant {
         participant: this.info,
         otherParticipants,
         subscriberPrimary: true,
+        ...(relayUrl !== undefined && {
+          iceServers: [{ urls: [relayUrl], username: 'user', credential: 'password' }],
+          clientConfiguration: { forceRelay: ClientConfigSetting.ENABLED },
+        }),
         pingInterval: 1,
         pingTimeout: 30,
       },
@@ -206,7 +216,7 @@ class MockParticipant {
     else if (kind === 'answer') {
       this.#apply(SignalTarget.SUBSCRIBER, readRtcDescription(value.sdp) as RtcDescription);
       this.#answered = this.#offered;
-    } else if (kind === 'trickle') {
+    } else if (kind === 'trickle' && !this.#room.fallbacks.has(this.info.identity)) {
       const { candidate } = JSON.parse(value.candidateInit);
       if (this.#links.has(value.target)) this.#links.get(value.target)?.addCandidate(candidate);
       else this.#earlyCandidates.push(candidate);
@@ -279,7 +289,7 @@ class MockParticipant {
   #apply(target: SignalTarget, { transport, candidates }: RtcDescription): void {
     const link = this.#links.get(target) as WebrtcLink;
     link.setRemote(transport);
-    for (const line of candidates) link.addCandidate(line);
+    if (!this.#room.fallbacks.has(this.info.identity)) for (const line of candidates) link.addCandidate(line);
   }
 
   async #open(target: SignalTarget, offered: LinkInit['offered'], channels: LinkInit['channels']): Promise<void> {
@@ -294,8 +304,11 @@ class MockParticipant {
       timeoutMs: 20_000,
       admitTarget: createAdmission(hosts.map((host) => `${host}:*`)),
       listener: {
-        candidate: (candidate) => {
-          if (candidate !== null)
+        candidate: (line) => {
+          const bridge = this.#room.fallbacks.get(this.info.identity)?.bridges?.[target];
+          if (line !== null && bridge !== undefined) bridge.udpPort = Number(line.split(' ')[5]);
+          const candidate = bridge?.line ?? line;
+          if (line !== null)
             this.send({ case: 'trickle', value: { target, candidateInit: JSON.stringify({ candidate, sdpMid: '0', sdpMLineIndex: 0 }) } });
         },
         rtp: (bytes, start, end) => this.#forward(Buffer.from(bytes.subarray(start, end))),

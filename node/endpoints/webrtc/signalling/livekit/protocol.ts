@@ -2,6 +2,7 @@
 // LiveKit groups load.
 
 export {
+  ClientConfigSetting,
   DataPacket,
   DisconnectReason,
   ParticipantInfo_State,

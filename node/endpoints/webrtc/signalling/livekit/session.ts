@@ -64,6 +64,7 @@ export class LivekitSession implements SignalingSession {
   /** The m-lines of the server's latest offer. */
   #mediaSections: ReturnType<typeof parseOfferParticipants> = [];
   #iceServers: IceServer[] = [];
+  #isRelayForced = false;
   #localParticipant: ParticipantInfo | undefined;
   #url = '';
   #isLeaving = false;
@@ -147,13 +148,15 @@ export class LivekitSession implements SignalingSession {
     }
   }
 
-  #onJoin({ participant, otherParticipants, iceServers, pingInterval }: JoinResponse): void {
+  #onJoin({ participant, otherParticipants, iceServers, clientConfiguration, pingInterval }: JoinResponse): void {
     if (participant === undefined || this.#localParticipant !== undefined)
       throw visitTargetError('garbage', 'the join response has no participant, or is a duplicate');
     const { client, turns } = this.#host;
     const { protocol, wallNowMs } = this.#shared;
     this.#localParticipant = participant;
     this.#iceServers = iceServers.flatMap(({ urls, username, credential }) => urls.map((url) => ({ url, username, credential })));
+    // After ICE failures, the server moves an identity to TCP candidates, and then to TURN over TLS.
+    this.#isRelayForced = clientConfiguration?.forceRelay === protocol.ClientConfigSetting.ENABLED;
     if (pingInterval > 0)
       client.every(pingInterval * 1000, () =>
         this.#request('keep alive', 'pongResp', { case: 'pingReq', value: { timestamp: BigInt(wallNowMs()) } }),
@@ -247,6 +250,7 @@ export class LivekitSession implements SignalingSession {
       isSending,
       url: this.#url,
       iceServers: this.#iceServers,
+      isRelayForced: this.#isRelayForced,
       onCandidate: isTrickling ? trickle.add : undefined,
       channels: isSending ? localChannels : [],
       envelope: livekitEnvelopeOf(protocol),
