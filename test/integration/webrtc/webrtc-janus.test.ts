@@ -196,3 +196,23 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     }
   });
 });
+
+describe.skipIf(need.isMissing)(need.title('against Janus with ICE-TCP'), () => {
+  it.each([
+    ['in its description', false, { data: { rate: 20 } }],
+    ['by trickle ICE', true, {}],
+  ])('keeps each participant on its transport across ICE restarts, with candidates %s', async (_, isTrickling, extra) => {
+    const janus = await startJanus({ hasTcp: true, isTrickling });
+    onTestFinished(() => janus.stop());
+    const ice = { transport: { udp: '50%', tcp: '50%' }, trickle: isTrickling, restartEvery: '300ms' };
+    const participants = await startParticipants({ janus: { url: janus.url, plugin: 'echotest' }, publish: 'audio', ice, ...extra }, 2);
+    for (const transport of ['udp', 'tcp']) {
+      await participants.waitForSamples(`paths:${transport}`, 3);
+      const before = participants.sum(`packets_received:${transport}`);
+      await participants.waitUntil('audio continues', () => participants.sum(`packets_received:${transport}`) > before + 5);
+    }
+    if ('data' in extra) await participants.waitForSamples('data_rtt', 10);
+    await participants.leaveCleanly();
+    expect([participants.values('join_failed:udp'), participants.values('join_failed:tcp')]).toEqual([[0], [0]]);
+  });
+});

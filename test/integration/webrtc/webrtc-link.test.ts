@@ -5,7 +5,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { setDefaultCACertificates } from 'node:tls';
+import { createSecureContext, setDefaultCACertificates } from 'node:tls';
 import { PeerConnection } from 'node-datachannel';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { networkCause } from '../../../node/base/network-cause.ts';
@@ -18,9 +18,10 @@ import { MDNS_GROUP } from '../../../node/protocols/webrtc/link/mdns.ts';
 import { LINKS_TO_PROVE, SocketSharing } from '../../../node/protocols/webrtc/link/ports.ts';
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../../node/protocols/webrtc/link/stun.ts';
 import { createStreamTurnTransport } from '../../../node/protocols/webrtc/link/turn-transport.ts';
-import type { LinkParameters } from '../../../node/protocols/webrtc/link/types.ts';
+import type { LinkInit, LinkParameters } from '../../../node/protocols/webrtc/link/types.ts';
 import { NodeStreams } from '../../../node/protocols/websocket/stream-node.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
+import { selfSigned } from '../../../tools/self-signed.ts';
 import { type Coturn, startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
@@ -462,6 +463,21 @@ describe.skipIf(coturnNeed.isMissing)(coturnNeed.title('coturn'), () => {
     const { failure } = await localHarness.open(relayOptions('turn:127.0.0.1:PORT', { username: 'ann', credential: 'wrong' }));
     expect(failure).toMatchObject({ cause: 'turn-refused', detail: expect.stringMatching(/401 .*credential/) });
     expect((await localHarness.open(relayOptions('turns:127.0.0.1:PORT'))).failure).toMatchObject({ cause: 'turn-tls' });
+  });
+
+  it('verifies a TLS server with the given CA and name', async () => {
+    const options = relayOptions('turns:127.0.0.1:PORT');
+    const named = { ...options, iceServers: options.iceServers.map((server) => ({ ...server, serverName: 'localhost' })) };
+    const trusting = (ca: string, isVerified = true) => ({ isVerified, secureContext: createSecureContext({ ca }) });
+    const [own, other] = [coturn.certificate, selfSigned('localhost').cert];
+    const hintOf = async (init: Partial<LinkInit>) => (await localHarness.open(init)).failure?.detail;
+    expect(await hintOf({ ...options, tls: trusting(own) })).toContain('set `serverName`');
+    expect(await hintOf({ ...named, tls: trusting(other) })).toContain('set `tls.ca`');
+    expect(await hintOf({ ...options, tls: trusting(other, false) })).toBeUndefined();
+    const iceServers = [...relayOptions('turn:127.0.0.1:PORT').iceServers, ...named.iceServers];
+    const ends = await connect(localHarness, remoteHarness, { offerer: { iceServers, transport: 'turn-tls', tls: trusting(own) } });
+    await exchange(ends);
+    expect(ends[0]).toMatchObject({ transports: ['turn-tls'], candidates: [expect.stringContaining('typ relay'), null] });
   });
 
   it('rejects a denied peer', async () => {

@@ -12,12 +12,19 @@ export const MOUNTPOINT = { id: 1, audioPort: 5002, videoPort: 5004 } as const;
 const libraries = (names: string): string => names.replace(/\w+/g, 'libjanus_$&.so');
 const AUDIO_LEVEL_SETTINGS = 'audiolevel_event = true; audio_active_packets = 10; audio_level_average = 50';
 
-/** Returns the files by name. With `isTrickling`, Janus sends its ICE candidates after its session descriptions. */
-export const janusConfigFiles = (folder: string, isTrickling: boolean): Record<string, string> => ({
+export interface JanusSettings {
+  /** Janus sends its ICE candidates after its session descriptions. */
+  readonly isTrickling?: boolean;
+  /** Janus also offers passive TCP candidates, which it supports only as an ICE-lite agent. */
+  readonly hasTcp?: boolean;
+}
+
+/** Returns the files by name. */
+export const janusConfigFiles = (folder: string, { isTrickling = false, hasTcp = false }: JanusSettings): Record<string, string> => ({
   'janus.jcfg': `
 general: { configs_folder = "${folder}"; debug_level = 4; admin_secret = "${ADMIN_SECRET}" }
 media: { ipv6 = false; rtp_port_range = "20000-59999" }
-nat: { full_trickle = ${isTrickling}; ignore_mdns = true; ice_enforce_list = "cable" }
+nat: { full_trickle = ${isTrickling}; ice_tcp = ${hasTcp}; ice_lite = ${hasTcp}; ignore_mdns = true; ice_enforce_list = "cable" }
 plugins: { disable = "${libraries('duktape,lua,nosip,recordplay,sip,textroom,videocall,voicemail')}" }
 transports: { disable = "${libraries('mqtt,nanomsg,pfunix,rabbitmq')}" }
 loggers: { disable = "${libraries('jsonlog')}" }

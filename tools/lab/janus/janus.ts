@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ADMIN_PORT, ADMIN_SECRET, janusConfigFiles, SOCKET_PORT } from './configuration.ts';
+import { ADMIN_PORT, ADMIN_SECRET, type JanusSettings, janusConfigFiles, SOCKET_PORT } from './configuration.ts';
 import { createVethLink, missingForVethLink } from './veth-link.ts';
 
 export interface Janus {
@@ -33,9 +33,9 @@ const POLL_MS = 25;
 /** Returns the missing prerequisite for starting Janus, or an empty string. */
 export const missingForJanus = (): string => missingForVethLink('janus');
 
-export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
+export async function startJanus(settings: JanusSettings = {}): Promise<Janus> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-janus-'));
-  for (const [name, text] of Object.entries(janusConfigFiles(folder, isTrickling))) writeFileSync(join(folder, name), text);
+  for (const [name, text] of Object.entries(janusConfigFiles(folder, settings))) writeFileSync(join(folder, name), text);
   const { host, localAddress, wrapCommand } = await createVethLink();
   const [program, ...args] = wrapCommand(['janus', '-o', '-F', folder]);
   const child = spawn(program, args);

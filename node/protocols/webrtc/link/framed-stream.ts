@@ -3,7 +3,7 @@
 // or breaks the framing costs bounded memory and ends the connection with an error.
 
 import { read16 } from '../../../base/binary/big-endian.ts';
-import type { Clock } from '../../../base/clock.ts';
+import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from '../../websocket/stream.ts';
 import type { DatagramReceiver } from './ports.ts';
@@ -99,6 +99,7 @@ export class FramedStream implements ByteStreamListener {
   /** The beginning of an incomplete frame. */
   #rest: Buffer | null = null;
   #fullSinceMs: number | null = null;
+  #lingerTimer: TimerEntry | null = null;
   #isClosed = false;
 
   constructor(context: StreamContext, init: FramedStreamInit) {
@@ -156,13 +157,14 @@ export class FramedStream implements ByteStreamListener {
     streams.flush();
     this.#isClosed = true;
     this.#stream.finish();
-    streams.clock.at(streams.clock.nowMs() + LINGER_MS, () => this.destroy());
+    this.#lingerTimer = streams.clock.at(streams.clock.nowMs() + LINGER_MS, () => this.destroy());
   }
 
   destroy(): void {
     this.#isClosed = true;
     this.#rest = null;
     this.#stream?.destroy();
+    if (this.#lingerTimer !== null) this.#context.streams.clock.cancel(this.#lingerTimer);
     this.#context.streams.connected.delete(this);
   }
 

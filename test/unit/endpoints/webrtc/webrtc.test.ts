@@ -9,6 +9,7 @@ import { parseIceServerLinks } from '../../../../node/endpoints/webrtc/http-fiel
 import { endpointType } from '../../../../node/endpoints/webrtc/index.ts';
 import { RoomRoster } from '../../../../node/endpoints/webrtc/roster.ts';
 import { isTurnOf } from '../../../../node/endpoints/webrtc/speaker-turns.ts';
+import { transportAssigner } from '../../../../node/endpoints/webrtc/transports.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { quickScenario } from '../../../../node/scenario/quick.ts';
 
@@ -37,6 +38,10 @@ it.each([
   [`${WHIP}, ice: { servers: [{ url: 'turn:a' }] }`, 'needs username and credential'],
   ['whep: { url: http://a/ }, publish: audio', 'whep does not accept audio'],
   [`${ECHO}, ice: { relayOnly: true }`, 'no TURN relay is configured'],
+  [`${ECHO}, ice: { transport: { udp: 80%, tcp: 15% } }`, 'add up to 95%'],
+  [`${ECHO}, ice: { transport: { udp: 95%, turn-tls: 5% } }`, 'no ICE server provides turn-tls'],
+  [`${WHIP}, ice: { transport: turn-tcp, servers: [{ url: 'turns:a', username: u, credential: p }] }`, 'turn:HOST:3478?transport=tcp'],
+  [`${WHIP}, ice: { transport: tcp, relayOnly: true }`, 'tcp uses no relay'],
   ['janus: { url: http://a/, plugin: echotest }', 'ws://'],
   ['janus: { url: ws://a/, plugin: videoroom }', 'the other plugins need one'],
   ['livekit: { url: ws://a/, apiKey: a }', 'apiKey, apiSecret and room'],
@@ -89,4 +94,22 @@ it('keeps its chosen publishers, and replaces one that leaves', () => {
   const [departed = '', kept] = choose();
   roster.delete(departed);
   expect(choose()).toEqual([kept, [...'abc'].find((id) => id !== departed && id !== kept)]);
+});
+
+it('accepts a relayed transport without servers if the signaling advertises them, and a threshold that selects it', () => {
+  const text = `${scenarioOf(`${WHIP}, ice: { transport: turn-tls }`)}\nthresholds:\n  webrtc_rtt{ice_transport:turn-tls}: p(95)<200`;
+  expect([parse(text).ok, parse(text.replace('ice_transport:turn-tls', 'ice_transport:tcp')).ok]).toEqual([true, false]);
+});
+
+it('puts exact percentages on each transport, also within meetings that are filled in turn', () => {
+  const transportOf = transportAssigner({ udp: 0.8, tcp: 0.15, 'turn-tls': 0.05 });
+  const all = Array.from({ length: 10_000 }, (_, index) => transportOf(index));
+  const countsOf = (transports: typeof all) => ['udp', 'tcp', 'turn-tls'].map((name) => transports.filter((each) => each === name).length);
+  expect([20, 60, 10_000].map((count) => countsOf(all.slice(0, count)))).toEqual([
+    [16, 3, 1],
+    [48, 9, 3],
+    [8_000, 1_500, 500],
+  ]);
+  for (let meeting = 0; meeting < 20; meeting++) expect(countsOf(all.filter((_, index) => index % 20 === meeting))).not.toContain(0);
+  expect([transportAssigner('tcp')(7), transportAssigner(undefined)(7)]).toEqual(['tcp', undefined]);
 });

@@ -103,3 +103,22 @@ it('lists the kinds of unexpected H.323 events', () => {
   const { aggregate } = reportOf([statistics.snapshot().series]);
   expect(runNotesOf(aggregate, [{ group: 'room', type: 'h323' }], [], [])).toEqual(['h323_unexpected: video-declined 2 (room)']);
 });
+
+it('lists the quality of each transport, including one on which nobody joined', () => {
+  const statistics = createStatistics();
+  const udp = statistics.tagged({ group: 'webrtc' });
+  udp.rate('webrtc_join_failed').add(false, 8);
+  udp.rate('webrtc_lost', { media: 'audio' }).add(true, 1);
+  udp.rate('webrtc_lost', { media: 'video' }).add(false, 99);
+  udp.trend('webrtc_mos').record(4);
+  statistics.trend('webrtc_mos', { group: 'browser' }).record(1);
+  const { series } = statistics.snapshot();
+  expect(reportOf([series]).summary.webrtc).toBeUndefined();
+  statistics.rate('webrtc_join_failed', { group: 'webrtc', ice_transport: 'tcp' }).add(true, 2);
+  const { summary, text } = reportOf([series, statistics.snapshot().series]);
+  expect(summary.webrtc?.transports).toMatchObject([
+    { transport: 'udp', joined: 8, failed: 0, lostRatio: 0.01, mosP5: 4 },
+    { transport: 'tcp', joined: 0, failed: 2, lostRatio: null, mosP5: null },
+  ]);
+  expect(text).toMatch(/QUALITY BY TRANSPORT.*\n.*\n.*udp +8 .*\n.*tcp +0 +2 +0( +-){6}/);
+});

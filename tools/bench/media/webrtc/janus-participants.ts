@@ -1,5 +1,6 @@
 // Runs `webrtc` participants in a real worker process, with a fresh Janus on the other cores.
 
+import type { JanusSettings } from '../../../lab/janus/configuration.ts';
 import { type Janus, missingForJanus, startJanus } from '../../../lab/janus/janus.ts';
 import { type BenchHarness, type BenchProcess, pinProcess, withBenchHarness } from '../harness/harness.ts';
 import { startLoadedWorker } from '../harness/loaded-worker.ts';
@@ -7,10 +8,10 @@ import { startLoadedWorker } from '../harness/loaded-worker.ts';
 /** Per second, 50 packets of 80 bytes and 20 packets of 1,000 bytes. */
 export const STEADY = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
-export async function withJanus<T>(work: (harness: BenchHarness, janus: Janus) => Promise<T>): Promise<T> {
+export async function withJanus<T>(work: (harness: BenchHarness, janus: Janus) => Promise<T>, settings?: JanusSettings): Promise<T> {
   const missing = missingForJanus();
   if (missing !== '') throw new Error(missing);
-  const janus = await startJanus();
+  const janus = await startJanus(settings);
   try {
     pinProcess('peer', janus.pid);
     return await withBenchHarness((harness) => work(harness, janus));

@@ -33,11 +33,12 @@ function createHarness(roles: readonly [boolean, boolean], seed = 1) {
     return Object.assign(observed, { agent });
   };
   const [one, other] = [sideOf('one', roles[0]), sideOf('other', roles[1])];
-  function addWire(port: number, delayMs: number, loss = 0, isRelayed = false) {
+  function addWire(port: number, delayMs: number, loss = 0, isRelayed = false, isTcp = false) {
     const pathOf = (from: typeof one, { agent }: typeof one, back: () => IcePath): IcePath => ({
       remote: { host: '127.0.0.1', port },
       priority: port,
       isRelayed,
+      isTcp,
       send(bytes) {
         const message = decodeStun(bytes)!;
         if (!isResponse(message)) from.requests.push(message);
@@ -141,4 +142,31 @@ it('accepts a consent revocation only if it is authenticated', async () => {
     one.agent.handleBindingResponse(decodeStun(rejection)!, wire.forth, clock.nowMs());
     expect([one.lost, one.agent.lastRejection]).toEqual([lost, '403 Forbidden']);
   }
+});
+
+it.each([
+  [0, 1],
+  [1, 2],
+])('with loss %i on a slow UDP path that is added after a TCP path, selects path %i', async (loss, wire) => {
+  const { clock, one, addWire, start } = createHarness([true, false]);
+  start();
+  addWire(2, 1, 0, false, true);
+  await clock.advance(10);
+  addWire(1, 600, loss);
+  await clock.advance(2_100);
+  expect(one.wire).toBe(wire);
+});
+
+it('does not retransmit a check over TCP, and loses consent on a silent connection', async () => {
+  const { clock, one, other, addWire } = createHarness([true, false]);
+  const wire = addWire(1, 1, 1, false, true);
+  one.agent.start(other.agent.local);
+  await clock.advance(2_500);
+  expect(one.requests).toHaveLength(1);
+  wire.loss = 0;
+  await clock.advance(60_000);
+  expect([one.wire, one.lost]).toEqual([1, []]);
+  wire.loss = 1;
+  await clock.advance(30_000);
+  expect(one.lost).toEqual(['expired']);
 });
