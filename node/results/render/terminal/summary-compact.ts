@@ -8,6 +8,7 @@ import { mainReasonOf } from '../../summary/main-reason.ts';
 import { qualityValues } from '../../summary/quality-metrics.ts';
 import { isStreamDegraded, isStreamLost } from '../../summary/summary-delivery.ts';
 import { deliveryTable } from '../view/delivery.ts';
+import { transportTable } from '../view/metrics.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
 import { sectionLines } from './sections.ts';
@@ -100,6 +101,7 @@ export function renderCompactSummary(summary: Summary, format: CompactFormat): s
   const below = joinSections([
     programMetricLines(summary, page),
     mediaLines(summary, page),
+    sectionLines(transportTable(summary), page),
     deliveryLines(summary, page),
     compactImpactLines(summary, page),
     compactErrorLines(summary, page),
