@@ -3,7 +3,7 @@
 
 import type { MediaGroup } from '../../protocols/calls/media-group.ts';
 import type { CallRequestSeries, CallSeries } from '../../protocols/calls/metrics.ts';
-import type { CallStreams, NegotiatedStream } from '../../protocols/calls/streams.ts';
+import { type CallStreams, DECLINED_FILE, type NegotiatedStream, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
 import type { H245Request } from '../../protocols/h323/control/types.ts';
@@ -123,7 +123,11 @@ export class H323CallAdapter implements Call {
       case 'channels':
         return this.#followChannels(atMs, listener);
       case 'opened':
-        for (const kind of event.declined) this.#group.series.unexpected(`${kind}-declined`, 1);
+        for (const kind of event.declined) {
+          this.#group.series.unexpected(`${kind}-declined`, 1);
+          const detail = this.media.describeDeclined(kind);
+          if (detail !== null) listener.requestRejected(DECLINED_FILE, detail);
+        }
         if (this.#stage === 'connected') this.#stage = 'open';
         if (this.#negotiated.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
         return listener.opened(atMs);
@@ -160,6 +164,8 @@ export class H323CallAdapter implements Call {
     this.#hasPeerVideo ||= agreed.some(({ kind, isReceiving }) => kind === 'video' && isReceiving);
     this.#negotiated = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
     if (this.#negotiated.length === 0) return;
+    const unsendable = this.media.describeUnsendable(this.#negotiated);
+    if (unsendable !== null) return listener.unusable(UNSENDABLE_FILE, unsendable, 'generator');
     const rejection = this.#checkRtcpTargets() ?? this.media.applyNegotiated(this.#negotiated, atMs);
     if (rejection !== null)
       return listener.unusable('media-target-refused', `a logical channel points outside the allowed targets: ${rejection}`);

@@ -8,7 +8,8 @@ import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from '../../proto
 import type { NegotiatedStream } from '../../protocols/calls/streams.ts';
 import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
-import type { StreamOptions } from '../../protocols/media/stream-options.ts';
+import { parseProfileLevelId } from '../../protocols/media/sources-clips.ts';
+import { clipOfStream, type StreamOptions } from '../../protocols/media/stream-options.ts';
 import { codecsOf, streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import type { H323Options } from './options.ts';
 
@@ -37,10 +38,14 @@ type StreamCapability = Omit<LocalStream, 'rtp' | 'rtcp'>;
 
 const packetMsOf = ({ media: { audio } }: H323Options): number => (typeof audio === 'object' ? audio.packetTime : PROFILE_PACKET_MS);
 
-const capabilityOf = (configured: StreamOptions): StreamCapability => ({
-  codecs: configured === false ? [] : codecsOf(configured).map(({ name }) => name),
-  bitsPerSecond: Math.round(streamBitsPerSecond(configured)),
-});
+function capabilityOf(configured: StreamOptions): StreamCapability {
+  const profileLevelId = clipOfStream(configured)?.profileLevelId;
+  return {
+    codecs: configured === false ? [] : codecsOf(configured).map(({ name }) => name),
+    bitsPerSecond: Math.round(streamBitsPerSecond(configured)),
+    h264Level: profileLevelId === undefined ? undefined : parseProfileLevelId(profileLevelId).level,
+  };
+}
 
 const toLocalStream = (capability: StreamCapability, port: MediaPort | null): LocalStream | null =>
   port && { ...capability, rtp: port.rtp, rtcp: port.rtcp };
@@ -101,6 +106,8 @@ function streamOf(
   const outgoing = (send === undefined ? previous : undefined) ?? {
     codec: anyChannel.codec,
     sendPayloadType: anyChannel.payloadType,
+    // Synthetic video does not depend on the limits, so its stream need not restart when they become known.
+    limits: clipOfStream(options.media[kind]) && anyChannel.limits,
     // The peer signals a maximum packet duration, not a preferred one.
     ptimeMs: anyChannel.ptimeMs !== null && anyChannel.ptimeMs < packetMsOf(options) ? anyChannel.ptimeMs : null,
   };
@@ -114,6 +121,7 @@ function streamOf(
     isReceiving: receive !== undefined || isRequired(kind, options),
     codec: outgoing.codec,
     sendPayloadType: outgoing.sendPayloadType,
+    limits: outgoing.limits,
     remote: isSameRemote ? previous.remote : signaledAddress,
     ptimeMs: outgoing.ptimeMs,
     incoming: { codec, scoredAs: SCORED_AS[codec.name] ?? codec.name },

@@ -25,7 +25,7 @@ export function parseServerAddresses(options: H323Options): {
 
 /** In other endpoint types this profile means VP8, which room systems do not support. */
 function videoOptionsOf(configured: H323Options['media']['video']): StreamOptions {
-  return configured && { ...(configured === 'video-150k' ? h323VideoSchema.parse({}) : configured), isDecodable: true };
+  return configured === 'video-150k' ? h323VideoSchema.parse({}) : configured;
 }
 
 export const h323StreamsOf = ({ media }: H323Options): Required<CallStreamOptions> => ({

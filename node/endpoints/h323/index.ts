@@ -6,10 +6,12 @@ import type { EndpointType, ValidationEnvironment } from '../../api/endpoint.ts'
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
-import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
+import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import { BASELINE_PROFILE_IDC, baselineCommand, parseProfileLevelId } from '../../protocols/media/sources-clips.ts';
+import { clipOfStream } from '../../protocols/media/stream-options.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { parseCallee, parseDialedAlias } from './dial-string.ts';
@@ -55,16 +57,21 @@ function check(options: H323Options, environment: ValidationEnvironment): Proble
     addProblem('do', 'the content step needs a content stream', 'add content: video-150k under media');
   if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
     addProblem('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
+  for (const kind of ['video', 'content'] as const) {
+    const { file = '', profileLevelId } = clipOfStream(media[kind]) ?? {};
+    if (profileLevelId !== undefined && parseProfileLevelId(profileLevelId).profile !== BASELINE_PROFILE_IDC)
+      addProblem(`media.${kind}.file`, `${file} is not in the Baseline profile, which h323 signals`, baselineCommand(file));
+  }
   return [...problems, ...checkCallMedia(h323StreamsOf(options), environment, 'QUILT_H323_OPTION')];
 }
 
-function warnings(options: H323Options): Problem[] {
+function bandwidthWarnings(options: H323Options): Problem[] {
   const { bandwidth, media } = options;
-  if (bandwidth === undefined || (typeof media.video === 'object' && media.video.pcap !== undefined)) return [];
+  if (bandwidth === undefined || (typeof media.video === 'object' && 'pcap' in media.video)) return [];
   const videoBps = streamBitsPerSecond(h323StreamsOf(options).video);
   if (videoBps <= bandwidth) return [];
   const message = `the signaled bandwidth is ${bandwidth} bit/s, but video alone uses ${videoBps} bit/s`;
-  return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'media.video.bitrate sets the rate that is sent' }];
+  return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'media.video sets the rate that is sent' }];
 }
 
 /** Returns the literal addresses, plus all ports of their hosts, because H.245 and media ports are only known during a call. */
@@ -93,8 +100,9 @@ export const endpointType: EndpointType<H323Options> = {
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
+  resolve: (options, environment) => resolveCallMedia(options, environment, ['H264']),
   check,
-  warnings,
+  warnings: (options) => [...bandwidthWarnings(options), ...callMediaWarnings(options.media)],
   connections,
   targets: targetsOf,
   metrics: [

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { durationSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
-import { audioSchemaOf, streamBitrateSchema, videoKeys } from '../../protocols/media/stream-options.ts';
+import { audioSchemaOf, fileVideoSchemaOf, streamBitrateSchema, videoKeys } from '../../protocols/media/stream-options.ts';
 
 const contentStep = z.strictObject({ content: thinkSchema.describe('Present content (H.239) for this long while talking.') });
 const roundTripStep = z.strictObject({
@@ -24,6 +24,7 @@ const videoSchema = z.union([
   z.literal(false).describe('None.'),
   z.literal('video-150k').describe('H.264, 15 frames/s, 150 kbit/s on the wire.'),
   h323VideoSchema,
+  fileVideoSchemaOf(['H264']),
 ]);
 
 const mediaSchema = z.strictObject({

@@ -2,11 +2,10 @@
 // meeting provisioning. options.ts has the schema, and participant.ts runs a session.
 
 import { lookup as resolve } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
 import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
-import type { Problem } from '../../base/errors.ts';
+import type { DerivedFiles } from '../../api/user-code.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createRng } from '../../base/rng.ts';
 import { compileTemplate } from '../../plan/template.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
@@ -15,10 +14,12 @@ import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.t
 import {
   checkStream,
   codecsOf,
+  loadScripts,
   type MediaFileAccess,
-  scriptsOf,
+  resolveStream,
   streamBitsPerSecond,
   streamPacketsPerSecond,
+  streamWarnings,
 } from '../../protocols/media/stream-scripts.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
@@ -30,6 +31,19 @@ const MILLICORES_IDLE = 0.02;
 /** The schema guarantees that exactly one of the two is set. */
 const configuredMediaOf = ({ audio, video }: RtpStreamOptions) =>
   (audio || video || 'audio-80k') as Exclude<RtpStreamOptions['audio'] | RtpStreamOptions['video'], false | undefined>;
+
+const kindOf = ({ audio }: RtpStreamOptions): 'audio' | 'video' => (audio ? 'audio' : 'video');
+
+function resolveFiles(options: RtpOptions, environment: DerivedFiles): Result<RtpOptions> {
+  const problems: Problem[] = [];
+  const streams = options.streams.map((stream, index) => {
+    const kind = kindOf(stream);
+    const resolved = resolveStream(stream[kind], `streams[${index}].${kind}`, environment);
+    if (!resolved.ok) problems.push(...resolved.problems);
+    return resolved.ok ? { ...stream, [kind]: resolved.value } : stream;
+  });
+  return problems.length > 0 ? fail(...problems) : ok({ ...options, streams });
+}
 
 function check({ streams }: RtpOptions, fileAccess: MediaFileAccess): Problem[] {
   const problems: Problem[] = [];
@@ -68,7 +82,7 @@ async function prepare({
     const failures = new Map<string, { add(n: number): void }>();
     const group: RtpGroup = {
       options,
-      streams: options.streams.map((stream) => compileStream(stream, (path) => readFileSync(join(scenarioFolder, path)), recorder)),
+      streams: options.streams.map((stream) => compileStream(stream, scenarioFolder, recorder)),
       engine,
       clock,
       runId,
@@ -96,14 +110,10 @@ async function prepare({
   }
 }
 
-function compileStream(
-  stream: RtpStreamOptions,
-  readFile: (path: string) => Uint8Array,
-  recorder: GroupContext<RtpOptions>['recorder'],
-): CompiledStream {
+function compileStream(stream: RtpStreamOptions, scenarioFolder: string, recorder: GroupContext<RtpOptions>['recorder']): CompiledStream {
   const configured = configuredMediaOf(stream);
   const codec = codecsOf(configured)[0]!;
-  const script = scriptsOf(configured, readFile).get(codec.name.toUpperCase())!;
+  const script = loadScripts(configured, scenarioFolder)(codec.name, null)!;
   const { to, rtcpTo, payloadType, receive, srtp } = stream;
   return {
     to: compileTemplate(to),
@@ -122,7 +132,10 @@ export const endpointType: EndpointType<RtpOptions> = {
   clientFaults: ['impairment'],
   options: optionsSchema,
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
+  resolve: resolveFiles,
   check,
+  warnings: ({ streams }) =>
+    streams.flatMap((stream, index) => streamWarnings(configuredMediaOf(stream), `streams[${index}].${kindOf(stream)}`)),
   targets: ({ streams }) => streams.map(({ to }) => to),
   metrics: [{ name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] }, ...mediaMetrics('rtp')],
   costMillicores: ({ streams }) =>

@@ -14,7 +14,12 @@ const streamSchema = z
     audio: audioSchema.optional(),
     video: videoSchema.optional(),
     receive: z.boolean().default(true).describe('Expect and measure a return stream.'),
-    payloadType: z.int().min(0).max(127).optional().describe('Default: 0 PCMU, 8 PCMA, 9 G722, 18 G729, 111 opus, 96 VP8, 97 H264.'),
+    payloadType: z
+      .int()
+      .min(0)
+      .max(127)
+      .optional()
+      .describe('Default: 0 PCMU, 8 PCMA, 9 G722, 18 G729, 111 opus, 96 VP8, 97 H264, 98 VP9, 99 AV1.'),
     srtp: z.strictObject({ send: keySchema, receive: keySchema }).optional().describe('AES_CM_128_HMAC_SHA1_80 master keys and salts.'),
   })
   .refine(({ audio, video }) => (audio === undefined || audio === false) !== (video === undefined || video === false), {

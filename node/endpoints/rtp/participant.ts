@@ -8,7 +8,7 @@ import type { Template } from '../../plan/template.ts';
 import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
-import { type PacketScript, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
+import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import type { RtpOptions } from './options.ts';
 
@@ -91,8 +91,7 @@ export class RtpParticipant implements Endpoint {
         cname: rng.uint32().toString(36),
         script,
         sendPayloadType: payloadType,
-        // A random phase keeps endpoints that start together from sending in lockstep.
-        startAtMs: dueMs + rng.float() * (script.cycleMs / script.packets.length),
+        ...randomStart(script, dueMs, rng),
         receive: isReceiving
           ? {
               payloadTypes: [payloadType],

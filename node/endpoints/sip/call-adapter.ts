@@ -1,6 +1,7 @@
 // Adapts a SIP call to the protocol-independent `Call` interface. Stack events become listener calls, hold is a
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
+import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
 import type { Call, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import type {
   SipIncomingCall as IncomingSipCall,
@@ -11,7 +12,11 @@ import type {
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
-import type { SdpMedia } from './sdp-media.ts';
+import { errorOfRejection, type MediaRejection, type SdpMedia } from './sdp-media.ts';
+
+/** RFC 5168. */
+const isPictureFastUpdate = (contentType: string, body: string): boolean =>
+  /^\s*application\/media_control\+xml/i.test(contentType) && body.includes('picture_fast_update');
 
 export class SipCallAdapter implements Call {
   readonly direction: 'out' | 'in';
@@ -73,6 +78,7 @@ export class SipCallAdapter implements Call {
       case 'trying':
         return listener.proceeding();
       case 'info':
+        if (isPictureFastUpdate(event.contentType, event.body)) this.media.sendKeyframe('video');
         return;
       case 'ringing':
         listener.ringing(event.responseMs);
@@ -94,8 +100,8 @@ export class SipCallAdapter implements Call {
       case 'offer': {
         const answer = this.#sdp.answerTo(event.sdp);
         if (answer.ok) return event.offer.answer(answer.sdp);
-        this.#reportIncompatibleMedia(`offer-${answer.reason}`, answer.detail, listener);
-        return event.offer.reject();
+        event.offer.reject();
+        return this.#reportIncompatibleMedia('offer', answer, listener);
       }
       case 'response':
         return this.#onResponse(event, listener);
@@ -120,13 +126,22 @@ export class SipCallAdapter implements Call {
 
   #completeOpen(sdp: string, atMs: number, listener: CallListener): void {
     const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
-    if (rejection === null && this.#isLocalOffer) for (const kind of this.#sdp.declined) this.#series.unexpected(kind, 1);
-    if (rejection === null) listener.opened(atMs);
-    else listener.unusable(`sdp-${rejection.reason}`, rejection.detail);
+    if (rejection !== null) {
+      const { cause, detail, side } = errorOfRejection('sdp', rejection);
+      return listener.unusable(cause, detail, side);
+    }
+    for (const kind of this.#isLocalOffer ? this.#sdp.declined : []) {
+      this.#series.unexpected(kind, 1);
+      const detail = kind === 'video-declined' ? this.media.describeDeclined('video') : null;
+      if (detail !== null) listener.requestRejected(DECLINED_FILE, detail);
+    }
+    listener.opened(atMs);
   }
 
-  /** Reports a renegotiation to unsupported media. The call continues unchanged. */
-  #reportIncompatibleMedia(cause: string, detail: string, listener: CallListener): void {
+  /** Reports a renegotiation to unsupported media. The call continues unchanged, unless the generator is at fault. */
+  #reportIncompatibleMedia(prefix: string, rejection: MediaRejection, listener: CallListener): void {
+    const { cause, detail, side } = errorOfRejection(prefix, rejection);
+    if (side === 'generator') return listener.unusable(cause, detail, side);
     this.#series.unexpected(cause, 1);
     listener.requestRejected(cause, detail);
   }
@@ -138,7 +153,7 @@ export class SipCallAdapter implements Call {
     if (isAccepted) {
       (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(method)).record(responseMs);
       const rejection = method === 'INVITE' && sdp !== null ? this.#sdp.applyAnswer(sdp) : null;
-      if (rejection !== null) this.#reportIncompatibleMedia(`answer-${rejection.reason}`, rejection.detail, listener);
+      if (rejection !== null) this.#reportIncompatibleMedia('answer', rejection, listener);
     } else {
       const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
       listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);

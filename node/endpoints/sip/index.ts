@@ -6,7 +6,7 @@ import type { EndpointType, GroupContext, ValidationEnvironment } from '../../ap
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
-import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
+import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
@@ -60,7 +60,9 @@ export const endpointType: EndpointType<SipOptions> = {
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
+  resolve: resolveCallMedia,
   check,
+  warnings: ({ media }) => callMediaWarnings(media),
   targets: targetsOf,
   metrics: [...sipSignalingMetrics, ...mediaMetrics('sip')],
   costMillicores: ({ media }) => callMillicores(media),

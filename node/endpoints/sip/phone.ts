@@ -11,7 +11,7 @@ import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
-import { SdpMedia } from './sdp-media.ts';
+import { errorOfRejection, SdpMedia } from './sdp-media.ts';
 
 /** RFC 4028, 4. */
 const SESSION_S_MIN = 90;
@@ -115,9 +115,9 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       for (const kind of sdp.declined) series.unexpected(kind, 1);
       return handler.take(new IncomingSipCallAdapter(series, sdp, call, answer.sdp));
     }
-    const cause = `offer-${answer.reason}`;
-    series.unexpected(cause, 1);
-    reportCallError({ cause, detail: answer.detail, side: 'target' }, series, this.#context);
+    const error = errorOfRejection('offer', answer);
+    series.unexpected(error.cause, 1);
+    reportCallError(error, series, this.#context);
     call.reject(488, 'Not Acceptable Here');
   }
 

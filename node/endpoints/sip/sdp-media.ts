@@ -3,11 +3,13 @@
 
 import type { Rng } from '../../base/rng.ts';
 import { type MediaGroup, type MediaPorts, resolveHost } from '../../protocols/calls/media-group.ts';
-import { type CallOwner, CallStreams } from '../../protocols/calls/streams.ts';
+import { type CallOwner, CallStreams, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
+import type { CallError } from '../../protocols/calls/types.ts';
 import type { SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/media/sdp/sdp.ts';
-import { answerOffer, applyAnswer, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
+import { answerOffer, applyAnswer, receiverLimitsOf, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
 import { type LocalMedia, type LocalSession, makeOffer, receives, sends, withHold } from '../../protocols/media/sdp/sdp-offer.ts';
+import { clipBitsPerSecond } from '../../protocols/media/sources-clips.ts';
 
 const KEY_BYTES = 30;
 
@@ -29,6 +31,10 @@ export interface MediaRejection {
   readonly reason: string;
   readonly detail: string;
 }
+
+/** `prefix` names the step of the negotiation that failed. */
+export const errorOfRejection = (prefix: string, { reason, detail }: MediaRejection): CallError =>
+  reason === UNSENDABLE_FILE ? { cause: reason, detail, side: 'generator' } : { cause: `${prefix}-${reason}`, detail, side: 'target' };
 
 export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRejection);
 
@@ -54,7 +60,7 @@ export class SdpMedia {
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
     for (const kind of ['audio', 'video'] as const) {
-      const codecs = group[kind]?.codecs;
+      const { codecs, clip } = group[kind] ?? {};
       const port = ports[kind];
       if (codecs === undefined || port === null) continue;
       media.push({
@@ -70,6 +76,7 @@ export class SdpMedia {
         cname,
         srtp: isSecure ? randomKey(rng) : null,
         dtmf: kind === 'audio',
+        bandwidthKbps: kind === 'video' && clip !== undefined ? Math.ceil(clipBitsPerSecond(clip) / 1000) : undefined,
         comfortNoise: kind === 'audio' && group.whenMuted === 'comfort-noise',
       });
     }
@@ -110,9 +117,13 @@ export class SdpMedia {
   #applyNegotiated(agreed: readonly SdpMediaOutcome[]): MediaRejection | null {
     const streams = agreed.flatMap((media) => {
       if (media.isRejected) return [];
-      return [{ ...media, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
+      const limits = media.kind === 'video' ? receiverLimitsOf(media.codec) : undefined;
+      return [{ ...media, limits, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
+    const lacksCodec = this.declined.includes('video-codec') && !streams.some(({ kind }) => kind === 'video');
+    const unsendable = (lacksCodec ? this.streams.describeDeclined('video') : null) ?? this.streams.describeUnsendable(streams);
+    if (unsendable !== null) return { reason: UNSENDABLE_FILE, detail: unsendable };
     const detail = this.streams.applyNegotiated(streams);
     return detail === null ? null : { reason: 'media-target-refused', detail: `cannot send RTP to the peer's address: ${detail}` };
   }

@@ -183,9 +183,9 @@ export class Conversation<C extends Call> implements CallListener {
     if (this.#outcome === null) this.#context.session?.('up');
   }
 
-  unusable(cause: string, detail: string): void {
+  unusable(cause: string, detail: string, side: CallFailure['side'] = 'target'): void {
     if (this.#isOver) return;
-    this.#fail(cause, detail);
+    this.#fail(cause, detail, { side, retryAfterMs: null });
     this.#stopTimers();
     this.#hangUp();
   }

@@ -3,22 +3,24 @@
 // it.
 
 import { lookup } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { createRng } from '../../base/rng.ts';
+import type { ClipSummary } from '../media/clip/types.ts';
 import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
 import { createMediaSeries } from '../media/metrics.ts';
-import { codecsOf, createScriptSelector, type ScriptSelector } from '../media/stream-scripts.ts';
+import { clipOfStream } from '../media/stream-options.ts';
+import { loadScripts, type ScriptSelector, sdpCodecsOf } from '../media/stream-scripts.ts';
 import { localAddressToward } from '../media/udp/local-address.ts';
 import { type CallStreamOptions, MEDIA_KINDS, type MediaKind, type WhenMuted } from './media-options.ts';
 
 /** A group's codecs, packet scripts and series for one media kind. */
 export interface MediaKindResources {
   /** In order of preference. */
-  readonly codecs: ReturnType<typeof codecsOf>;
+  readonly codecs: ReturnType<typeof sdpCodecsOf>;
+  /** The media file that is sent, if any. */
+  readonly clip?: ClipSummary | undefined;
   readonly scriptFor: ScriptSelector;
   readonly series: MediaSeries;
 }
@@ -113,12 +115,12 @@ function createKindResources(
 ): MediaKindResources | null {
   const configured = media[kind] ?? false;
   if (configured === false) return null;
-  const scriptFor = createScriptSelector(configured, (path) => readFileSync(join(scenarioFolder, path)));
+  const scriptFor = loadScripts(configured, scenarioFolder);
   const series = createMediaSeries(recorder, prefix, kind);
   // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
   // with no presenter.
   const seriesOverrides = kind === 'content' ? { gapMs: UNMEASURED, bitrateRatio: UNMEASURED } : {};
-  return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...seriesOverrides } };
+  return { codecs: sdpCodecsOf(configured), clip: clipOfStream(configured), scriptFor, series: { ...series, ...seriesOverrides } };
 }
 
 const UNMEASURED = { record: (): void => {} };

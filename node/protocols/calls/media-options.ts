@@ -2,10 +2,19 @@
 // its protocol-specific keys.
 
 import { z } from 'zod';
-import type { Problem } from '../../base/errors.ts';
+import type { DerivedFiles } from '../../api/user-code.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import type { ClipRequest } from '../media/clip/types.ts';
 import { audioSchema, expectReportsSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
-import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
+import {
+  checkStream,
+  type MediaFileAccess,
+  resolveStream,
+  streamBitsPerSecond,
+  streamPacketsPerSecond,
+  streamWarnings,
+} from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
   audio: audioSchema.default('audio-80k'),
@@ -36,6 +45,25 @@ export interface CallStreamOptions {
   readonly video: StreamOptions;
   readonly content?: StreamOptions;
 }
+
+/** For `EndpointType.resolve`: adds the summaries of the media files. */
+export function resolveCallMedia<Options extends { readonly media: CallStreamOptions }>(
+  options: Options,
+  environment: DerivedFiles,
+  videoCodecs?: ClipRequest['codecs'],
+): Result<Options> {
+  const media = { ...options.media };
+  const problems: Problem[] = [];
+  for (const kind of MEDIA_KINDS) {
+    const stream = resolveStream(media[kind], `media.${kind}`, environment, videoCodecs);
+    if (!stream.ok) problems.push(...stream.problems);
+    else if (stream.value !== undefined) media[kind] = stream.value;
+  }
+  return problems.length > 0 ? fail(...problems) : ok({ ...options, media });
+}
+
+export const callMediaWarnings = (media: CallStreamOptions): Problem[] =>
+  MEDIA_KINDS.flatMap((kind) => streamWarnings(media[kind], `media.${kind}`));
 
 export function checkCallMedia(media: CallStreamOptions, files: MediaFileAccess, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];

@@ -8,8 +8,9 @@ import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stat
 import type { CallStats } from '../clients/types.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
 import { COMFORT_NOISE } from '../media/engine/silence.ts';
-import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
+import { randomStart, scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import { SendStamps } from '../media/send-stamp.ts';
+import { describeClip, describeExcess, type ReceiverLimits } from '../media/sources-clips.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import { describeSilence } from './error-reporting.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
@@ -26,6 +27,8 @@ export interface NegotiatedStream {
   /** Set if each direction is negotiated separately (H.323): the incoming codec, and the codec whose parameters are used for its MOS. */
   readonly incoming?: { readonly codec: NegotiatedStream['codec']; readonly scoredAs: string };
   readonly sendPayloadType: number;
+  /** Video only. */
+  readonly limits?: ReceiverLimits | undefined;
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
@@ -34,6 +37,11 @@ export interface NegotiatedStream {
   readonly ptimeMs: number | null;
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
 }
+
+/** The cause of the generator's error if `describeUnsendable` finds a reason. */
+export const UNSENDABLE_FILE = 'media-file-unsendable';
+/** The cause for `describeDeclined`. A peer may decline video for reasons of its own, so this error is the target's. */
+export const DECLINED_FILE = 'media-file-declined';
 
 /** The endpoint that owns the call. */
 export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore'>;
@@ -104,6 +112,24 @@ export class CallStreams implements CallMedia {
     for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
     return null;
+  }
+
+  /** Explains why the peer cannot receive one of the group's media files as negotiated, or returns null. */
+  describeUnsendable(negotiated: readonly NegotiatedStream[]): string | null {
+    for (const { kind, isSending, codec, limits } of negotiated) {
+      const { clip, scriptFor } = this.#group[kind] as MediaKindResources;
+      if (clip === undefined || limits === undefined || !isSending) continue;
+      const excess = describeExcess(clip, limits, scriptFor(codec.name, null, limits.isSingleNalUnit) !== null);
+      if (excess !== null) return excess;
+    }
+    return null;
+  }
+
+  /** Explains that the negotiation left no video stream for the group's media file. Returns null if there is no such file. */
+  describeDeclined(kind: string): string | null {
+    const clip = kind === 'video' ? this.#group.video?.clip : undefined;
+    if (clip === undefined) return null;
+    return `the peer accepts no video for ${describeClip(clip)}; if it lacks that codec or size, send a file that it supports`;
   }
 
   start(atMs: number, onFirstPacket: (atMs: number) => void): void {
@@ -300,11 +326,10 @@ export class CallStreams implements CallMedia {
   }
 
   #openStream(negotiated: NegotiatedStream): MediaStream {
-    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = negotiated;
+    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp, limits } = negotiated;
     const { scriptFor, series } = this.#group[kind] as MediaKindResources;
     const { rng, runStartMs, impairedLink } = this.#owner;
-    const script = scriptFor(codec.name, ptimeMs);
-    const spacingMs = script === null ? 0 : script.cycleMs / script.packets.length;
+    const script = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit);
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,
@@ -315,8 +340,7 @@ export class CallStreams implements CallMedia {
       cname: this.cname,
       script,
       sendPayloadType,
-      // A random phase keeps calls that were answered in the same millisecond from sending in lockstep.
-      startAtMs: this.#startMs + rng.float() * spacingMs,
+      ...randomStart(script, this.#startMs, rng),
       receive: this.#receiveConfig(negotiated),
       dtmfPayloadType,
       srtp,
@@ -371,9 +395,12 @@ export class CallStreams implements CallMedia {
 const allowsComfortNoise = ({ codec, receivePayloadTypes }: NegotiatedStream): boolean =>
   codec.name.toLowerCase() === 'opus' || receivePayloadTypes.includes(COMFORT_NOISE);
 
-/** A change of codec, payload type or SRTP key requires a new stream. */
+/** A change of codec, payload type, packetization mode or SRTP key requires a new stream. */
 const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
-  one.codec.name === other.codec.name && one.sendPayloadType === other.sendPayloadType && keysOf(one) === keysOf(other);
+  one.codec.name === other.codec.name &&
+  one.sendPayloadType === other.sendPayloadType &&
+  one.limits?.isSingleNalUnit === other.limits?.isSingleNalUnit &&
+  keysOf(one) === keysOf(other);
 
 const hasSameReceiveFormat = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
   one.incoming?.codec.name === other.incoming?.codec.name &&

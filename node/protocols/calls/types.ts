@@ -113,7 +113,7 @@ export interface CallListener {
   /** Media can flow. Never precedes `answered`. */
   opened(atMs: number): void;
   /** The call is established but unusable, for example without a common codec. The participant hangs up. */
-  unusable(cause: string, detail: string): void;
+  unusable(cause: string, detail: string, side?: CallError['side']): void;
   /** An in-call request was rejected. The call continues. */
   requestRejected(cause: string, detail: string): void;
   failed(failure: CallFailure): void;

@@ -48,6 +48,7 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
     { name: `${rtp}_bytes_received`, kind: 'counter', unit: 'bytes', help: 'RTP bytes received, IP and UDP headers included' },
     { name: `${rtp}_reordered`, kind: 'counter', unit: 'count', help: 'packets that arrived out of order' },
     { name: `${rtp}_duplicates`, kind: 'counter', unit: 'count', help: 'duplicate packets' },
+    { name: `${rtp}_keyframe_requests`, kind: 'counter', unit: 'count', help: 'keyframe requests received, in RTCP or in signaling' },
   ];
   const rejected: MetricDeclaration = {
     name: `${rtp}_rejected`,
@@ -82,6 +83,8 @@ export function createMediaSeries(recorder: Recorder, prefix: string, media: 'au
     sendLatenessMs: recorder.trend(`${rtp}_send_lateness`, tags),
     reordered: recorder.counter(`${rtp}_reordered`, tags),
     duplicates: recorder.counter(`${rtp}_duplicates`, tags),
+    // Created on first use, because most streams are audio.
+    keyframeRequests: { add: (count) => recorder.counter(`${rtp}_keyframe_requests`, tags).add(count) },
     rejected(kind, count) {
       let counter = rejected.get(kind);
       if (counter === undefined) {

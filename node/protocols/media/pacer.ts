@@ -3,6 +3,7 @@
 // skipped and counted instead of sent in a burst; they consume timestamps but no sequence numbers, so the receiver sees
 // no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
+import { KEY_GAP_MS_MIN, nextKeyIndex } from './codec/video/key-frames.ts';
 import { IndexedTimerWheel } from './engine/wheel.ts';
 import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
 
@@ -22,6 +23,8 @@ const NONE = -1;
 const START = 0;
 const CYCLE = 1;
 const QUIET_UNTIL = 2;
+/** When the last requested keyframe was due. */
+const REQUESTED_KEY = 3;
 const DOUBLES = 4;
 /** Index of the next packet in the script. */
 const INDEX = 0;
@@ -32,6 +35,8 @@ const TIMESTAMP = 2;
 const GROUP = 3;
 const NEXT_OF_GROUP = 4;
 const IS_DIVERTED = 7;
+/** The index at which the stream leaves the script's order: the end of the cycle, or the frame that a keyframe replaces. */
+const END = 5;
 const INTS = 8;
 
 /** A script converted to typed arrays. `source` stores the payloads by packet index. */
@@ -87,6 +92,8 @@ export interface PacedStream<Source> {
   readonly startMs: number;
   readonly firstSequence: number;
   readonly firstTimestamp: number;
+  /** Index of the packet that is due at `startMs`. Default: 0. */
+  readonly firstPacket?: number | undefined;
 }
 
 export class Pacer<Source> {
@@ -106,7 +113,7 @@ export class Pacer<Source> {
     this.#nowMs = nowMs;
   }
 
-  open(stream: number, { compiled, group, startMs, firstSequence, firstTimestamp }: PacedStream<Source>): void {
+  open(stream: number, { compiled, group, startMs, firstSequence, firstTimestamp, firstPacket = 0 }: PacedStream<Source>): void {
     if ((stream + 1) * INTS > this.#ints.length) this.#growStreams(stream + 1);
     if (group >= this.#groupHead.length) {
       const heads = new Int32Array(Math.max(16, group * 2)).fill(NONE);
@@ -114,9 +121,10 @@ export class Pacer<Source> {
       this.#groupHead = heads;
     }
     this.#scripts[stream] = compiled;
-    this.#doubles.set([startMs, 0, Number.NEGATIVE_INFINITY], stream * DOUBLES);
-    this.#ints.set([0, firstSequence, firstTimestamp, group, NONE], stream * INTS);
-    this.setDiverted(stream, false);
+    const cycleStartMs = startMs - (compiled?.dueMs[firstPacket] ?? 0);
+    const cycleTimestamp = firstTimestamp - (firstPacket === 0 ? 0 : (compiled?.ticks[firstPacket] ?? 0));
+    this.#doubles.set([cycleStartMs, 0, Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY], stream * DOUBLES);
+    this.#ints.set([firstPacket, firstSequence, cycleTimestamp, group, NONE, compiled?.count ?? 0], stream * INTS);
     if (compiled !== null) this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
 
@@ -126,33 +134,59 @@ export class Pacer<Source> {
     this.#scripts[stream] = null;
   }
 
-  /** Pauses or resumes a stream. The script resumes where it would be at `nowMs`. */
+  /** Pauses or resumes a stream. The script resumes where it would be at `nowMs`, and video with a keyframe. */
   setSending(stream: number, isSending: boolean, nowMs: number): void {
     const compiled = this.#scripts[stream];
     if (compiled === null || compiled === undefined || isSending === this.#wheel.has(stream * 2)) return;
     if (!isSending) return this.#wheel.remove(stream * 2);
     this.#seek(stream, compiled, nowMs);
+    this.#resumeWithKeyframe(stream, compiled);
     this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
 
   /**
-   * Restarts the cycle at the next frame's time, and drops the rest of the current frame. Sequence numbers and media
-   * time continue. Has no effect during the cycle's first frame or while paused.
+   * Makes the next frame a keyframe (key-frames.ts), or a later one if the previous request was answered only recently.
+   * The current frame is completed first. Has no effect while paused.
    */
-  rewind(stream: number): void {
+  requestKeyframe(stream: number): void {
     const compiled = this.#scripts[stream];
-    if (compiled === null || compiled === undefined || !this.#wheel.has(stream * 2)) return;
-    const { ticks, dueMs, cycleMs, cycleTicks } = compiled;
+    const keyIndexes = compiled?.script.keyIndexes;
+    if (!compiled || keyIndexes === undefined || !this.#wheel.has(stream * 2)) return;
+    const { count, dueMs, markers } = compiled;
+    const index = this.#ints[stream * INTS + INDEX] as number;
+    const keyIndex = nextKeyIndex(keyIndexes, index);
+    if (keyIndex === index) return;
+    const waitMs = (this.#doubles[stream * DOUBLES + REQUESTED_KEY] as number) + KEY_GAP_MS_MIN - this.#dueMs(stream, compiled);
+    const earliestMs = (dueMs[index] as number) + waitMs;
+    const keyAt = keyIndex === 0 ? count : keyIndex;
+    let end = index;
+    while (end < keyAt && (markers[end - 1] === 0 || (dueMs[end] as number) < earliestMs)) end++;
+    if (end === index) this.#skipToKeyframe(stream, compiled, end);
+    else this.#ints[stream * INTS + END] = end;
+  }
+
+  /** A decoder cannot continue after frames that were never sent, and sees no loss that would make it ask for a keyframe. */
+  #resumeWithKeyframe(stream: number, compiled: CompiledScript<Source>): void {
+    if (compiled.script.keyIndexes === undefined) return;
+    let frame = this.#ints[stream * INTS + INDEX] as number;
+    while (compiled.markers[frame - 1] === 0) frame++;
+    this.#skipToKeyframe(stream, compiled, frame);
+  }
+
+  /** Gives the next keyframe the due time and the timestamp of the frame at index `from`, which may be the end of the cycle. */
+  #skipToKeyframe(stream: number, compiled: CompiledScript<Source>, from: number): void {
+    const { script, ticks, dueMs, cycleMs, cycleTicks, count } = compiled;
+    const to = nextKeyIndex(script.keyIndexes as readonly number[], from);
     const at = stream * INTS;
-    let next = this.#ints[at + INDEX] as number;
-    if (ticks[next] === ticks[0]) return;
-    while (ticks[next] === ticks[next - 1]) next++;
     const cycle = this.#doubles[stream * DOUBLES + CYCLE] as number;
-    const startMs = (this.#doubles[stream * DOUBLES + START] as number) + cycle * cycleMs + (dueMs[next] ?? cycleMs);
-    this.#doubles[stream * DOUBLES + START] = startMs;
+    const keyMs = (this.#doubles[stream * DOUBLES + START] as number) + cycle * cycleMs + (dueMs[from] ?? cycleMs);
+    const skippedTicks = (ticks[to] as number) - (ticks[from] ?? cycleTicks);
+    this.#doubles[stream * DOUBLES + START] = keyMs - (dueMs[to] as number);
     this.#doubles[stream * DOUBLES + CYCLE] = 0;
-    this.#ints[at + INDEX] = 0;
-    this.#ints[at + TIMESTAMP] = (this.#ints[at + TIMESTAMP] as number) + Math.round(cycle * cycleTicks) + (ticks[next] ?? cycleTicks);
+    this.#doubles[stream * DOUBLES + REQUESTED_KEY] = keyMs;
+    this.#ints[at + INDEX] = to;
+    this.#ints[at + END] = count;
+    this.#ints[at + TIMESTAMP] = (this.#ints[at + TIMESTAMP] as number) + Math.round(cycle * cycleTicks) - skippedTicks;
   }
 
   /** Suppresses script packets due before `untilMs`, because RFC 4733 events replace the audio. */
@@ -221,6 +255,7 @@ export class Pacer<Source> {
       const firstSkipped = this.#ordinal(stream, compiled);
       this.#seek(stream, compiled, nowMs - SKIP_MS);
       this.#output.skipped(this.#ordinal(stream, compiled) - firstSkipped);
+      this.#resumeWithKeyframe(stream, compiled);
       dueMs = this.#dueMs(stream, compiled);
     }
     const ints = this.#ints;
@@ -229,14 +264,16 @@ export class Pacer<Source> {
     while (dueMs <= nowMs) {
       const index = ints[at + INDEX] as number;
       const cycle = doubles[stream * DOUBLES + CYCLE] as number;
-      if (index + 1 < compiled.count) ints[at + INDEX] = index + 1;
+      const firstTimestamp = ints[at + TIMESTAMP] as number;
+      if (index + 1 < (ints[at + END] as number)) ints[at + INDEX] = index + 1;
+      else if (index + 1 < compiled.count) this.#skipToKeyframe(stream, compiled, index + 1);
       else {
         ints[at + INDEX] = 0;
         doubles[stream * DOUBLES + CYCLE] = cycle + 1;
       }
       if (dueMs >= (doubles[stream * DOUBLES + QUIET_UNTIL] as number)) {
         const ticks = Math.round(cycle * compiled.cycleTicks) + (compiled.ticks[index] as number);
-        const timestamp = ((ints[at + TIMESTAMP] as number) + ticks) | 0;
+        const timestamp = (firstTimestamp + ticks) | 0;
         if (ints[at + IS_DIVERTED] === 1) this.#output.diverted?.(stream, index, timestamp, dueMs);
         else this.#output.packet(stream, compiled, index, this.takeSequence(stream), timestamp, nowMs - dueMs);
       }
@@ -259,9 +296,14 @@ export class Pacer<Source> {
   #seek(stream: number, { count, cycleMs, dueMs }: CompiledScript<Source>, atMs: number): void {
     const sinceMs = Math.max(0, atMs - (this.#doubles[stream * DOUBLES + START] as number));
     const cycle = Math.floor(sinceMs / cycleMs);
-    const index = dueMs.findIndex((due) => due >= sinceMs - cycle * cycleMs);
-    this.#doubles[stream * DOUBLES + CYCLE] = index < 0 || index >= count ? cycle + 1 : cycle;
-    this.#ints[stream * INTS + INDEX] = Math.max(0, index);
+    let index = 0;
+    for (let end = count; index < end; ) {
+      const middle = (index + end) >> 1;
+      if ((dueMs[middle] as number) < sinceMs - cycle * cycleMs) index = middle + 1;
+      else end = middle;
+    }
+    this.#doubles[stream * DOUBLES + CYCLE] = index === count ? cycle + 1 : cycle;
+    this.#ints[stream * INTS + INDEX] = index % count;
   }
 
   #growStreams(count: number): void {

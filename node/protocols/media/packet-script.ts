@@ -3,6 +3,11 @@
 // file or capture is its full length. All streams of a group share one script, so the engine copies the payloads once
 // and afterwards writes only headers.
 
+import type { Rng } from '../../base/rng.ts';
+
+/** About one frame interval. */
+const CLIP_PHASE_MS_MAX = 40;
+
 export interface ScriptPacket {
   /** Offset from the start of the cycle. Never decreases. */
   readonly dueMs: number;
@@ -25,12 +30,17 @@ export interface PacketScript {
   readonly cycleMs: number;
   /** RTP timestamp increment per cycle. */
   readonly cycleTicks: number;
-  /** Known for synthetic video, but not for a capture. */
-  readonly beginsWithKeyframe?: boolean;
+  /** Video only: the indexes of the packets that begin a keyframe, starting with 0. They are unknown for a capture. */
+  readonly keyIndexes?: readonly number[];
+  /** The streams of a clip start at different places, so that a mixer or a transcoder does not get identical input. */
+  readonly isClip?: boolean;
 }
 
 /** With all headers, this fills a 1,500-byte Ethernet frame. */
 export const PAYLOAD_BYTES_MAX = 1460;
+
+/** Video payload size. With all headers, a packet stays below the IPv6 minimum MTU of 1,280 bytes. */
+export const VIDEO_PACKET_BYTES = 1_200;
 
 /** Header bytes per packet on the wire: IPv4 20, UDP 8, RTP 12. */
 export const WIRE_OVERHEAD_BYTES = 40;
@@ -42,3 +52,12 @@ export function scriptBitsPerSecond(script: PacketScript): number {
 }
 
 export const scriptPacketsPerSecond = (script: PacketScript): number => (script.packets.length * 1000) / script.cycleMs;
+
+/** Draws a stream's first packet, and a start after `atMs` that keeps streams that open together from sending in lockstep. */
+export function randomStart(script: PacketScript | null, atMs: number, rng: Rng): { firstPacket: number; startAtMs: number } {
+  if (script === null) return { firstPacket: 0, startAtMs: atMs };
+  const { packets, keyIndexes, isClip = false, cycleMs } = script;
+  const startAtMs = atMs + rng.float() * (isClip ? CLIP_PHASE_MS_MAX : cycleMs / packets.length);
+  if (!isClip) return { firstPacket: 0, startAtMs };
+  return { firstPacket: keyIndexes?.[rng.below(keyIndexes.length)] ?? rng.below(packets.length), startAtMs };
+}

@@ -4,11 +4,12 @@
 
 import { encodeG711, type G711Law } from './codec/g711.ts';
 import { h263Payloads } from './codec/h263.ts';
-import { h264Frame, h264Payloads } from './codec/h264.ts';
 import { slicedFrame } from './codec/video/h264-slices.ts';
+import { packetizeFrame } from './codec/video/packetize.ts';
+import { frameWidthOf } from './codec/video/payload-helpers.ts';
+import { stillFrame } from './codec/video/still-frames.ts';
 import type { FrameHeight } from './codec/video/types.ts';
-import { vp8Frame, vp8Payloads } from './codec/vp8.ts';
-import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import { type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { STAMP_BYTES } from './send-stamp.ts';
 import type { AudioCodec, VideoCodec } from './stream-options.ts';
 
@@ -27,10 +28,8 @@ export interface VideoInit {
   readonly framesPerSecond: number;
   /** Frames from one keyframe to the next. */
   readonly gop: number;
-  /** Maximum RTP payload size, from 64 to 1,400. */
+  /** Maximum RTP payload size, from 400 to 1,400. */
   readonly packetBytesMax: number;
-  /** Generates decodable H.264. Requires packets of at least 400 bytes. */
-  readonly isDecodable?: boolean | undefined;
 }
 
 export const RTP_PROFILES = ['audio-80k', 'video-150k'] as const;
@@ -47,12 +46,14 @@ const OPUS_20_MS = 15 << 3;
 /** Code 3: several frames of equal size (RFC 6716, 3.2.5). */
 const OPUS_CODE_3 = 3;
 const OPUS_HEADER_BYTES_MAX = 2;
-/** A delta frame's packet of this size ends in a pattern, in raw samples or in a filler unit, and not in its headers. */
+/** An H.264 delta frame's packet of this size ends in raw samples or in a filler unit, and not in its headers. */
 const FILLED_PACKET_BYTES_MIN = 64;
 /** Approximate size of a keyframe relative to a delta frame. */
 const KEYFRAME_WEIGHT = 4;
 /** Fraction of the frame interval over which its packets are spread, as an encoder's pacer would. */
 const SPREAD_FRACTION = 0.8;
+/** A slide that stays for seconds must not take seconds to arrive. */
+const SPREAD_MS_MAX = 800;
 
 /** Returns the RTP clock rate. For G.722 it is half the sampling rate (RFC 3551, 4.5.2). */
 export const audioClockHz = (codec: AudioCodec): number => (codec === 'opus' ? 48_000 : codec === 'G7221' ? 16_000 : 8000);
@@ -104,7 +105,7 @@ function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
 }
 
 /**
- * Builds synthetic video with one group of pictures per cycle. The first frame is a keyframe, four times as large as
+ * Builds decodable video with one group of pictures per cycle. The first frame is a keyframe, four times as large as
  * the others. Each frame compensates for the previous one's size error, so a cycle is accurate to a few bytes.
  */
 export function videoScript(init: VideoInit): PacketScript {
@@ -116,15 +117,9 @@ export function videoScript(init: VideoInit): PacketScript {
     budgetBytes += deltaFrameBytes * (frame === 0 ? KEYFRAME_WEIGHT : 1);
     const payloads = framePayloads(init, frame, budgetBytes);
     budgetBytes -= wireBytes(payloads);
-    for (const [index, payload] of payloads.entries()) {
-      packets.push({
-        dueMs: ((frame + (SPREAD_FRACTION * index) / payloads.length) * 1000) / framesPerSecond,
-        timestamp: Math.round((frame * VIDEO_CLOCK_HZ) / framesPerSecond),
-        marker: index === payloads.length - 1,
-        payload,
-        hasFiller: frame > 0 && payload.length >= FILLED_PACKET_BYTES_MIN,
-      });
-    }
+    const timestamp = Math.round((frame * VIDEO_CLOCK_HZ) / framesPerSecond);
+    for (const packet of framePackets(payloads, timestamp, (frame * 1000) / framesPerSecond, 1000 / framesPerSecond))
+      packets.push({ ...packet, hasFiller: frame > 0 && endsInFiller(codec, packet.payload) });
   }
   const cycleTicks = Math.round((gop * VIDEO_CLOCK_HZ) / framesPerSecond);
   return {
@@ -134,23 +129,36 @@ export function videoScript(init: VideoInit): PacketScript {
     packets,
     cycleMs: (gop * 1000) / framesPerSecond,
     cycleTicks,
-    beginsWithKeyframe: true,
+    keyIndexes: [0],
   };
+}
+
+/** Spreads the packets of a frame that is due at `dueMs` over the interval until the next. */
+export function framePackets(payloads: readonly Uint8Array[], timestamp: number, dueMs: number, intervalMs: number): ScriptPacket[] {
+  const stepMs = Math.min(SPREAD_MS_MAX, SPREAD_FRACTION * intervalMs) / payloads.length;
+  return payloads.map((payload, index) => ({ dueMs: dueMs + index * stepMs, timestamp, marker: index === payloads.length - 1, payload }));
+}
+
+/** A VP8 decoder reads ahead of the picture, so a margin of zeros must remain. The other codecs allow no arbitrary bytes. */
+function endsInFiller(codec: VideoCodec, payload: Uint8Array): boolean {
+  if (payload.length < FILLED_PACKET_BYTES_MIN) return false;
+  return codec === 'H264' || (codec === 'VP8' && payload.subarray(-2 * STAMP_BYTES).every((byte) => byte === 0));
 }
 
 /** `targetBytes` is the frame's size on the wire. */
 function framePayloads(init: VideoInit, frame: number, targetBytes: number): Uint8Array[] {
-  const { codec, gop, packetBytesMax, isDecodable } = init;
-  if (codec === 'H264' && isDecodable) {
+  const { codec, gop, packetBytesMax } = init;
+  const height = heightOf(init);
+  const isKey = frame === 0;
+  if (codec === 'H264') {
     const packing = { unitBytesMax: packetBytesMax, overheadBytes: WIRE_OVERHEAD_BYTES };
-    return slicedFrame({ height: heightOf(init), sinceKey: frame, bytes: targetBytes, isExact: frame === gop - 1, ...packing });
+    return slicedFrame({ height, sinceKey: frame, bytes: targetBytes, isExact: frame === gop - 1, ...packing });
   }
-  const isKeyframe = frame === 0;
   return fitFrame(targetBytes, (bytes) => {
-    if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
-    if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
-    // Picture IDs have 7 bits and must not jump when the cycle repeats.
-    return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
+    if (codec === 'H263') return h263Payloads({ isKeyframe: isKey, frameNumber: frame, bytes }, packetBytesMax);
+    // Stored payloads cannot have picture IDs, which would jump when the cycle repeats.
+    const options = { codec, width: frameWidthOf(height), height, payloadBytesMax: packetBytesMax, hasPictureId: false };
+    return packetizeFrame({ data: stillFrame(codec, height, isKey, bytes), isKey }, options);
   });
 }
 
@@ -172,5 +180,5 @@ function fitFrame(targetBytes: number, packetsOf: (bytes: number) => Uint8Array[
 /** Builds a named profile: 80 kbit/s PCMU, or 150 kbit/s VP8 at 15 frames per second. */
 export function profileScript(profile: RtpProfile): PacketScript {
   if (profile === 'audio-80k') return patternScript({ codec: 'PCMU', ptimeMs: 20 });
-  return videoScript({ codec: 'VP8', bitsPerSecond: 150_000, framesPerSecond: 15, gop: 30, packetBytesMax: 1200 });
+  return videoScript({ codec: 'VP8', bitsPerSecond: 150_000, framesPerSecond: 15, gop: 30, packetBytesMax: VIDEO_PACKET_BYTES });
 }

@@ -4,6 +4,8 @@
 
 import { z } from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import { videoFileSchema } from './clip/options.ts';
+import { CLIP_VIDEO_CODECS, type ClipSummary, type ClipVideoCodec } from './clip/types.ts';
 
 /** '150k', '1.5M', or a number of bits per second. */
 export const streamBitrateSchema = z
@@ -16,7 +18,7 @@ export const streamBitrateSchema = z
   .meta({ description: 'Bits per second: 150k, 1.5M, 64000.' });
 
 export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
-export type VideoCodec = 'VP8' | 'H264' | 'H263';
+export type VideoCodec = ClipVideoCodec | 'H263';
 
 /** `extraCodecs` lists the codecs that the protocol supports besides PCMU. */
 export const audioSchemaOf = (extraCodecs: readonly AudioCodec[]) =>
@@ -35,7 +37,7 @@ export const audioSchemaOf = (extraCodecs: readonly AudioCodec[]) =>
         .string()
         .optional()
         .describe(
-          'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729. Default: a tone or a pattern.',
+          'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729, and Ogg, WebM, MP4 or `builtin` for opus.',
         ),
       pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
       bitrate: streamBitrateSchema.optional().describe('opus only: bits per second of payload, default 32k.'),
@@ -52,20 +54,33 @@ export const videoKeys = {
   pcap: z.string().optional(),
 };
 
+/** A file has its own rates. `codecs` lists those that the protocol supports. */
+export const fileVideoSchemaOf = (codecs: readonly [ClipVideoCodec, ...ClipVideoCodec[]]) =>
+  z.strictObject({
+    file: videoFileSchema,
+    codec: z.enum(codecs).optional().describe("The codec of the built-in clip, or the one that the file must have. Default: the file's."),
+    height: z.literal([180, 360, 720]).optional().describe('The size of the built-in clip. Default: 360.'),
+    framesPerSecond: videoKeys.framesPerSecond.unwrap().optional().describe('The rate of an Annex B stream that does not state its own.'),
+  });
+
 export const videoSchema = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
-  z.strictObject({ codec: z.enum(['VP8', 'H264']).default('VP8'), ...videoKeys }),
+  z.strictObject({ codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8'), ...videoKeys }),
+  fileVideoSchemaOf(CLIP_VIDEO_CODECS),
 ]);
 
 export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>;
 export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
   codec: VideoCodec;
   accept?: VideoCodec[] | undefined;
-  /** Set by the endpoint type, not by the scenario. See `VideoInit`. */
-  isDecodable?: boolean;
 };
-export type StreamOptions = z.output<typeof audioSchema> | 'video-150k' | VideoOptions;
+export type FileVideoOptions = z.output<ReturnType<typeof fileVideoSchemaOf>>;
+/** `resolveStream` adds `clip` to the options of a stream that sends a media file. */
+export type StreamOptions = z.output<typeof audioSchema> | 'video-150k' | VideoOptions | FileVideoOptions;
+
+export const clipOfStream = (configured: StreamOptions | undefined): ClipSummary | undefined =>
+  (configured as { clip?: ClipSummary } | undefined)?.clip;
 
 export const expectReportsSchema = z
   .boolean()

@@ -1,12 +1,35 @@
 // Turns a stream's options (stream-options.ts) into the codecs and payload types offered in SDP, and a packet script
-// for each codec that may be negotiated. The caller reads the files, and errors name the file concerned.
+// for each codec that may be negotiated. Errors name the file concerned.
 
-import type { Problem, Result } from '../../base/errors.ts';
-import { PAYLOAD_BYTES_MAX, type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { DerivedFiles } from '../../api/user-code.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { loadClip } from './clip/load.ts';
+import { BUILTIN_CLIP } from './clip/options.ts';
+import { clipWarnings, resolveClip } from './clip/resolve.ts';
+import type { Clip, ClipRequest, ClipSummary } from './clip/types.ts';
+import {
+  PAYLOAD_BYTES_MAX,
+  type PacketScript,
+  scriptBitsPerSecond,
+  scriptPacketsPerSecond,
+  VIDEO_PACKET_BYTES,
+  WIRE_OVERHEAD_BYTES,
+} from './packet-script.ts';
 import type { SdpCodec } from './sdp/sdp.ts';
 import { patternScript, profileScript, videoScript } from './sources.ts';
+import { clipBitsPerSecond, clipPacketsPerSecond, clipScript } from './sources-clips.ts';
 import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
-import type { AudioCodec, AudioOptions, StreamOptions, VideoCodec, VideoOptions } from './stream-options.ts';
+import {
+  type AudioCodec,
+  type AudioOptions,
+  clipOfStream,
+  type FileVideoOptions,
+  type StreamOptions,
+  type VideoCodec,
+  type VideoOptions,
+} from './stream-options.ts';
 
 /** Static payload types follow RFC 3551. Dynamic ones follow most browsers and phones. */
 const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
@@ -17,14 +40,17 @@ const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
   G729: { payloadType: 18, name: 'G729', clockRateHz: 8000 },
   opus: { payloadType: 111, name: 'opus', clockRateHz: 48_000, channels: 2, fmtp: 'useinbandfec=1' },
   VP8: { payloadType: 96, name: 'VP8', clockRateHz: 90_000 },
+  VP9: { payloadType: 98, name: 'VP9', clockRateHz: 90_000 },
+  AV1: { payloadType: 99, name: 'AV1', clockRateHz: 90_000 },
   H263: { payloadType: 34, name: 'H263', clockRateHz: 90_000 },
-  H264: { payloadType: 97, name: 'H264', clockRateHz: 90_000, fmtp: 'packetization-mode=1;profile-level-id=42e01f' },
+  H264: { payloadType: 97, name: 'H264', clockRateHz: 90_000 },
 };
+const SINGLE_NAL_UNIT_TYPE = 100;
+/** Constrained Baseline, level 3.1. */
+const SYNTHETIC_PROFILE_LEVEL_ID = '42e01f';
 
 const PROFILE_CODEC = { 'audio-80k': CODECS.PCMU, 'video-150k': CODECS.VP8 } as const;
 const OPUS_BPS = 32_000;
-/** Video payload size. With all headers, a packet stays below the IPv6 minimum MTU of 1,280 bytes. */
-const VIDEO_PACKET_BYTES = 1_200;
 /** For the constant-rate codecs. */
 const BYTES_PER_MS = { PCMU: 8, PCMA: 8, G722: 8, G7221: 4, G729: 1 } as const;
 /** Frame duration. A packet contains whole frames. */
@@ -34,22 +60,72 @@ const OPUS_MS_MAX = 120;
 const BITRATE_EXCESS_MAX = 0.01;
 /** A capture's packet rate is unknown until it is read, so that of 20 ms audio is assumed. */
 const CAPTURE_PACKETS_PER_S = 50;
+const OPUS_FILE = /\.(ogg|opus|webm|mp4)$/i;
 
 type EnabledStreamOptions = Exclude<StreamOptions, false>;
+/** The options of a stream that sends no clip. */
+export type GeneratedOptions = Exclude<EnabledStreamOptions, FileVideoOptions>;
 const isVideo = (configured: AudioOptions | VideoOptions): configured is VideoOptions => 'framesPerSecond' in configured;
+
+/** Returns the stream's clip, or else its options. */
+function sourceOf(configured: EnabledStreamOptions): { clip: ClipSummary; options?: never } | { clip?: never; options: GeneratedOptions } {
+  const clip = clipOfStream(configured);
+  return clip === undefined ? { options: configured as GeneratedOptions } : { clip };
+}
+
+/**
+ * For `EndpointType.resolve`: adds the summary of the stream's media file, if it has one. `videoCodecs` lists what the
+ * protocol can send, beginning with the default of the built-in clip.
+ */
+export function resolveStream<Options extends StreamOptions | undefined>(
+  configured: Options,
+  key: string,
+  environment: Pick<DerivedFiles, 'derive'>,
+  videoCodecs: ClipRequest['codecs'] = ['VP8', 'H264', 'VP9', 'AV1'],
+): Result<Options> {
+  const stream: StreamOptions | undefined = configured;
+  if (typeof stream !== 'object' || !('file' in stream) || stream.file === undefined) return ok(configured);
+  const { file, codec } = stream;
+  const isAudio = 'packetTime' in stream;
+  if (isAudio && codec !== 'opus') return ok(configured);
+  if (!isAudio && stream.height !== undefined && file !== BUILTIN_CLIP) {
+    const hint = 'remove height; a file is sent at its own size';
+    return fail({ code: 'QUILT_MEDIA_FILE', message: 'height applies only to the built-in clip', key: `${key}.height`, hint });
+  }
+  const request: ClipRequest = isAudio
+    ? { file, codecs: ['opus'] }
+    : { ...stream, codecs: stream.codec === undefined ? videoCodecs : [stream.codec] };
+  const clip = resolveClip(request, environment, `${key}.file`);
+  return clip.ok ? ok({ ...stream, clip: clip.value } as unknown as Options) : clip;
+}
 
 /** Returns the codecs in order of preference, without duplicates. */
 export function codecsOf(configured: EnabledStreamOptions): readonly SdpCodec[] {
-  if (typeof configured === 'string') return [PROFILE_CODEC[configured]];
-  const names = [configured.codec, ...(configured.accept ?? [])];
+  const { clip, options } = sourceOf(configured);
+  if (clip !== undefined) return [CODECS[clip.codec]];
+  if (typeof options === 'string') return [PROFILE_CODEC[options]];
+  const names = [options.codec, ...(options.accept ?? [])];
   return [...new Set(names)].map((name) => CODECS[name]);
+}
+
+/** Returns the formats to offer in SDP. H.264 has one for each packetization mode (RFC 6184, 8.2.2). */
+export function sdpCodecsOf(configured: EnabledStreamOptions): readonly SdpCodec[] {
+  const id = clipOfStream(configured)?.profileLevelId ?? SYNTHETIC_PROFILE_LEVEL_ID;
+  const inMode = (mode: number, payloadType: number): SdpCodec => ({
+    ...CODECS.H264,
+    payloadType,
+    fmtp: `packetization-mode=${mode};profile-level-id=${id}`,
+  });
+  return codecsOf(configured).flatMap((codec) =>
+    codec === CODECS.H264 ? [inMode(1, codec.payloadType), inMode(0, SINGLE_NAL_UNIT_TYPE)] : codec,
+  );
 }
 
 /**
  * Returns a script for each codec of `codecsOf`, keyed by upper-case name. A capture yields only its own codec. Throws
  * a descriptive error for a bad file.
  */
-export function scriptsOf(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
+export function scriptsOf(configured: GeneratedOptions, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
   const scripts = new Map<string, PacketScript>();
   for (const { name } of codecsOf(configured)) {
     const script = typeof configured === 'string' ? profileScript(configured) : scriptOf(configured, name as keyof typeof CODECS, readFile);
@@ -58,14 +134,30 @@ export function scriptsOf(configured: EnabledStreamOptions, readFile: (path: str
   return scripts;
 }
 
-/** Returns the script for a codec of `codecsOf` and the packet time that the peer requests (a=ptime). */
-export type ScriptSelector = (codec: string, packetTimeMs: number | null) => PacketScript | null;
+/**
+ * Returns the script for a codec of `codecsOf`, the packet time that the peer requests (a=ptime) and the H.264
+ * packetization mode. Synthetic H.264 is valid in both modes.
+ */
+export type ScriptSelector = (codec: string, packetTimeMs: number | null, isSingleNalUnit?: boolean) => PacketScript | null;
+
+/** Returns the selector of a stream whose files are in the run's bundle. Throws a descriptive error for a bad one. */
+export function loadScripts(configured: EnabledStreamOptions, scenarioFolder: string): ScriptSelector {
+  const { clip, options } = sourceOf(configured);
+  if (clip !== undefined) return createClipSelector(loadClip(clip, scenarioFolder));
+  return createScriptSelector(options, (path) => readFileSync(join(scenarioFolder, path)));
+}
+
+function createClipSelector(clip: Clip): ScriptSelector {
+  const script = clipScript(clip);
+  const singleNalUnitScript = clip.codec === 'H264' ? clipScript(clip, true) : script;
+  return (_codec, _packetTimeMs, isSingleNalUnit) => (isSingleNalUnit ? singleNalUnitScript : script);
+}
 
 /** Only multiples of this are honored. Phones request no others, and it keeps the cache small. */
 const PTIME_STEP_MS = 10;
 
 /** Reads and caches each file immediately. Throws a descriptive error for a bad one. */
-export function createScriptSelector(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ScriptSelector {
+export function createScriptSelector(configured: GeneratedOptions, readFile: (path: string) => Uint8Array): ScriptSelector {
   const files = new Map<string, Uint8Array>();
   const read = (path: string): Uint8Array => {
     const bytes = files.get(path) ?? readFile(path);
@@ -73,7 +165,7 @@ export function createScriptSelector(configured: EnabledStreamOptions, readFile:
     return bytes;
   };
   const defaults = scriptsOf(configured, read);
-  const options: Exclude<EnabledStreamOptions, 'audio-80k'> = configured === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : configured;
+  const options: Exclude<GeneratedOptions, 'audio-80k'> = configured === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : configured;
   const byPacketTime = new Map<string, PacketScript | null>();
   return (codec, packetTimeMs) => {
     const script = defaults.get(codec.toUpperCase()) ?? null;
@@ -115,14 +207,13 @@ function scriptOf(
 const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
   codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
 
-const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, isDecodable }: VideoOptions): PacketScript =>
+const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery }: VideoOptions): PacketScript =>
   videoScript({
     codec,
     bitsPerSecond: bitrate,
     framesPerSecond,
     gop: Math.max(1, Math.round((framesPerSecond * keyframeEvery) / 1000)),
     packetBytesMax: VIDEO_PACKET_BYTES,
-    isDecodable,
   });
 
 function unwrapScript(path: string, result: ScriptResult): PacketScript {
@@ -133,31 +224,48 @@ function unwrapScript(path: string, result: ScriptResult): PacketScript {
 /** Returns the stream's packet rate, or 0 if it is disabled. */
 export function streamPacketsPerSecond(configured: StreamOptions): number {
   if (configured === false) return 0;
-  if (typeof configured === 'string') return scriptPacketsPerSecond(profileScript(configured));
-  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S;
-  return isVideo(configured) ? scriptPacketsPerSecond(syntheticVideo(configured)) : 1000 / configured.packetTime;
+  const { clip, options } = sourceOf(configured);
+  if (clip !== undefined) return clipPacketsPerSecond(clip);
+  if (typeof options === 'string') return scriptPacketsPerSecond(profileScript(options));
+  if (options.pcap !== undefined) return CAPTURE_PACKETS_PER_S;
+  return isVideo(options) ? scriptPacketsPerSecond(syntheticVideo(options)) : 1000 / options.packetTime;
 }
 
 /** Returns the stream's bitrate, including RTP, UDP and IP headers. A capture is assumed to have full-size packets. */
 export function streamBitsPerSecond(configured: StreamOptions): number {
   if (configured === false) return 0;
-  if (typeof configured === 'string') return scriptBitsPerSecond(profileScript(configured));
-  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S * VIDEO_PACKET_BYTES * 8;
-  if (isVideo(configured)) return configured.bitrate;
-  return ((packetBytes(configured, configured.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / configured.packetTime;
+  const { clip, options } = sourceOf(configured);
+  if (clip !== undefined) return clipBitsPerSecond(clip);
+  if (typeof options === 'string') return scriptBitsPerSecond(profileScript(options));
+  if (options.pcap !== undefined) return CAPTURE_PACKETS_PER_S * VIDEO_PACKET_BYTES * 8;
+  if (isVideo(options)) return options.bitrate;
+  return ((packetBytes(options, options.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / options.packetTime;
+}
+
+/** For `EndpointType.warnings`. */
+export function streamWarnings(configured: StreamOptions | undefined, key: string): Problem[] {
+  const clip = clipOfStream(configured);
+  return clip === undefined ? [] : clipWarnings(clip, `${key}.file`);
 }
 
 /**
  * Checks for missing or unplayable files, sources that do not match the codec, and values that yield no valid packets.
  * `key` is the stream's path in the scenario.
  */
-export function checkStream(configured: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
-  if (configured === false || typeof configured === 'string') return [];
+export function checkStream(stream: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
+  if (stream === false) return [];
+  const { clip, options: configured } = sourceOf(stream);
+  if (clip !== undefined) return clip.codec === 'opus' ? opusClipProblems(stream as AudioOptions, clip, key) : [];
+  if (typeof configured === 'string') return [];
   const problems: Problem[] = [];
   const addProblem = (name: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_MEDIA_FILE', message, key: `${key}.${name}`, hint });
   };
   const file = isVideo(configured) ? undefined : configured.file;
+  if (file !== undefined && (OPUS_FILE.test(file) || (file === BUILTIN_CLIP && !files.fileExists(file)))) {
+    addProblem('file', `${file} cannot be sent as ${configured.codec}`, 'set codec: opus, because files are not transcoded');
+    return problems;
+  }
   for (const [name, path] of Object.entries({ file, pcap: configured.pcap })) {
     if (path !== undefined && !files.fileExists(path))
       addProblem(name, `file not found: ${path}`, 'paths are relative to the scenario file');
@@ -165,8 +273,7 @@ export function checkStream(configured: StreamOptions, key: string, files: Media
   if (file !== undefined && configured.pcap !== undefined) addProblem('pcap', 'a stream can have only one source', 'remove file or pcap');
   if (file !== undefined && !isVideo(configured)) {
     const kinds = new Set(codecsOf(configured).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
-    if (kinds.has('opus')) addProblem('file', 'opus cannot be played from a file', 'use another codec, or a pcap of opus');
-    else if (kinds.size > 1)
+    if (kinds.size > 1)
       addProblem(
         'file',
         'a file is either a WAV for G.711 or raw frames of one other codec',
@@ -185,6 +292,17 @@ export function checkStream(configured: StreamOptions, key: string, files: Media
     }
   }
   return problems;
+}
+
+function opusClipProblems({ accept = [], pcap, bitrate }: AudioOptions, { file, frameBytesMax }: ClipSummary, key: string): Problem[] {
+  const code = 'QUILT_MEDIA_FILE';
+  const conflicts = Object.entries({ accept: accept.find((codec) => codec !== 'opus'), pcap, bitrate });
+  const problems: Problem[] = conflicts.flatMap(([name, value]) =>
+    value === undefined ? [] : { code, message: `${name} does not apply to an Opus file`, key: `${key}.${name}`, hint: `remove ${name}` },
+  );
+  if (frameBytesMax <= PAYLOAD_BYTES_MAX) return problems;
+  const message = `${file} has a packet of ${frameBytesMax} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`;
+  return [...problems, { code, message, key: `${key}.file`, hint: `ffmpeg -i ${file} -vn -c:a libopus -b:a 32k converted.ogg` }];
 }
 
 export interface MediaFileAccess {

@@ -22,7 +22,7 @@ const trends = [
   'firstPacketMs',
   'sendLatenessMs',
 ] as const;
-const counters = ['packetsSent', 'packetsReceived', 'bytesSent', 'bytesReceived', 'reordered', 'duplicates'] as const;
+const counters = ['packetsSent', 'packetsReceived', 'bytesSent', 'bytesReceived', 'reordered', 'duplicates', 'keyframeRequests'] as const;
 type TrendName = (typeof trends)[number];
 type CounterName = (typeof counters)[number];
 

@@ -2,6 +2,7 @@
 // send. G.722.1 follows its Annex A, H.264 follows H.241, and content follows H.239. Payloads are opaque, so picture
 // size matters only in that a channel must not claim more than its receiver offered.
 
+import { h241LevelOf, macroblocksOfH241Level } from '../../media/codec/video/h264-levels.ts';
 import type { AudioCapability, VideoCapability } from '../codec/h245-capabilities.ts';
 import type { DataType, ModeElement } from '../codec/h245-channels.ts';
 import { type GenericCapability, genericParameter, genericParameterValue } from '../codec/h245-common.ts';
@@ -17,6 +18,8 @@ export interface H245Format {
   readonly size: number;
   /** Video only. */
   readonly bitsPerSecond?: number;
+  /** H.264 only: CustomMaxFS, a picture size above that of the level, in units of 256 macroblocks. */
+  readonly customFrameSize?: number | undefined;
   /** H.263 only: the minimum picture interval for each supported entry of `PICTURE_FORMATS`, in units of 1/29.97 s. */
   readonly intervals?: readonly (number | undefined)[];
 }
@@ -45,7 +48,7 @@ export const OIDS = {
   h239Message: '0.0.8.239.2',
 } as const;
 
-const PARAMETER = { framesPerPacket: 1, roleLabel: 1, profile: 41, level: 42 } as const;
+const PARAMETER = { framesPerPacket: 1, roleLabel: 1, customFrameSize: 4, profile: 41, level: 42 } as const;
 const PRESENTATION_ROLE = 1;
 const BASELINE_PROFILE = 64;
 const LEVEL_3_1 = 71;
@@ -58,12 +61,12 @@ const H263_RATE_MAX = 19_240_000;
 const PICTURE_FORMATS = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
 
 /** Codecs without an H.323 capability are omitted. */
-export function h245FormatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): H245Format[] {
+export function h245FormatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS, h264Level = 0 }: LocalStream): H245Format[] {
   const supported: H245Format[] =
     kind === 'audio'
       ? [PCMU, PCMA, G722, G7221, OPUS].map((codec) => ({ kind, codec, size: Math.min(256, Math.ceil(ptimeMs) || 1) }))
       : [
-          { kind, codec: H264, size: LEVEL_3_1, bitsPerSecond },
+          { kind, codec: H264, size: Math.max(LEVEL_3_1, h241LevelOf(h264Level)), bitsPerSecond },
           {
             kind,
             codec: H263,
@@ -84,6 +87,10 @@ export function commonFormat(ours: H245Format, theirs: H245Format): H245Format {
   return { ...theirs, size, bitsPerSecond: Math.min(ours.bitsPerSecond, theirs.bitsPerSecond || Infinity) };
 }
 
+/** Returns the largest picture of an H.264 format. */
+export const macroblocksMaxOf = ({ size, customFrameSize = 0 }: H245Format): number =>
+  Math.max(macroblocksOfH241Level(size), 256 * customFrameSize);
+
 function audioCapabilityOf({ codec, size }: H245Format): AudioCapability {
   if (codec === PCMU) return { g711Ulaw64k: size };
   if (codec === PCMA) return { g711Alaw64k: size };
@@ -93,13 +100,15 @@ function audioCapabilityOf({ codec, size }: H245Format): AudioCapability {
   return { genericAudioCapability: { capabilityIdentifier: { standard: OIDS.g7221 }, maxBitRate: G7221_RATE, collapsing } };
 }
 
-function videoCapabilityOf({ codec, size, bitsPerSecond = 0, intervals = [] }: H245Format): VideoCapability {
+function videoCapabilityOf({ codec, size, bitsPerSecond = 0, intervals = [], customFrameSize }: H245Format): VideoCapability {
   const maxBitRate = Math.max(1, Math.ceil(bitsPerSecond / 100));
   if (codec === H264) {
     const collapsing = [
       genericParameter(PARAMETER.profile, { booleanArray: BASELINE_PROFILE }),
       genericParameter(PARAMETER.level, { unsignedMin: size }),
     ];
+    if (customFrameSize)
+      collapsing.push(genericParameter(PARAMETER.customFrameSize, { unsignedMin: Math.min(UNSIGNED_MAX, customFrameSize) }));
     return { genericVideoCapability: { capabilityIdentifier: { standard: OIDS.h264 }, maxBitRate, collapsing } };
   }
   const [sqcifMPI, qcifMPI, cifMPI, cif4MPI] = intervals;
@@ -149,7 +158,8 @@ function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoC
   // Room systems list High Profile first, as a separate capability with different limits.
   if (((genericParameterValue(generic.collapsing, PARAMETER.profile) ?? BASELINE_PROFILE) & BASELINE_PROFILE) === 0) return [];
   const size = Math.min(UNSIGNED_MAX, genericParameterValue(generic.collapsing, PARAMETER.level) ?? LEVEL_3_1);
-  return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100 }];
+  const customFrameSize = genericParameterValue(generic.collapsing, PARAMETER.customFrameSize);
+  return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100, customFrameSize }];
 }
 
 /** Returns the supported formats of a data type. Only content can have several. */

@@ -86,7 +86,7 @@ export function localCapabilities(init: H245SessionInit): LocalCapabilities {
   let key = `${init.role} ${init.media.hasTelephoneEvents}`;
   for (const kind of CHANNEL_KINDS) {
     const stream = init.media[kind];
-    if (stream !== null) key += ` ${kind} ${stream.codecs} ${stream.bitsPerSecond} ${stream.ptimeMs}`;
+    if (stream !== null) key += ` ${kind} ${stream.codecs} ${stream.bitsPerSecond} ${stream.ptimeMs} ${stream.h264Level}`;
   }
   let set = cache.get(key);
   if (set === undefined) {

@@ -4,7 +4,7 @@
 
 import type { H323Address } from '../addresses.ts';
 import type { OpenLogicalChannelAck } from '../codec/h245-channels.ts';
-import { commonFormat, type H245Codec, type H245Format, isSameCodec, payloadTypeOf } from './formats.ts';
+import { commonFormat, type H245Codec, type H245Format, H264, isSameCodec, macroblocksMaxOf, payloadTypeOf } from './formats.ts';
 import type { IncomingChannels } from './incoming-channels.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';
 import { type ChannelProposal, readAddress, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
@@ -47,7 +47,7 @@ export class OutgoingChannel {
 
   channel(peer: PeerCapabilities | null): LogicalChannel | null {
     if (!this.proposal?.rtp) return null;
-    const { format, payloadType, rtp, rtcp } = this.proposal;
+    const { format, payloadType, isNonInterleaved, rtp, rtcp } = this.proposal;
     const { kind, codec, size, bitsPerSecond = Infinity } = format;
     const { media } = this.#context.init;
     const limit = Math.min(this.#flowBitsPerSecond, bitsPerSecond < media[kind]!.bitsPerSecond ? bitsPerSecond : Infinity);
@@ -62,6 +62,7 @@ export class OutgoingChannel {
       ptimeMs: kind === 'audio' ? Math.max(PTIME_MS_MIN, size) : null,
       dtmfPayloadType: hasEvents ? (peer?.eventsPayloadType ?? null) : null,
       bitsPerSecondMax: limit === Infinity ? undefined : limit,
+      limits: codec === H264 ? { isSingleNalUnit: !isNonInterleaved, macroblocksMax: macroblocksMaxOf(format) } : undefined,
       rtp,
       rtcp: rtcp ?? rtcpAddressFor(rtp),
     };

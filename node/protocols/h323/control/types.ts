@@ -11,6 +11,8 @@ export interface LocalStream {
   readonly bitsPerSecond: number;
   /** Packet duration of the outgoing audio. */
   readonly ptimeMs?: number;
+  /** The level_idc of the outgoing H.264. At least level 3.1 is signaled. */
+  readonly h264Level?: number | undefined;
   readonly rtp: H323Address;
   readonly rtcp: H323Address;
 }
@@ -33,6 +35,8 @@ export interface LogicalChannel {
   readonly dtmfPayloadType: number | null;
   /** Outgoing channels only: the receiver's limit from its capabilities or flow control. 0 means send nothing. */
   readonly bitsPerSecondMax?: number;
+  /** Outgoing H.264 only: the packetization mode, and the largest picture that the receiver accepts. */
+  readonly limits?: { readonly isSingleNalUnit: boolean; readonly macroblocksMax: number } | undefined;
   /** The peer's addresses. For an incoming channel, the RTP port is assumed to be one below the RTCP port. */
   readonly rtp: H323Address;
   readonly rtcp: H323Address;

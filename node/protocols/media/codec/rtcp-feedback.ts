@@ -42,6 +42,17 @@ export function readFeedback({ packetType, count, body }: Extract<RtcpPacket, { 
   }
 }
 
+export const isFeedback = (packetType: number): boolean => packetType === RTPFB || packetType === PSFB;
+
+/** Returns the SSRCs for which a packet requests a keyframe. */
+export function keyframeRequestsOf(packet: RtcpPacket): number[] {
+  const ssrcs: number[] = [];
+  const ignore = (): void => {};
+  if (packet.type === 'unknown' && packet.packetType === PSFB)
+    readFeedback(packet, { keyframeRequest: (ssrc) => ssrcs.push(ssrc), nack: ignore, rateLimit: ignore, arrival: ignore });
+  return ssrcs;
+}
+
 function readNacks(body: Uint8Array, ssrc: number, listener: FeedbackListener): void {
   for (let at = 8; at + 4 <= body.length; at += 4)
     for (let sequence = read16(body, at), bits = (read16(body, at + 2) << 1) | 1; bits !== 0; sequence++, bits >>= 1)

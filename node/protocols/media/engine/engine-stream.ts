@@ -6,6 +6,7 @@ import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
+import { keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
 import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
@@ -152,7 +153,7 @@ export class EngineStream implements MediaStream {
 
   #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {
     const { pacer, table, rows, demux, nowMs } = this.#shared;
-    const { startAtMs, firstSequence, firstTimestamp, receive } = this.init;
+    const { startAtMs, firstSequence, firstTimestamp, firstPacket, receive } = this.init;
     demux.add(this.demuxStream, receive !== null);
     rows.open(this.id, {
       port: this.port.id,
@@ -166,7 +167,7 @@ export class EngineStream implements MediaStream {
       isReceiving: receive !== null,
     });
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
-    pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp });
+    pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp, firstPacket });
     const beginMs = Math.max(nowMs(), startAtMs);
     this.#peerReports.reset(beginMs, 0);
     this.#quality = this.#newMeter();
@@ -324,8 +325,9 @@ export class EngineStream implements MediaStream {
       if (isKnownSender) this.#quality?.onBye(atMs);
       return this.#resetPeerReports();
     }
-    if (packet.type !== 'sr' && packet.type !== 'rr') return;
     const { ownSsrc, remoteSsrc } = this.demuxStream;
+    if (packet.type === 'unknown' && keyframeRequestsOf(packet).includes(ownSsrc)) this.sendKeyframe();
+    if (packet.type !== 'sr' && packet.type !== 'rr') return;
     if (this.#isSending) this.#peerReports.record(atMs);
     if (packet.ssrc === ownSsrc) return this.#recordRoundTrip(packet.type === 'sr' ? this.rtcp.onEchoedReport(packet, atMs) : null);
     if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
@@ -529,7 +531,8 @@ export class EngineStream implements MediaStream {
   }
 
   sendKeyframe(): void {
-    if (this.#isOpen && this.init.script?.beginsWithKeyframe === true) this.#shared.pacer.rewind(this.id);
+    this.counts.series.keyframeRequests.add(1);
+    if (this.#isOpen) this.#shared.pacer.requestKeyframe(this.id);
   }
 
   sendBye(): void {

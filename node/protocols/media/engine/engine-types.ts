@@ -56,7 +56,9 @@ export interface MediaStreamInit {
   /** Null for a receive-only stream. */
   readonly script: PacketScript | null;
   readonly sendPayloadType: number;
-  /** Clock time of the script's first packet. All others are scheduled relative to it. */
+  /** Index of the script packet to begin with. Default: 0. */
+  readonly firstPacket?: number;
+  /** Clock time of the first packet. All others are scheduled relative to it. */
   readonly startAtMs: number;
   /** If null, incoming RTP is rejected as coming from an unknown sender. */
   readonly receive: {
@@ -115,7 +117,7 @@ export interface MediaStream {
    * without `receive`.
    */
   readonly setReceiveFormat: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
-  /** Makes the next frame a keyframe, if the script is known to have one. */
+  /** Counts a keyframe request, and answers it if the script's keyframes are known. */
   readonly sendKeyframe: () => void;
   /**
    * Sends the digits 0-9 * # A-D and returns the clock time at which the last one ends. Audio packets are suppressed
@@ -179,6 +181,7 @@ export interface MediaSeries {
   readonly sendLatenessMs: Trend;
   readonly reordered: Counter;
   readonly duplicates: Counter;
+  readonly keyframeRequests: Counter;
   /** Counts unusable packets by kind: version, truncated, stranger, payload-type, ssrc, auth, rtcp and others. */
   readonly rejected: (kind: string, count: number) => void;
 }

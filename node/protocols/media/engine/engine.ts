@@ -7,6 +7,7 @@
 
 import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
+import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
@@ -354,13 +355,14 @@ class Engine implements MediaEngine, PacketSink {
       if (plainLength < 0) return reporterStream.counts.reject('auth');
       bytes = bytes.subarray(0, plainLength);
     }
-    const parsed = parseRtcp(bytes);
+    // Some servers send feedback without a report before it (RFC 5506), whether that was negotiated or not.
+    const parsed = parseRtcp(bytes, isFeedback(bytes[1] as number) ? 'reduced' : 'compound');
     const counts = reporterStream?.counts ?? port.counts;
     if (!parsed.ok) return counts?.reject('rtcp');
     const affectedStreams = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
     for (const packet of parsed.packets) {
-      if (packet.type !== 'sr' && packet.type !== 'rr') continue;
-      for (const { ssrc } of packet.reports) {
+      const isReport = packet.type === 'sr' || packet.type === 'rr';
+      for (const ssrc of isReport ? packet.reports.map((block) => block.ssrc) : keyframeRequestsOf(packet)) {
         const reported = this.#demux.byOwnSsrc(port.id, ssrc);
         if (reported !== undefined) affectedStreams.add(reported);
       }

@@ -5,6 +5,8 @@
 // Offers are built in sdp-offer.ts.
 
 import type { SrtpKey } from '../codec/srtp.ts';
+import { macroblocksOfLevel } from '../codec/video/h264-levels.ts';
+import { parseProfileLevelId, type ReceiverLimits } from '../sources-clips.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
   buildDescription,
@@ -141,15 +143,21 @@ function matchOffer(offered: MediaDescription, local: LocalSession, unassigned: 
   if (protocol === undefined) return 'protocol';
   const sdes = protocol.isSecure ? (offered.crypto.find(isSupportedCrypto) ?? null) : null;
   if (protocol.isSecure ? media.srtp === null || sdes === null : media.srtp !== null && media.isSrtpOptional !== true) return 'security';
-  const codec = media.codecs.map((ours) => offered.codecs.find((theirs) => isSameCodec(ours, theirs))).find((found) => found !== undefined);
+  const codec = media.codecs.map((ours) => bestMatch(ours, offered.codecs)).find((found) => found !== undefined);
   return codec === undefined ? 'codec' : { localIndex, media, codec, sdes };
+}
+
+/** Prefers the H.264 profile that this side sends. */
+function bestMatch(ours: SdpCodec, offered: readonly SdpCodec[]): SdpCodec | undefined {
+  const matches = offered.filter((theirs) => isSameCodec(ours, theirs));
+  return matches.find((theirs) => profileLevelOf(theirs)?.profile === profileLevelOf(ours)?.profile) ?? matches[0];
 }
 
 /** MKIs and session parameters change the packet format, and are not supported. */
 const isSupportedCrypto = ({ suite, keyAndSalt, mki, sessionParameters }: SdpCrypto): boolean =>
   suite === SUITE && keyAndSalt.length === SUITE_KEY_BYTES && mki === null && sessionParameters === null;
 
-/** H.264 must also match in packetization-mode (RFC 6184, 8.2.2). Profile and level are ignored, because the frames are never decoded. */
+/** H.264 must also match in packetization-mode (RFC 6184, 8.2.2). Any profile and level can be received, because nothing is decoded. */
 function isSameCodec(a: SdpCodec, b: SdpCodec): boolean {
   if (a.clockRateHz !== b.clockRateHz || (a.channels ?? 1) !== (b.channels ?? 1)) return false;
   const name = a.name.toUpperCase();
@@ -157,6 +165,22 @@ function isSameCodec(a: SdpCodec, b: SdpCodec): boolean {
 }
 
 const packetizationMode = ({ fmtp = '' }: SdpCodec): string => /(?:^|;)\s*packetization-mode\s*=\s*(\d)/i.exec(fmtp)?.[1] ?? '0';
+
+function profileLevelOf({ fmtp = '' }: SdpCodec): ReturnType<typeof parseProfileLevelId> | undefined {
+  const id = /(?:^|;)\s*profile-level-id\s*=\s*([0-9a-f]{6})/i.exec(fmtp)?.[1];
+  return id === undefined ? undefined : parseProfileLevelId(id);
+}
+
+/** Reads the limits of a peer's video format. In H.264, max-fs extends the level (RFC 6184, 8.1). */
+export function receiverLimitsOf(codec: SdpCodec): ReceiverLimits {
+  const profileLevel = profileLevelOf(codec);
+  const frameSize = Number(/(?:^|;)\s*max-fs\s*=\s*(\d+)/i.exec(codec.fmtp ?? '')?.[1] ?? 0);
+  return {
+    isSingleNalUnit: codec.name.toUpperCase() === 'H264' && packetizationMode(codec) === '0',
+    profile: profileLevel?.profile,
+    macroblocksMax: Math.max(frameSize, profileLevel === undefined ? 0 : macroblocksOfLevel(profileLevel.level)) || undefined,
+  };
+}
 
 function answerLine(offered: MediaDescription, { media, codec, sdes }: Match, host: string): MediaDescription {
   const line = offerLine(media, host);
@@ -175,6 +199,7 @@ function answerLine(offered: MediaDescription, { media, codec, sdes }: Match, ho
     dtmf,
     crypto: sdes === null || media.srtp === null ? [] : [cryptoLine(media.srtp, sdes.tag)],
     mid: offered.mid,
+    feedback: line.feedback && offered.feedback,
   };
 }
 

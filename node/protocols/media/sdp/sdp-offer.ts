@@ -4,7 +4,7 @@
 
 import type { SrtpKey } from '../codec/srtp.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
-import { writeSdp } from './sdp.ts';
+import { KEYFRAME_FEEDBACK, writeSdp } from './sdp.ts';
 
 /** The local capabilities for one m-line. */
 export interface LocalMedia {
@@ -29,6 +29,7 @@ export interface LocalMedia {
   /** Offer and accept comfort noise (RFC 3389) for codecs at 8,000 Hz. */
   readonly comfortNoise?: boolean;
   readonly ptimeMs?: number | null;
+  readonly bandwidthKbps?: number | undefined;
 }
 
 export interface LocalSession {
@@ -121,6 +122,8 @@ export function offerLine(media: LocalMedia, host: string): MediaDescription {
     cname,
     crypto: srtp === null ? [] : [cryptoLine(srtp, 1)],
     mid: null,
+    feedback: kind === 'video' ? KEYFRAME_FEEDBACK : undefined,
+    bandwidthKbps: media.bandwidthKbps,
   };
 }
 

@@ -65,7 +65,14 @@ export interface MediaDescription {
   readonly crypto: readonly SdpCrypto[];
   /** a=mid (RFC 5888), repeated by an answer. */
   readonly mid: string | null;
+  /** The entries of KEYFRAME_FEEDBACK that a=rtcp-fb lists. */
+  readonly feedback?: readonly string[] | undefined;
+  /** b=AS. It is written, but not read. */
+  readonly bandwidthKbps?: number | undefined;
 }
+
+/** The RTCP messages that request a keyframe (RFC 4585, RFC 5104). */
+export const KEYFRAME_FEEDBACK = ['nack pli', 'ccm fir'];
 
 export interface SessionDescription {
   readonly originUser: string;
@@ -198,6 +205,7 @@ function readMedia(lines: SplitMedia, sessionHost: string | null, sessionDirecti
     cname: cname === undefined ? null : String(cname),
     crypto: (lines.crypto ?? []).flatMap(readCrypto),
     mid: lines.mid === undefined ? null : String(lines.mid),
+    feedback: lines.rtcpFb && KEYFRAME_FEEDBACK.filter((name) => lines.rtcpFb?.some(({ type, subtype }) => `${type} ${subtype}` === name)),
   };
 }
 
@@ -271,8 +279,12 @@ export function writeSdp(description: SessionDescription): string {
 function writeMedia(media: MediaDescription, sessionHost: string): string {
   let text = `m=${media.kind} ${media.port} ${media.protocol} ${media.formats}\r\n`;
   if (media.host !== sessionHost && media.host !== '') text += `c=${addressOf(media.host)}\r\n`;
+  if (media.bandwidthKbps !== undefined) text += `b=AS:${media.bandwidthKbps}\r\n`;
   if (media.mid !== null) text += `a=mid:${media.mid}\r\n`;
-  for (const codec of media.codecs) text += writeCodec(codec);
+  for (const codec of media.codecs) {
+    text += writeCodec(codec);
+    for (const name of media.feedback ?? []) text += `a=rtcp-fb:${codec.payloadType} ${name}\r\n`;
+  }
   for (const { payloadType, clockRateHz } of media.dtmf) {
     text += `a=rtpmap:${payloadType} telephone-event/${clockRateHz}\r\na=fmtp:${payloadType} 0-15\r\n`;
   }

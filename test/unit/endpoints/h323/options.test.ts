@@ -11,7 +11,7 @@ import { h323VideoSchema, optionsSchema } from '../../../../node/endpoints/h323/
 import type { LogicalChannel } from '../../../../node/protocols/h323/control/types.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { SendStamps } from '../../../../node/protocols/media/send-stamp.ts';
-import { createScriptSelector } from '../../../../node/protocols/media/stream-scripts.ts';
+import { createScriptSelector, loadScripts } from '../../../../node/protocols/media/stream-scripts.ts';
 import { NO_FILES } from '../../../../node/scenario/endpoint-kind.ts';
 import { needs } from '../../../support/prerequisites.ts';
 
@@ -118,7 +118,7 @@ it('G.722.1 and H.263 packets match their bitrate', () => {
 });
 
 const h264Of = (video: unknown) =>
-  createScriptSelector(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', () => new Uint8Array())('H264', null)!;
+  loadScripts(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', '.')('H264', null)!;
 const videoSettings = [
   { bitrate: 150_000, framesPerSecond: 15, keyframeEvery: '2s' },
   { bitrate: 250_000, framesPerSecond: 1, keyframeEvery: '2s' },

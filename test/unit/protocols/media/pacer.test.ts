@@ -206,15 +206,15 @@ describe('a stream', () => {
   });
 });
 
-it('a rewind makes the next frame the keyframe, and sequence numbers and media time continue', () => {
+it('a request makes the next frame the keyframe, at most every 300 ms, and sequence numbers and media time continue', () => {
   const { pacer, sent, advance } = createHarness(0);
   const compiled = compileScript(profileScript('video-150k'), null);
   pacer.open(0, { compiled, group: 0, startMs: 0, firstSequence: 0, firstTimestamp: 0 });
   for (let atMs = 0; atMs < 4600; atMs += 10) {
     advance(atMs);
-    // The second rewind occurs during the keyframe that the first one requested.
-    if (atMs === 2500 || atMs === 2540) pacer.rewind(0);
+    // The second request occurs during the keyframe that the first one requested.
+    if (atMs === 2500 || atMs === 2540) pacer.requestKeyframe(0);
   }
-  expect(sent.filter(({ packet }) => packet === 0).map(({ timestamp }) => timestamp / 6000)).toEqual([0, 30, 38, 68]);
+  expect(sent.filter(({ packet }) => packet === 0).map(({ timestamp }) => timestamp / 6000)).toEqual([0, 30, 38, 43]);
   expect(sent.map(({ sequence }) => sequence)).toEqual([...sent.keys()]);
 });

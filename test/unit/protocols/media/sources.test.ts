@@ -7,7 +7,7 @@ import { type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond } from '
 import { patternScript, profileScript, RTP_PROFILES, videoScript } from '../../../../node/protocols/media/sources.ts';
 import { pcapScript, wavScript } from '../../../../node/protocols/media/sources-files.ts';
 
-const videos = (['H264', 'VP8'] as const).flatMap((codec) =>
+const videos = (['H264', 'VP8', 'VP9', 'AV1', 'H263'] as const).flatMap((codec) =>
   [64_000, 150_000, 1_500_000].flatMap((bitsPerSecond) =>
     [15, 29.97, 30].map((framesPerSecond) => ({ codec, bitsPerSecond, framesPerSecond, gop: 45, packetBytesMax: 1200 })),
   ),
@@ -119,13 +119,9 @@ describe('video', () => {
     expect(Math.max(...steps) - Math.min(...steps)).toBeLessThan(1e-6);
   });
 
-  it('gives VP8 frames picture IDs only if they can continue across cycles', () => {
-    const idsOf = (gop: number): (number | null)[] =>
-      videoScript({ codec: 'VP8', bitsPerSecond: 100_000, framesPerSecond: 30, gop, packetBytesMax: 1200 }).packets.map(({ payload }) =>
-        (payload[0] as number) >= 0x80 ? (payload[2] as number) : null,
-      );
-    expect(new Set(idsOf(30))).toEqual(new Set([null]));
-    expect(new Set(idsOf(128)).size).toBe(128);
+  it('gives VP8 frames no picture IDs, which would jump after a cycle or a keyframe request', () => {
+    const { packets } = videoScript({ codec: 'VP8', bitsPerSecond: 100_000, framesPerSecond: 30, gop: 128, packetBytesMax: 1200 });
+    expect(packets.filter(({ payload }) => (payload[0] as number) >= 0x80)).toEqual([]);
   });
 });
 

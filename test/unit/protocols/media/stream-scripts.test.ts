@@ -10,6 +10,7 @@ import {
   codecsOf,
   createScriptSelector,
   scriptsOf,
+  sdpCodecsOf,
   streamPacketsPerSecond,
 } from '../../../../node/protocols/media/stream-scripts.ts';
 
@@ -54,7 +55,7 @@ describe('codecs', () => {
 
   it('include the parameters that receivers need', () => {
     expect(codecsOf(audio({ codec: 'opus' }))[0]?.channels).toBe(2);
-    expect(codecsOf(video({ codec: 'H264' }))[0]?.fmtp).toBe('packetization-mode=1;profile-level-id=42e01f');
+    expect(sdpCodecsOf(video({ codec: 'H264' })).map(({ payloadType, fmtp }) => `${payloadType} ${fmtp}`)).toEqual(['97 packetization-mode=1;profile-level-id=42e01f', '100 packetization-mode=0;profile-level-id=42e01f']);
   });
 });
 

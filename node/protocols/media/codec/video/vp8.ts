@@ -41,7 +41,7 @@ function keyFrame(height: FrameHeight): Uint8Array {
   return frame;
 }
 
-const KEYFRAMES = byHeight(keyFrame);
+export const VP8_KEY = byHeight(keyFrame);
 
 const dimensionAt = (bytes: Uint8Array, at: number): number => ((bytes[at] as number) | ((bytes[at + 1] as number) << 8)) & 0x3fff;
 
@@ -64,7 +64,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number, size?: Picture
 export const vp8: VideoPayloadFormat = {
   ...createZeroPaddedPacketizer({
     descriptorBytes: 6,
-    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEYFRAMES : VP8_REPEAT)[height],
+    contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? VP8_KEY : VP8_REPEAT)[height],
     writeDescriptor(frameInfo, isFirst, _isLast, into, at) {
       const layer = temporalLayer(frameInfo);
       const isSwitchPoint = frameInfo.sinceKey === 0 || (layer > 0 && sinceBase(frameInfo) < 3);

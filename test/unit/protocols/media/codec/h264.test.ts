@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { h264Frame, h264Payloads } from '../../../../../node/protocols/media/codec/h264.ts';
+import { annexBUnits, h264Payloads } from '../../../../../node/protocols/media/codec/video/packetize-h264.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -42,33 +42,22 @@ function depacketize(payloads: readonly Uint8Array[]): Uint8Array[] {
   return nals;
 }
 
-describe('frames', () => {
-  it('begin with parameter sets and an IDR slice, or a P slice with its number', () => {
-    expect(h264Frame({ isKeyframe: true, frameNumber: 0, bytes: 100 }).map((nal) => (nal[0] as number) & 0x1f)).toEqual([7, 8, 5]);
-    const [slice] = h264Frame({ isKeyframe: false, frameNumber: 0x1d, bytes: 40 });
-    // 1 00110 1 | 1101 | 000 | 1: first_mb 0, P slice, PPS 0, frame_num 13, no overrides, qp_delta 0.
-    expect(hex((slice as Uint8Array).subarray(0, 3))).toBe('419ba3');
-  });
+const unit = (header: number, bytes: number): Uint8Array => Buffer.alloc(bytes, 0x55).fill(header, 0, 1);
 
-  it.each([18, 100, 5000])('are %i bytes long and do not emulate a start code', (bytes) => {
-    for (const isKeyframe of [true, false]) {
-      const nals = h264Frame({ isKeyframe, frameNumber: 7, bytes });
-      expect(nals.reduce((sum, nal) => sum + nal.length, 0)).toBe(bytes);
-      for (const nal of nals) expect(hex(nal)).not.toMatch(/^(..)*0000(00|01|02|03)/);
-    }
-  });
+it('a byte stream splits at short and long start codes, without trailing zeros', () => {
+  const stream = Buffer.from('0000000167420000030100000168ce00000000000165b8', 'hex');
+  expect(annexBUnits(stream).map(hex)).toEqual(['674200000301', '68ce', '65b8']);
 });
 
 describe('packets', () => {
-  it('aggregate parameter sets and fragment large units', () => {
-    const payloads = h264Payloads(h264Frame({ isKeyframe: true, frameNumber: 0, bytes: 500 }), 200);
+  it('aggregate small units and fragment large ones', () => {
+    const payloads = h264Payloads([unit(0x67, 3), unit(0x68, 2), unit(0x65, 487)], 200);
     expect(payloads.map((payload) => hex(payload.subarray(0, 2)))).toEqual(['7800', '7c85', '7c05', '7c45']);
-    expect(hex(payloads[0] as Uint8Array)).toBe('7800096742e01fda0280f640000468ce3880');
+    expect(hex(payloads[0] as Uint8Array)).toBe('78000367555500026855');
   });
 
   it('leave a small unit unchanged', () => {
-    const [nal] = h264Frame({ isKeyframe: false, frameNumber: 1, bytes: 64 });
-    expect(h264Payloads([nal as Uint8Array], 64)).toEqual([nal]);
+    expect(h264Payloads([unit(0x41, 64)], 64)).toEqual([unit(0x41, 64)]);
   });
 
   it('round-trip NAL units of any type and size', () => {

@@ -1,0 +1,92 @@
+// Builds the packet script of a clip (clip/types.ts), and decides whether a peer can receive it. A clip is never
+// transcoded, so one that exceeds what the peer has negotiated is an error of the generator.
+
+import { BUILTIN_CLIP } from './clip/options.ts';
+import type { Clip, ClipSummary } from './clip/types.ts';
+import { packetizeFrame } from './codec/video/packetize.ts';
+import { annexBUnits } from './codec/video/packetize-h264.ts';
+import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import { framePackets } from './sources.ts';
+
+/** What a peer has signaled about the video that it receives. An absent value is no limit. */
+export interface ReceiverLimits {
+  /** H.264 packetization-mode 0. */
+  readonly isSingleNalUnit?: boolean | undefined;
+  /** The H.264 profile_idc. */
+  readonly profile?: number | undefined;
+  /** The largest picture, in macroblocks of 16x16 pixels. */
+  readonly macroblocksMax?: number | undefined;
+}
+
+/** Returns null if single NAL unit mode is requested and a unit does not fit a packet. */
+export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | null {
+  const { codec, frames, clockRateHz, cycleTicks, width, height } = clip;
+  const msOf = (ticks: number): number => (ticks * 1000) / clockRateHz;
+  const common = { codec, clockRateHz, cycleTicks, cycleMs: msOf(cycleTicks), isClip: true };
+  if (codec === 'opus') {
+    const packets = frames.map(({ data, ticks }) => ({ dueMs: msOf(ticks), timestamp: ticks, marker: false, payload: data }));
+    return { kind: 'audio', packets, ...common };
+  }
+  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: false };
+  const packets: ScriptPacket[] = [];
+  const keyIndexes: number[] = [];
+  for (const [index, frame] of frames.entries()) {
+    const payloads = isSingleNalUnit ? annexBUnits(frame.data) : packetizeFrame(frame, options);
+    if (payloads.some(({ length }) => length > PAYLOAD_BYTES_MAX)) return null;
+    if (frame.isKey) keyIndexes.push(packets.length);
+    const intervalMs = msOf((frames[index + 1]?.ticks ?? cycleTicks) - frame.ticks);
+    packets.push(...framePackets(payloads, frame.ticks, msOf(frame.ticks), intervalMs));
+  }
+  return { kind: 'video', packets, keyIndexes, ...common };
+}
+
+/** An estimate for video: the last packet of a frame is half full on average. */
+export function clipPacketsPerSecond({ codec, framesPerSecond, rateBps }: ClipSummary): number {
+  return codec === 'opus' ? framesPerSecond : Math.max(framesPerSecond, framesPerSecond / 2 + rateBps / 8 / VIDEO_PACKET_BYTES);
+}
+
+/** Includes the IP, UDP and RTP headers. */
+export const clipBitsPerSecond = (clip: ClipSummary): number =>
+  Math.round(clip.rateBps + 8 * WIRE_OVERHEAD_BYTES * clipPacketsPerSecond(clip));
+
+export const BASELINE_PROFILE_IDC = 66;
+/** A decoder of one of these profiles decodes what encoders produce for the earlier ones. */
+const NESTED_PROFILES = [BASELINE_PROFILE_IDC, 77, 100];
+
+/** Reads profile_idc and level_idc (RFC 6184, 8.1). */
+export const parseProfileLevelId = (id: string): { profile: number; level: number } => ({
+  profile: Number.parseInt(id.slice(0, 2), 16),
+  level: Number.parseInt(id.slice(4), 16),
+});
+
+/** Returns the command that converts a file to H.264 that every SIP and H.323 peer can receive, at a size that it accepts. */
+export const baselineCommand = (file: string, height?: number): string =>
+  `ffmpeg -i ${file} -an ${height === undefined ? '' : `-vf scale=-2:${height} `}-c:v libx264 -profile:v baseline -pix_fmt yuv420p -g 60 ` +
+  '-x264-params slice-max-size=1100 converted.mp4';
+
+export const describeClip = ({ file, codec, width, height }: ClipSummary): string => `${file} (${codec}, ${width}x${height})`;
+
+/** Explains why the peer cannot receive the clip, with the remedy, or returns null. `hasScript` is false if `clipScript` failed. */
+export function describeExcess(clip: ClipSummary, limits: ReceiverLimits, hasScript: boolean): string | null {
+  const { file, codec, width, height, profileLevelId } = clip;
+  const { macroblocksMax = Number.POSITIVE_INFINITY } = limits;
+  const macroblocksAt = (lines: number): number => Math.ceil((width * lines) / height / 16) * Math.ceil(lines / 16);
+  if (macroblocksAt(height) > macroblocksMax) {
+    let lines = 16 * Math.floor(height / 16);
+    while (lines > 16 && macroblocksAt(lines) > macroblocksMax) lines -= 16;
+    const encoder = { VP8: 'libvpx', VP9: 'libvpx-vp9' }[codec as string] ?? 'libaom-av1';
+    const command =
+      codec === 'H264' ? baselineCommand(file, lines) : `ffmpeg -i ${file} -an -vf scale=-2:${lines} -c:v ${encoder} -g 60 converted.webm`;
+    const remedy = file === BUILTIN_CLIP ? 'set a lower height' : `convert it: ${command}`;
+    return `${describeClip(clip)} has ${macroblocksAt(height)} macroblocks, but the peer accepts ${macroblocksMax}; ${remedy}`;
+  }
+  if (profileLevelId === undefined) return null;
+  const { profile } = parseProfileLevelId(profileLevelId);
+  const { profile: peerProfile = profile } = limits;
+  const remedy = `convert it: ${baselineCommand(file)}`;
+  if (profile !== peerProfile && !(NESTED_PROFILES.includes(profile) && profile < peerProfile))
+    return `${describeClip(clip)} has H.264 profile ${profile}, but the peer accepts profile ${peerProfile}; ${remedy}`;
+  return hasScript
+    ? null
+    : `the peer requires packetization-mode 0, but ${describeClip(clip)} has NAL units larger than a packet; ${remedy}`;
+}
