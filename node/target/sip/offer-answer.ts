@@ -16,7 +16,7 @@ export interface BridgeMediaLine {
 
 const CODECS: Readonly<Record<'audio' | 'video', readonly string[]>> = {
   audio: ['PCMU/8000', 'PCMA/8000', 'OPUS/48000'],
-  video: ['H264/90000', 'VP8/90000'],
+  video: ['H264/90000', 'VP8/90000', 'VP9/90000', 'AV1/90000'],
 };
 const TELEPHONE_EVENT = 'TELEPHONE-EVENT';
 const PROTOCOLS = ['RTP/AVP', 'RTP/AVPF'];

@@ -23,9 +23,13 @@ function connected() {
   const options = optionsSchema.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
   const offers = createOffers(options, h323StreamsOf(options));
   const group = { options, offers, series: { unexpected: (kind: string) => unexpected.push(kind) }, media: { admitTarget: vi.fn() } };
-  const media = { describeUnsendable: () => null,
+  const media = {
+    describeUnsendable: () => null,
     describeDeclined: () => null,
-    applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn(), setRejection: vi.fn() };
+    applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null),
+    start: vi.fn(),
+    setRejection: vi.fn(),
+  };
   const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
   let emit!: StackListener;
   const adapter = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {

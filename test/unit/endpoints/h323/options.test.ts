@@ -117,8 +117,7 @@ it('G.722.1 and H.263 packets match their bitrate', () => {
   expect([...video.packets[0]!.payload.subarray(0, 9)]).toEqual([0, 0x60, 0, 0, 0, 0, 0x80, 2, 0x0c]);
 });
 
-const h264Of = (video: unknown) =>
-  loadScripts(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', '.')('H264', null)!;
+const h264Of = (video: unknown) => loadScripts(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', '.')('H264', null)!;
 const videoSettings = [
   { bitrate: 150_000, framesPerSecond: 15, keyframeEvery: '2s' },
   { bitrate: 250_000, framesPerSecond: 1, keyframeEvery: '2s' },

@@ -4,19 +4,19 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../node/base/errors.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
-import { audioSchema, type StreamOptions, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
+import { audioSchema, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
 import {
   checkStream,
   codecsOf,
   createScriptSelector,
+  type GeneratedOptions,
   scriptsOf,
   sdpCodecsOf,
   streamPacketsPerSecond,
 } from '../../../../node/protocols/media/stream-scripts.ts';
 
-type EnabledStreamOptions = Exclude<StreamOptions, false>;
-const audio = (options: object): EnabledStreamOptions => audioSchema.parse(options) as EnabledStreamOptions;
-const video = (options: object): EnabledStreamOptions => videoSchema.parse(options) as EnabledStreamOptions;
+const audio = (options: object): GeneratedOptions => audioSchema.parse(options) as GeneratedOptions;
+const video = (options: object): GeneratedOptions => videoSchema.parse(options) as GeneratedOptions;
 const noFiles = (path: string): Uint8Array => {
   throw new Error(`unexpected file ${path}`);
 };
@@ -55,7 +55,10 @@ describe('codecs', () => {
 
   it('include the parameters that receivers need', () => {
     expect(codecsOf(audio({ codec: 'opus' }))[0]?.channels).toBe(2);
-    expect(sdpCodecsOf(video({ codec: 'H264' })).map(({ payloadType, fmtp }) => `${payloadType} ${fmtp}`)).toEqual(['97 packetization-mode=1;profile-level-id=42e01f', '100 packetization-mode=0;profile-level-id=42e01f']);
+    expect(sdpCodecsOf(video({ codec: 'H264' })).map(({ payloadType, fmtp }) => `${payloadType} ${fmtp}`)).toEqual([
+      '97 packetization-mode=1;profile-level-id=42e01f',
+      '100 packetization-mode=0;profile-level-id=42e01f',
+    ]);
   });
 });
 
@@ -106,7 +109,7 @@ describe('scripts', () => {
   });
 
   it("use the peer's requested packet time where possible", () => {
-    const packetOf = (streamOptions: EnabledStreamOptions, codec: string, requestedMs: number | null) => {
+    const packetOf = (streamOptions: GeneratedOptions, codec: string, requestedMs: number | null) => {
       const script = createScriptSelector(streamOptions, () => wavOf(800))(codec, requestedMs);
       return [script?.codec, script && script.cycleMs / script.packets.length, script?.packets[0]?.payload.length];
     };
