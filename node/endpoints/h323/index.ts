@@ -9,8 +9,9 @@ import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
+import { conversionCommand } from '../../protocols/media/clip/conversion.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
-import { BASELINE_PROFILE_IDC, baselineCommand, parseProfileLevelId } from '../../protocols/media/sources-clips.ts';
+import { BASELINE_PROFILE_IDC, parseProfileLevelId } from '../../protocols/media/sources-clips.ts';
 import { clipOfStream } from '../../protocols/media/stream-options.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
@@ -60,7 +61,11 @@ function check(options: H323Options, environment: ValidationEnvironment): Proble
   for (const kind of ['video', 'content'] as const) {
     const { file = '', profileLevelId } = clipOfStream(media[kind]) ?? {};
     if (profileLevelId !== undefined && parseProfileLevelId(profileLevelId).profile !== BASELINE_PROFILE_IDC)
-      addProblem(`media.${kind}.file`, `${file} is not in the Baseline profile, which h323 signals`, baselineCommand(file));
+      addProblem(
+        `media.${kind}.file`,
+        `${file} is not in the Baseline profile, which h323 signals`,
+        `convert it: ${conversionCommand(file, 'H264')}`,
+      );
   }
   return [...problems, ...checkCallMedia(h323StreamsOf(options), environment, 'QUILT_H323_OPTION')];
 }

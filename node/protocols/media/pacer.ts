@@ -250,21 +250,32 @@ export class Pacer<Source> {
     const compiled = this.#scripts[stream];
     // Another packet's callback closed the stream during this pass.
     if (compiled === null || compiled === undefined) return;
-    let dueMs = this.#dueMs(stream, compiled);
-    if (nowMs - dueMs > SKIP_MS) {
-      const firstSkipped = this.#ordinal(stream, compiled);
-      this.#seek(stream, compiled, nowMs - SKIP_MS);
-      this.#output.skipped(this.#ordinal(stream, compiled) - firstSkipped);
-      this.#resumeWithKeyframe(stream, compiled);
-      dueMs = this.#dueMs(stream, compiled);
-    }
+    if (nowMs - this.#dueMs(stream, compiled) > SKIP_MS) this.#skipLate(stream, compiled, nowMs);
+    this.#sendUntil(stream, compiled, nowMs, nowMs);
+    this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
+  }
+
+  /** A video frame that has begun is completed, because a part of it would not decode. */
+  #skipLate(stream: number, compiled: CompiledScript<Source>, nowMs: number): void {
+    const hasFrames = compiled.script.keyIndexes !== undefined;
+    while (hasFrames && compiled.markers[(this.#ints[stream * INTS + INDEX] as number) - 1] === 0)
+      this.#sendUntil(stream, compiled, this.#dueMs(stream, compiled), nowMs);
+    if (nowMs - this.#dueMs(stream, compiled) <= SKIP_MS) return;
+    const firstSkipped = this.#ordinal(stream, compiled);
+    this.#seek(stream, compiled, nowMs - SKIP_MS);
+    this.#output.skipped(this.#ordinal(stream, compiled) - firstSkipped);
+    this.#resumeWithKeyframe(stream, compiled);
+  }
+
+  #sendUntil(stream: number, compiled: CompiledScript<Source>, untilMs: number, nowMs: number): void {
     const ints = this.#ints;
     const doubles = this.#doubles;
     const at = stream * INTS;
-    while (dueMs <= nowMs) {
+    for (let dueMs = this.#dueMs(stream, compiled); dueMs <= untilMs; dueMs = this.#dueMs(stream, compiled)) {
       const index = ints[at + INDEX] as number;
       const cycle = doubles[stream * DOUBLES + CYCLE] as number;
-      const firstTimestamp = ints[at + TIMESTAMP] as number;
+      const timestamp =
+        ((ints[at + TIMESTAMP] as number) + Math.round(cycle * compiled.cycleTicks) + (compiled.ticks[index] as number)) | 0;
       if (index + 1 < (ints[at + END] as number)) ints[at + INDEX] = index + 1;
       else if (index + 1 < compiled.count) this.#skipToKeyframe(stream, compiled, index + 1);
       else {
@@ -272,14 +283,10 @@ export class Pacer<Source> {
         doubles[stream * DOUBLES + CYCLE] = cycle + 1;
       }
       if (dueMs >= (doubles[stream * DOUBLES + QUIET_UNTIL] as number)) {
-        const ticks = Math.round(cycle * compiled.cycleTicks) + (compiled.ticks[index] as number);
-        const timestamp = (firstTimestamp + ticks) | 0;
         if (ints[at + IS_DIVERTED] === 1) this.#output.diverted?.(stream, index, timestamp, dueMs);
         else this.#output.packet(stream, compiled, index, this.takeSequence(stream), timestamp, nowMs - dueMs);
       }
-      dueMs = this.#dueMs(stream, compiled);
     }
-    this.#wheel.insert(stream * 2, dueMs);
   }
 
   #dueMs(stream: number, { cycleMs, dueMs }: CompiledScript<Source>): number {

@@ -1,6 +1,7 @@
 // Builds the packet script of a clip (clip/types.ts), and decides whether a peer can receive it. A clip is never
 // transcoded, so one that exceeds what the peer has negotiated is an error of the generator.
 
+import { conversionCommand } from './clip/conversion.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
 import type { Clip, ClipSummary } from './clip/types.ts';
 import { packetizeFrame } from './codec/video/packetize.ts';
@@ -59,11 +60,6 @@ export const parseProfileLevelId = (id: string): { profile: number; level: numbe
   level: Number.parseInt(id.slice(4), 16),
 });
 
-/** Returns the command that converts a file to H.264 that every SIP and H.323 peer can receive, at a size that it accepts. */
-export const baselineCommand = (file: string, height?: number): string =>
-  `ffmpeg -i ${file} -an ${height === undefined ? '' : `-vf scale=-2:${height} `}-c:v libx264 -profile:v baseline -pix_fmt yuv420p -g 60 ` +
-  '-x264-params slice-max-size=1100 converted.mp4';
-
 export const describeClip = ({ file, codec, width, height }: ClipSummary): string => `${file} (${codec}, ${width}x${height})`;
 
 /** Explains why the peer cannot receive the clip, with the remedy, or returns null. `hasScript` is false if `clipScript` failed. */
@@ -74,16 +70,13 @@ export function describeExcess(clip: ClipSummary, limits: ReceiverLimits, hasScr
   if (macroblocksAt(height) > macroblocksMax) {
     let lines = 16 * Math.floor(height / 16);
     while (lines > 16 && macroblocksAt(lines) > macroblocksMax) lines -= 16;
-    const encoder = { VP8: 'libvpx', VP9: 'libvpx-vp9' }[codec as string] ?? 'libaom-av1';
-    const command =
-      codec === 'H264' ? baselineCommand(file, lines) : `ffmpeg -i ${file} -an -vf scale=-2:${lines} -c:v ${encoder} -g 60 converted.webm`;
-    const remedy = file === BUILTIN_CLIP ? 'set a lower height' : `convert it: ${command}`;
+    const remedy = file === BUILTIN_CLIP ? 'set a lower height' : `convert it: ${conversionCommand(file, codec, lines)}`;
     return `${describeClip(clip)} has ${macroblocksAt(height)} macroblocks, but the peer accepts ${macroblocksMax}; ${remedy}`;
   }
   if (profileLevelId === undefined) return null;
   const { profile } = parseProfileLevelId(profileLevelId);
   const { profile: peerProfile = profile } = limits;
-  const remedy = `convert it: ${baselineCommand(file)}`;
+  const remedy = `convert it: ${conversionCommand(file, codec)}`;
   if (profile !== peerProfile && !(NESTED_PROFILES.includes(profile) && profile < peerProfile))
     return `${describeClip(clip)} has H.264 profile ${profile}, but the peer accepts profile ${peerProfile}; ${remedy}`;
   return hasScript

@@ -255,7 +255,7 @@ export function streamWarnings(configured: StreamOptions | undefined, key: strin
 export function checkStream(stream: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
   if (stream === false) return [];
   const { clip, options: configured } = sourceOf(stream);
-  if (clip !== undefined) return clip.codec === 'opus' ? opusClipProblems(stream as AudioOptions, clip, key) : [];
+  if (clip !== undefined) return clip.codec === 'opus' ? opusClipProblems(stream as AudioOptions, key) : [];
   if (typeof configured === 'string') return [];
   const problems: Problem[] = [];
   const addProblem = (name: string, message: string, hint: string): void => {
@@ -294,15 +294,12 @@ export function checkStream(stream: StreamOptions, key: string, files: MediaFile
   return problems;
 }
 
-function opusClipProblems({ accept = [], pcap, bitrate }: AudioOptions, { file, frameBytesMax }: ClipSummary, key: string): Problem[] {
+function opusClipProblems({ accept = [], pcap, bitrate }: AudioOptions, key: string): Problem[] {
   const code = 'QUILT_MEDIA_FILE';
   const conflicts = Object.entries({ accept: accept.find((codec) => codec !== 'opus'), pcap, bitrate });
-  const problems: Problem[] = conflicts.flatMap(([name, value]) =>
+  return conflicts.flatMap(([name, value]) =>
     value === undefined ? [] : { code, message: `${name} does not apply to an Opus file`, key: `${key}.${name}`, hint: `remove ${name}` },
   );
-  if (frameBytesMax <= PAYLOAD_BYTES_MAX) return problems;
-  const message = `${file} has a packet of ${frameBytesMax} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`;
-  return [...problems, { code, message, key: `${key}.file`, hint: `ffmpeg -i ${file} -vn -c:a libopus -b:a 32k converted.ogg` }];
 }
 
 export interface MediaFileAccess {

@@ -1,5 +1,5 @@
 // SDP offer/answer (RFC 3264) for the bridge. It accepts one audio line (PCMU, PCMA, Opus, telephone-event) and one
-// video line (H.264, VP8) over plain RTP, rejects all other lines, and makes an offer if the caller sends none. It is
+// video line (H.264, VP8, VP9, AV1) over plain RTP, rejects all other lines, and makes an offer if the caller sends none. It is
 // independent of the generator's negotiation, so that a shared misreading of the RFC is less likely. Ports are
 // allocated in media.ts.
 

@@ -1,7 +1,9 @@
 // Validates the shipped scenarios, the starters that `new` writes, and the committed JSON Schema against the endpoint
 // types of this build.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { planFaults, readHosts } from '../../../node/app/plan/fault-plan.ts';
@@ -14,6 +16,7 @@ import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { editorSchema, editorSchemaText } from '../../../node/scenario/json-schema.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { STARTER_TYPES, starterText } from '../../../node/scenario/starter.ts';
+import { derivedFilesIn } from '../../../tools/bench/shared/derived-files.ts';
 
 const folder = fileURLToPath(new URL('../../../scenarios/', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
@@ -24,8 +27,10 @@ const shipped = readdirSync(folder)
 /** Mocks a machine on which every program is installed. */
 const files = { ...NO_FILES, read: (path: string) => ok(readFileSync(folder + path)), commandExists: () => true };
 
+const derived = derivedFilesIn(mkdtempSync(join(tmpdir(), 'quilt-shipped-')));
+
 const planOf = (text: string, name: string) => {
-  const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
+  const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files, derived });
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
   return makePlan(parsed.value);
 };

@@ -16,10 +16,18 @@ const CONVERSIONS: Readonly<Record<ClipCodec, { readonly flags: string; readonly
   opus: { flags: '-vn -ac 1 -ar 48000 -c:a libopus -b:a 32k', extension: 'ogg' },
 };
 
-export function conversionCommand(file: string, codec: ClipCodec): string {
+export function conversionCommand(file: string, codec: ClipCodec, heightMax = 720): string {
   const { flags, extension } = CONVERSIONS[codec];
   // ffmpeg would take a leading hyphen for a flag, and the text before a colon for a protocol.
   const input = /^-|^[^/]*:/.test(file) ? `./${file}` : file;
   const stem = input.slice(0, input.length - posix.extname(input).length);
-  return shellJoin('ffmpeg', '-i', input, '-t', '60', ...flags.split(' '), `${stem}-${codec.toLowerCase()}.${extension}`);
+  return shellJoin(
+    'ffmpeg',
+    '-i',
+    input,
+    '-t',
+    '60',
+    ...flags.replace('min(720', `min(${heightMax}`).split(' '),
+    `${stem}-${codec.toLowerCase()}.${extension}`,
+  );
 }

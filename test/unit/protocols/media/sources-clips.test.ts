@@ -74,8 +74,13 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('three loops with keyframe reques
     'of synthetic %s at %i bit/s decode',
     (codec, bitsPerSecond) => {
       const frames = play(videoScript({ codec, bitsPerSecond, framesPerSecond: 15, gop: 10, packetBytesMax: 1200 }), 0, requestKeyframes);
-      const pictures =
-        codec === 'H263' ? picturesIn(write('sent.h263', Buffer.concat(frames.map(({ data }) => data)))) : picturesOf({ codec, frames });
+      // ffmpeg does not reliably recognize H.263 without a container, so it gets an IVF file with its own FourCC.
+      const h263File = () =>
+        videoFileOf(
+          'VP8',
+          frames.map(({ data }) => data),
+        ).fill('H263', 8, 12);
+      const pictures = codec === 'H263' ? picturesIn(write('sent.ivf', h263File())) : picturesOf({ codec, frames });
       expect(pictures).toHaveLength(30);
       expect(new Set(pictures).size > 1).toBe(codec === 'H263' || codec === 'H264');
     },
@@ -100,6 +105,18 @@ it('video resumes with a keyframe after a pause, on the timestamps of the clock'
   ]);
 });
 
+it('a stall completes the frame that it interrupted, and continues with a keyframe', () => {
+  const script = clipScript(builtin('VP8'))!;
+  const sent: number[] = [];
+  const pacer = new Pacer<null>(0, { packet: (_stream, _compiled, packet) => sent.push(packet), wake: () => {}, skipped: () => {} });
+  pacer.open(0, { compiled: compileScript(script, null), group: 0, startMs: 0, firstSequence: 0, firstTimestamp: 0 });
+  pacer.advance(1);
+  expect(sent).toEqual([0]);
+  pacer.advance(500);
+  const firstFrame = script.packets.flatMap(({ timestamp }, index) => (timestamp === 0 ? index : []));
+  expect(sent.slice(0, firstFrame.length + 1)).toEqual([...firstFrame, script.keyIndexes![1]]);
+});
+
 it('streams start at every keyframe of a clip, and anywhere in speech', () => {
   const rng = createRng(1);
   const startsOf = (script: PacketScript) => new Set(Array.from({ length: 50 }, () => randomStart(script, 0, rng).firstPacket));
@@ -121,9 +138,9 @@ it.each([
   ['H264', '42c01f', 'packetization-mode=1', null],
   ['H264', '42c01f', 'profile-level-id=640028', null],
   ['H264', '42c01f', 'profile-level-id=42800d; max-fs=3600', null],
-  ['H264', '42c01f', 'profile-level-id=42801e', /has 3600 macroblocks, but the peer accepts 1620; .* scale=-2:480 /],
+  ['H264', '42c01f', 'profile-level-id=42801e', /has 3600 macroblocks, but the peer accepts 1620; .*min\(480/],
   ['H264', '64001f', 'profile-level-id=42e01f', /has H.264 profile 100, but the peer accepts profile 66; .* baseline /],
-  ['VP8', undefined, 'max-fr=30;max-fs=1200', /accepts 1200; .* scale=-2:400 -c:v libvpx /],
+  ['VP8', undefined, 'max-fr=30;max-fs=1200', /accepts 1200; .*min\(400.* libvpx /],
 ])('a 720p %s file with %s and a peer with %s', (codec, profileLevelId, fmtp, expected) => {
   const clip = { file: 'talk.mp4', codec, width: 1280, height: 720, profileLevelId } as ClipSummary;
   const excess = describeExcess(clip, receiverLimitsOf({ name: codec, payloadType: 96, clockRateHz: 90_000, fmtp }), true);

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../node/base/errors.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
-import { audioSchema, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
+import { audioSchema, type StreamOptions, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
 import {
   checkStream,
   codecsOf,

@@ -7,19 +7,21 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
 import type { MediaEngine, MediaPort, MediaSeries } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createMediaSeries } from '../../../../node/protocols/media/metrics.ts';
-import { type PacketScript, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
-import { profileScript } from '../../../../node/protocols/media/sources.ts';
+import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { createUdpNetwork } from '../../../../node/protocols/media/udp/network.ts';
 import { createHealthMeter } from '../../../../node/runtime/worker/health.ts';
 import type { FromWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { type EngineLoadInit, type FromChild, PREFIX } from './engine-load.ts';
+import { scriptOfProfile } from './profile-scripts.ts';
 
 const HOST = '127.0.0.1';
 const PERIOD_MS = 1000;
 /** Delay before the streams start, so that all are open by then. */
 const LEAD_MS = 1000;
+/** The cycle of video-150k. A file's is too long to wait for. */
+const PHASE_MS_MAX = 2000;
 
 const rng = createRng(1);
 const statistics = createStatistics();
@@ -62,7 +64,7 @@ async function openPorts(load: EngineLoadInit): Promise<MediaPort[]> {
 async function open(load: EngineLoadInit): Promise<void> {
   const ports = await openPorts(load);
   const kinds = load.profiles.map((profile) => {
-    const script = profileScript(profile);
+    const script = scriptOfProfile(profile);
     const series: MediaSeries = createMediaSeries(statistics.tagged({ group: 'bench' }), PREFIX, script.kind);
     return { script, series };
   });
@@ -84,7 +86,7 @@ function openStream(
 ): void {
   const payloadType = script.kind === 'audio' ? 0 : 96;
   // Random phases, as with real users.
-  const startAtMs = startMs + rng.float() * script.cycleMs;
+  const startAtMs = startMs + rng.float() * Math.min(script.cycleMs, PHASE_MS_MAX);
   engine.openStream({
     impairedLink,
     port,
@@ -102,6 +104,7 @@ function openStream(
     script: load.isSending ? script : null,
     sendPayloadType: payloadType,
     startAtMs,
+    firstPacket: script.isClip ? randomStart(script, startMs, rng).firstPacket : 0,
     receive: load.isReceiving
       ? {
           payloadTypes: [payloadType],

@@ -5,7 +5,8 @@
 import type { Impairment } from '../../../../node/plan/impairment.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 
-export type Profile = 'audio-80k' | 'video-150k';
+/** `like-file` is synthetic video with the rates of `file`. */
+export type Profile = 'audio-80k' | 'video-150k' | 'file' | 'like-file';
 
 export interface EngineLoadInit {
   readonly endpoints: number;
@@ -48,6 +49,7 @@ export const PREFIX = 'sip';
 export const METRICS = {
   packetsSent: `${PREFIX}_rtp_packets_sent`,
   packetsReceived: `${PREFIX}_rtp_packets_received`,
+  bytesSent: `${PREFIX}_rtp_bytes_sent`,
   lost: `${PREFIX}_rtp_lost`,
   sendLateness: `${PREFIX}_rtp_send_lateness`,
 } as const;

@@ -5,11 +5,11 @@
 import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { type MeasuredSpan, measureDeltas } from './deltas.ts';
-import { METRICS, type Profile, startEngineLoad } from './engine-load.ts';
+import { METRICS, startEngineLoad } from './engine-load.ts';
 import { type BenchHarness, HOST, sleep } from './harness.ts';
 import { parseNumbers } from './parse.ts';
 
-export const PROFILES: readonly Profile[] = ['audio-80k', 'video-150k'];
+export const PROFILES = ['audio-80k', 'video-150k'] as const;
 const PORT = 21_000;
 /** Several ports, so that their receive buffers can hold the packets that arrive while the echo waits for its core. */
 const PORTS = 8;

@@ -1,0 +1,57 @@
+// Measures the endpoints per core that send a video file and receive its echo, with all statistics, against synthetic
+// frames at the same bitrate and packet rate. The file is the built-in VP8 clip, repeated to half a minute so that its
+// payloads do not fit the processor's nearest caches. The peer is echo.c on the other core, and there is no signaling.
+
+import { out } from '../../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { measureDeltas } from './harness/deltas.ts';
+import { METRICS, type Profile, startEngineLoad } from './harness/engine-load.ts';
+import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
+import { alternate, type Contender } from './harness/rounds.ts';
+
+export const about = 'endpoints per core that send a video file, against synthetic frames at the same rates';
+
+const ENDPOINTS = 600;
+const PORT = 21_000;
+const PORTS = 4;
+/** The streams start within one cycle of the synthetic video. */
+const WARM_UP_MS = 4_000;
+
+function contender(harness: BenchHarness, name: string, profile: Profile, seconds: number): Contender {
+  return {
+    name,
+    async run() {
+      const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+      await echo.line();
+      const { program } = await startEngineLoad(harness, {
+        endpoints: ENDPOINTS,
+        profiles: [profile],
+        isSending: true,
+        isReceiving: true,
+        remotePort: PORT,
+        remotePorts: PORTS,
+        localPorts: 1,
+        localPort: null,
+        remoteSsrc: null,
+      });
+      await sleep(WARM_UP_MS);
+      const { cpuSeconds, elapsedMs, tally } = await measureDeltas(program, seconds);
+      await program.stop('SIGKILL');
+      await echo.stop();
+      const rateOf = (metric: string): number => (tally.sum(metric) * 1000) / elapsedMs / ENDPOINTS;
+      const packets = `${rateOf(METRICS.packetsSent).toFixed(1)} packets/s sent and ${rateOf(METRICS.packetsReceived).toFixed(1)} received`;
+      const words = `each with ${((8 * rateOf(METRICS.bytesSent)) / 1000).toFixed(0)} kbit/s, ${packets}`;
+      return { figure: (ENDPOINTS * elapsedMs) / 1000 / cpuSeconds, words };
+    },
+  };
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds] = quick ? [1, 4] : [5, 6];
+  out(`${ENDPOINTS} video streams to an echo; ${describeCores()}`);
+  return withBenchHarness(async (harness) => {
+    const contenders = [contender(harness, 'file', 'file', seconds), contender(harness, 'synthetic', 'like-file', seconds)];
+    const [figure, baseline] = (await alternate(contenders, rounds, 'endpoints/core')) as [number, number];
+    return { figure, unit: 'endpoints/core', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
+  });
+}
