@@ -10,8 +10,9 @@ import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resol
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { conversionCommand } from '../../protocols/media/clip/conversion.ts';
+import { parseProfileLevelId } from '../../protocols/media/codec/video/h264-levels.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
-import { BASELINE_PROFILE_IDC, parseProfileLevelId } from '../../protocols/media/sources-clips.ts';
+import { BASELINE_PROFILE_IDC } from '../../protocols/media/sources-clips.ts';
 import { clipOfStream } from '../../protocols/media/stream-options.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';

@@ -4,20 +4,12 @@
 import { conversionCommand } from './clip/conversion.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
 import type { Clip, ClipSummary } from './clip/types.ts';
+import { parseProfileLevelId } from './codec/video/h264-levels.ts';
 import { packetizeFrame } from './codec/video/packetize.ts';
 import { annexBUnits } from './codec/video/packetize-h264.ts';
+import type { ReceiverLimits } from './codec/video/types.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { framePackets } from './sources.ts';
-
-/** What a peer has signaled about the video that it receives. An absent value is no limit. */
-export interface ReceiverLimits {
-  /** H.264 packetization-mode 0. */
-  readonly isSingleNalUnit?: boolean | undefined;
-  /** The H.264 profile_idc. */
-  readonly profile?: number | undefined;
-  /** The largest picture, in macroblocks of 16x16 pixels. */
-  readonly macroblocksMax?: number | undefined;
-}
 
 /** Returns null if single NAL unit mode is requested and a unit does not fit a packet. */
 export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | null {
@@ -53,12 +45,6 @@ export const clipBitsPerSecond = (clip: ClipSummary): number =>
 export const BASELINE_PROFILE_IDC = 66;
 /** A decoder of one of these profiles decodes what encoders produce for the earlier ones. */
 const NESTED_PROFILES = [BASELINE_PROFILE_IDC, 77, 100];
-
-/** Reads profile_idc and level_idc (RFC 6184, 8.1). */
-export const parseProfileLevelId = (id: string): { profile: number; level: number } => ({
-  profile: Number.parseInt(id.slice(0, 2), 16),
-  level: Number.parseInt(id.slice(4), 16),
-});
 
 export const describeClip = ({ file, codec, width, height }: ClipSummary): string => `${file} (${codec}, ${width}x${height})`;
 

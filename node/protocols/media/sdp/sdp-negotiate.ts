@@ -5,8 +5,8 @@
 // Offers are built in sdp-offer.ts.
 
 import type { SrtpKey } from '../codec/srtp.ts';
-import { macroblocksOfLevel } from '../codec/video/h264-levels.ts';
-import { parseProfileLevelId, type ReceiverLimits } from '../sources-clips.ts';
+import { macroblocksOfLevel, parseProfileLevelId } from '../codec/video/h264-levels.ts';
+import type { ReceiverLimits } from '../codec/video/types.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
   buildDescription,

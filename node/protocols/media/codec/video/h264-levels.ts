@@ -25,3 +25,9 @@ const levelBy = (column: 0 | 1, value: number) => LEVELS.findLast((level) => lev
 export const macroblocksOfLevel = (levelIdc: number): number => levelBy(0, levelIdc)[2];
 export const macroblocksOfH241Level = (h241Level: number): number => levelBy(1, h241Level)[2];
 export const h241LevelOf = (levelIdc: number): number => levelBy(0, levelIdc)[1];
+
+/** Reads profile_idc and level_idc (RFC 6184, 8.1). */
+export const parseProfileLevelId = (id: string): { profile: number; level: number } => ({
+  profile: Number.parseInt(id.slice(0, 2), 16),
+  level: Number.parseInt(id.slice(4), 16),
+});

@@ -40,3 +40,13 @@ export interface VideoPayloadFormat {
    */
   keyHeight(bytes: Uint8Array, start: number, end: number, size?: PictureWidth): number;
 }
+
+/** What a peer has signaled about the video that it receives. An absent value is no limit. */
+export interface ReceiverLimits {
+  /** H.264 packetization-mode 0. */
+  readonly isSingleNalUnit?: boolean | undefined;
+  /** The H.264 profile_idc. */
+  readonly profile?: number | undefined;
+  /** The largest picture, in macroblocks of 16x16 pixels. */
+  readonly macroblocksMax?: number | undefined;
+}
