@@ -25,8 +25,8 @@ const MILLICORES_PER_PACKET = 0.016;
 const MILLICORES_IDLE = 0.1;
 /** A connection with data channels runs on node-datachannel, which costs more. */
 const CHANNELS_FACTOR = 4;
-/** The cost of a packet relative to UDP. */
-const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 3 };
+/** The cost of a packet relative to UDP, with a margin, because TCP cannot batch the system calls of several connections. */
+const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 2 };
 /** RTCP feedback for received media. */
 const FEEDBACK_BPS = 10_000;
 
