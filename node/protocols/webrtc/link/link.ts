@@ -195,6 +195,8 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     const agent = this.#agents().find((each) => each.isAuthenticated(request));
     const remote = agent === undefined ? null : sender();
     const path = remote === null ? null : this.#paths.pathForCheck(base, remote, stunNumberOf(request, ATTRIBUTE.priority) ?? 0);
+    // Otherwise the peer could nominate a connection that is about to be closed.
+    if (path === this.#paths.retired && agent === this.#ice) return;
     if (path !== null) agent?.handleBindingRequest(request, path, atMs);
   };
 

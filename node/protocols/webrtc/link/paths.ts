@@ -134,8 +134,8 @@ export class LinkPaths {
   readonly #bases: IceBase[] = [];
   /** The remote candidates and their priorities, kept for relays that are allocated later. */
   readonly #candidates = new Map<NetAddress, number>();
-  /** The TCP path that was in use before an ICE restart. The new session does not check it. */
-  #retired: LinkPath | null = null;
+  /** The TCP path that was in use before an ICE restart. The new session neither checks it nor responds on it. */
+  retired: LinkPath | null = null;
   #isClosed = false;
 
   constructor(init: LinkPathsInit) {
@@ -200,16 +200,17 @@ export class LinkPaths {
   restart(inUse: LinkPath | null): LinkPath[] {
     const renewed = this.all.filter((path) => path.isTcp && (path.isFresh || path === inUse));
     this.#retainPaths((path) => (path.isFresh && !path.isTcp) || path === inUse);
-    this.#retired = inUse?.isTcp ? inUse : null;
+    this.retired = inUse?.isTcp ? inUse : null;
     for (const { base, remote, priority } of renewed) this.#pairTcp(base.local.host, remote, priority);
     for (const path of this.all) path.isFresh = false;
     this.#candidates.clear();
-    return this.all.filter((path) => path !== this.#retired);
+    return this.all.filter((path) => path !== this.retired);
   }
 
   /** Closes the connections that the selected path has replaced. If the peer nominates, it may still choose another. */
   onSelected(selected: LinkPath, isFinal: boolean): void {
-    if (this.#retired !== null && this.#retired !== selected) this.remove(this.#retired);
+    if (this.retired !== null) this.remove(this.retired);
+    this.retired = null;
     if (isFinal) for (const path of this.all) if (path.isTcp && path !== selected) path.base.close();
   }
 
@@ -238,7 +239,7 @@ export class LinkPaths {
   }
 
   #pairTcp(source: string, remote: NetAddress, priority: number): void {
-    const existing = this.all.find((path) => path.isTcp && path.remote === remote && path !== this.#retired);
+    const existing = this.all.find((path) => path.isTcp && path.remote === remote && path !== this.retired);
     this.#pair(existing?.base ?? new TcpBase(source, remote, this.#init.tcp), remote, priority);
   }
 
