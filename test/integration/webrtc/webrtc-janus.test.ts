@@ -54,6 +54,15 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   });
 
   it.each([
+    ['echotest', undefined, 'G722'],
+    ['audiobridge', ROOM, 'PCMU'],
+  ])('%s accepts a participant without Opus', async (plugin, room, codec) => {
+    const participants = await startParticipants({ ...janusBehavior(plugin, room), publish: { profile: 'audio', audio: { codec } } });
+    await participants.waitForSamples('first_packet');
+    await participants.leaveCleanly();
+  });
+
+  it.each([
     ['echotest', undefined, 'data_rtt'],
     ['videoroom', ROOM, 'data_delivery'],
   ])('%s carries data channel messages alongside media', async (plugin, room, metric) => {

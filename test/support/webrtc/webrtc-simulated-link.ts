@@ -35,7 +35,7 @@ function createMetricLog() {
   return { recorder, values, of: valuesOf, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
-export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean) {
+export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean, seed = 0) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
   const schedule = new PeerScheduler(nowMs, () => {});
@@ -98,7 +98,7 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
     const peer = new PeerConnection(
       {
         name,
-        rng: createRng(name.length),
+        rng: createRng(name.length + seed),
         dueMs: nowMs,
         sends: profile,
         receives: { audio: count, video: count },

@@ -85,6 +85,16 @@ describe('a video file', () => {
     expect(viewer.of('rtp_delay video')).toEqual([20, 20, 20, 20, 20]);
   });
 
+  it("starts at a keyframe that follows from the participant's seed", async () => {
+    const starts = Array.from({ length: 12 }, async (_, seed) => {
+      const { connect, play, sent } = createSimulatedLink(profileOf(videoClip(640, 360)), undefined, seed);
+      await connect();
+      play(50);
+      return framesOf(sent.rtp)[0]?.position;
+    });
+    expect(new Set(await Promise.all(starts))).toEqual(new Set([0, KEY_EVERY]));
+  });
+
   it('scores the same in portrait and in landscape format', async () => {
     const links = await Promise.all([videoClip(360, 640), videoClip(640, 360)].map((clip) => connected(profileOf(clip))));
     for (const { play } of links) play(10_000);

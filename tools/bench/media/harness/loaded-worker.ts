@@ -7,6 +7,7 @@ import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-re
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
+import { derivedFilesIn } from '../../shared/derived-files.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 
 export interface LoadedWorkerInit {
@@ -24,7 +25,10 @@ export async function startLoadedWorker(
   { scenarioText, targets, nodeFlags = [] }: LoadedWorkerInit,
 ): Promise<BenchProcess> {
   const types = await loadEndpointTypes();
-  const parsed = parseScenario(scenarioText, SCENARIO_FILE, { endpointTypes: [...types.values()] });
+  const parsed = parseScenario(scenarioText, SCENARIO_FILE, {
+    endpointTypes: [...types.values()],
+    derived: derivedFilesIn(harness.folder),
+  });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const program = harness.fork('generator', 'node/runtime/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
   const send = (request: ToWorker): boolean => program.child.send(request);

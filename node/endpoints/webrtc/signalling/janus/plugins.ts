@@ -31,7 +31,9 @@ export const audiobridge: JanusPlugin = async (init) => {
     for (const participant of participants) names.set(String(participant.id), participant.display ?? '');
     if (leaving !== undefined) names.delete(String(leaving));
   });
-  ownId = (await handle.request('join', { request: 'join', room, pin, display: host.name })).plugindata?.data.id;
+  // The plugin accepts only the codec that the participant has named when joining.
+  const codec = group.sends.audio?.codecs[0]?.toLowerCase();
+  ownId = (await handle.request('join', { request: 'join', room, pin, display: host.name, codec })).plugindata?.data.id;
   await handle.offer('publish', { request: 'configure', muted: false });
   if (audio > 0) host.expectMedia();
   return () => handle.offer('restart ICE', { request: 'configure' }, true);
