@@ -1,6 +1,7 @@
 // Measures the endpoints per core that send a video file and receive its echo, with all statistics, against synthetic
 // frames at the same bitrate and packet rate. The file is the built-in VP8 clip, repeated to half a minute so that its
 // payloads do not fit the processor's nearest caches. The peer is echo.c on the other core, and there is no signaling.
+// WebRTC participants are compared in the same way, and the result is that of the pair with the lower ratio.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
@@ -8,6 +9,7 @@ import { measureDeltas } from './harness/deltas.ts';
 import { METRICS, type Profile, startEngineLoad } from './harness/engine-load.ts';
 import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
 import { alternate, type Contender } from './harness/rounds.ts';
+import { PARTICIPANTS, webrtcContenders } from './webrtc/file-participants.ts';
 
 export const about = 'endpoints per core that send a video file, against synthetic frames at the same rates';
 
@@ -49,9 +51,12 @@ function contender(harness: BenchHarness, name: string, profile: Profile, second
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(`${ENDPOINTS} video streams to an echo; ${describeCores()}`);
-  return withBenchHarness(async (harness) => {
+  const streams = (await withBenchHarness((harness) => {
     const contenders = [contender(harness, 'file', 'file', seconds), contender(harness, 'synthetic', 'like-file', seconds)];
-    const [figure, baseline] = (await alternate(contenders, rounds, 'endpoints/core')) as [number, number];
-    return { figure, unit: 'endpoints/core', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
-  });
+    return alternate(contenders, rounds, 'endpoints/core');
+  })) as [number, number];
+  out(`${PARTICIPANTS} WebRTC participants with audio and video at the Janus EchoTest`);
+  const participants = (await alternate(webrtcContenders(seconds), rounds, 'endpoints/core')) as [number, number];
+  const [figure, baseline] = streams[0] / streams[1] < participants[0] / participants[1] ? streams : participants;
+  return { figure, unit: 'endpoints/core', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
 }
