@@ -2,7 +2,7 @@
 // declares metrics. Everything here is a promise to users. The module imports nothing at run time, so that a script can
 // be loaded wherever the package is installed.
 
-import type { ClientOptions, ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+import type { ClientOptions, ClientParams, PhoneCall, Player, SipCall, WebrtcCall } from './sessions/types.ts';
 import type { Socket, SocketOptions } from './sockets/types.ts';
 
 export type * from './sessions/types.ts';
@@ -133,7 +133,7 @@ export interface User<State extends object = Record<string, any>> {
   /** Times an operation of any other client. A rejection or a timeout is a failure of the target, and becomes a `TargetError`. */
   measure<Result>(name: string, options: MeasureOptions, operation: (signal: AbortSignal) => Result | PromiseLike<Result>): Promise<Result>;
   /** Starts a call with one of the declared `clients`. `params` are the values of `${params.NAME}` in its options. */
-  sip(client: string, params?: ClientParams): PhoneCall;
+  sip(client: string, params?: ClientParams): SipCall;
   h323(client: string, params?: ClientParams): PhoneCall;
   webrtc(client: string, params?: ClientParams): WebrtcCall;
   /** Starts a player with one of the declared `clients`. */

@@ -6,8 +6,8 @@ import { fetchResponse, openStream } from './http/fetch.ts';
 import { measure } from './measure.ts';
 import type { Duration, MeasureOptions, Random, RequestOptions, Response, StreamedResponse, StreamOptions, User } from './public.ts';
 import type { ScriptSession } from './session.ts';
-import { startPhoneCall, startPlayer, startWebrtcCall } from './sessions/calls.ts';
-import type { ClientParams, PhoneCall, Player, WebrtcCall } from './sessions/types.ts';
+import { startH323Call, startPlayer, startSipCall, startWebrtcCall } from './sessions/calls.ts';
+import type { ClientParams, PhoneCall, Player, SipCall, WebrtcCall } from './sessions/types.ts';
 import { sleep } from './sleep.ts';
 import { openSocket } from './sockets/open.ts';
 import type { Socket, SocketOptions } from './sockets/types.ts';
@@ -158,12 +158,12 @@ export class ScriptUser implements User {
 
   // Calls and players
 
-  sip(client: string, params?: ClientParams): PhoneCall {
-    return startPhoneCall(this.#session, 'sip', client, params);
+  sip(client: string, params?: ClientParams): SipCall {
+    return startSipCall(this.#session, client, params);
   }
 
   h323(client: string, params?: ClientParams): PhoneCall {
-    return startPhoneCall(this.#session, 'h323', client, params);
+    return startH323Call(this.#session, client, params);
   }
 
   webrtc(client: string, params?: ClientParams): WebrtcCall {

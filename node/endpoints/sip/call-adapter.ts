@@ -2,7 +2,7 @@
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
 import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
-import type { Call, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
+import type { CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import type {
   SipIncomingCall as IncomingSipCall,
   SipCall,
@@ -13,26 +13,31 @@ import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { errorOfRejection, type MediaRejection, type SdpMedia } from './sdp-media.ts';
+import { acceptReplacement, followRefer, type Transfer, type TransferCall, type TransferHost, Transferor } from './transfer.ts';
 
 /** RFC 5168. */
 const isPictureFastUpdate = (contentType: string, body: string): boolean =>
   /^\s*application\/media_control\+xml/i.test(contentType) && body.includes('picture_fast_update');
 
-export class SipCallAdapter implements Call {
+export class SipCallAdapter implements TransferCall {
   readonly direction: 'out' | 'in';
+  activeTransfer: Transfer | null = null;
+  readonly #host: TransferHost;
   readonly #call: SipCall;
   readonly #sdp: SdpMedia;
   readonly #series: SipSeries;
   /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
   readonly #isLocalOffer: boolean;
   #listener: CallListener | null = null;
+  #isOpened = false;
   #earlySdp: string | null = null;
   /** Called on the final response to the pending request. */
   #onRequestDone: (() => void) | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
-  constructor(series: SipSeries, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
-    this.#series = series;
+  constructor(host: TransferHost, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
+    this.#host = host;
+    this.#series = host.group.series;
     this.#sdp = sdp;
     this.#isLocalOffer = isLocalOffer;
     this.#call = connect((event) => this.#onEvent(event));
@@ -41,6 +46,15 @@ export class SipCallAdapter implements Call {
 
   get media() {
     return this.#sdp.streams;
+  }
+
+  get listener(): CallListener | null {
+    return this.#listener;
+  }
+
+  /** Whether another call can take the place of this one now. */
+  get isTransferable(): boolean {
+    return this.#isOpened && this.#call.state() === 'established' && this.activeTransfer === null && this.#listener?.replaced !== undefined;
   }
 
   listen(listener: CallListener): void {
@@ -67,14 +81,49 @@ export class SipCallAdapter implements Call {
     this.#call.options();
   }
 
+  transfer(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void {
+    const { clock } = this.#host.group;
+    if (this.activeTransfer === null) return void new Transferor(this.#host, this, target, consultMs, done);
+    this.#series.transfer('transferor').failed.add(true);
+    this.#listener?.requestRejected('transfer-conflict', 'the peer is transferring the call itself');
+    clock.at(clock.nowMs(), () => done(false));
+  }
+
+  refer(target: string, replaces: SipCallAdapter | null): void {
+    this.#call.refer(target, replaces === null ? undefined : replaces.#call);
+  }
+
+  /** Gives the listener to the call that replaces this one. A pending request no longer matters. */
+  handOver(next: SipCallAdapter, atMs: number): void {
+    const listener = this.#listener;
+    this.#listener = null;
+    listener?.replaced?.(next, atMs);
+    this.#onRequestDone?.();
+  }
+
+  /** Ends a call that belongs to no conversation. */
+  release(): void {
+    this.#listener = null;
+    this.media.close();
+    this.#call.hangUp();
+  }
+
   hangUp(): void {
+    this.activeTransfer?.abort();
     this.#call.hangUp();
   }
 
   #onEvent(event: SipCallEvent): void {
     const listener = this.#listener;
-    if (listener === null) return;
+    if (listener === null) return event.kind === 'replace' ? event.call.reject(603) : undefined;
+    if (this.activeTransfer?.intercept(event) === true) return;
     switch (event.kind) {
+      case 'refer':
+        return this.isTransferable ? followRefer(this.#host, this, event) : undefined;
+      case 'replace':
+        return acceptReplacement(this.#host, this, event.call);
+      case 'refer-progress':
+        return;
       case 'trying':
         return listener.proceeding();
       case 'info':
@@ -126,6 +175,9 @@ export class SipCallAdapter implements Call {
 
   #completeOpen(sdp: string, atMs: number, listener: CallListener): void {
     const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
+    this.#isOpened = rejection === null;
+    // The call may have been released while its media host was resolved.
+    if (this.#listener !== listener) return;
     if (rejection !== null) {
       const { cause, detail, side } = errorOfRejection('sdp', rejection);
       return listener.unusable(cause, detail, side);
@@ -158,6 +210,7 @@ export class SipCallAdapter implements Call {
       const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
       listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
     }
+    if (method === 'REFER') return isAccepted ? undefined : this.activeTransfer?.onReferRejected();
     const done = this.#onRequestDone;
     this.#onRequestDone = null;
     done?.();
@@ -165,12 +218,14 @@ export class SipCallAdapter implements Call {
 }
 
 export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCall {
+  /** The call rings, but is never answered. */
+  isIgnored = false;
   readonly #incoming: IncomingSipCall;
   readonly #answer: string;
 
   /** `answer` is the local SDP to send when the participant answers. */
-  constructor(series: SipSeries, sdp: SdpMedia, incoming: IncomingSipCall, answer: string) {
-    super(series, sdp, incoming.sdp === null, (onEvent) => {
+  constructor(host: TransferHost, sdp: SdpMedia, incoming: IncomingSipCall, answer: string) {
+    super(host, sdp, incoming.sdp === null, (onEvent) => {
       incoming.listen(onEvent);
       return incoming;
     });
@@ -183,6 +238,6 @@ export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCa
   }
 
   answer(): void {
-    this.#incoming.answer(this.#answer);
+    if (!this.isIgnored) this.#incoming.answer(this.#answer);
   }
 }

@@ -43,6 +43,7 @@ export interface CompiledSip {
 
 function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
   if ('options' in step) return { text: null, perform: (line, _text, done) => line.options(done) };
+  if ('transfer' in step) return { transferTo: compileUri(step.transfer.to), consult: step.transfer.consult ?? null };
   const { type, body } = step.info;
   return { text: compileTemplate(body), perform: (line, text, done) => line.info(type, text, done) };
 }

@@ -55,6 +55,10 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       compiled,
       behavior,
       series,
+      expectedRejections: options.expectRejections && {
+        causes: new Set(options.expectRejections.map((status) => (status === 'no-answer' ? status : `status-${status}`))),
+        rate: series.callRejected('out'),
+      },
       clock,
       stack,
       media,

@@ -24,12 +24,30 @@ function check(options: SipOptions, environment: ValidationEnvironment): Problem
     const hint = 'use sip:HOST, sip:HOST:PORT or sip:HOST:PORT;transport=tcp, the same for the whole group';
     problems.push({ code: 'QUILT_SIP_SERVER', message: `not a SIP server: ${server}`, key: 'server', hint });
   }
-  for (const [key, uri] of Object.entries({ call, from, 'register.registrar': register?.registrar })) {
+  const transfers = options.do.flatMap((step, index) =>
+    'transfer' in step ? [[`do[${index}].transfer.to`, step.transfer.to] as const] : [],
+  );
+  for (const [key, uri] of [...Object.entries({ call, from, 'register.registrar': register?.registrar }), ...transfers]) {
     if (uri !== undefined && !/^(sips?:|tel:|\$\{)/.test(uri)) {
       problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'use sip:USER@HOST' });
     }
   }
-  return [...problems, ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
+  return [...problems, ...checkCombinations(options), ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
+}
+
+function checkCombinations({ server, call, register, reject, expectRejections }: SipOptions): Problem[] {
+  const problems: Problem[] = [];
+  const addProblem = (key: string, message: string, hint: string): void =>
+    void problems.push({ code: 'QUILT_SIP_OPTIONS', message, key, hint });
+  if (register?.keepAlive?.method === 'stun' && (parseServer(server)?.transport ?? 'udp') !== 'udp')
+    addProblem('register.keepAlive.method', 'STUN keep-alives need UDP', 'use crlf or options');
+  if (reject !== undefined && call !== undefined)
+    addProblem('reject', 'a phone that places calls does not take incoming ones', 'move reject to a group without call');
+  if (expectRejections !== undefined && call === undefined)
+    addProblem('expectRejections', 'a phone without call places no calls', 'move expectRejections to the calling group');
+  // The tolerance allows for the rounding of percentages.
+  if ((reject ?? []).reduce((sum, { share }) => sum + share, 0) > 1 + 1e-9) addProblem('reject', 'the shares exceed 100%', 'lower a share');
+  return problems;
 }
 
 /**
@@ -59,7 +77,8 @@ export const endpointType: EndpointType<SipOptions> = {
   summary: 'SIP phone: registers and places or answers calls, with quality metrics for audio and video',
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
-  once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
+  // The single call of `run --once` has to be answered.
+  once: (options, stayMs) => callOnce({ ...options, reject: undefined }, stayMs, 'sip'),
   resolve: resolveCallMedia,
   check,
   warnings: ({ media }) => callMediaWarnings(media),

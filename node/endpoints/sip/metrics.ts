@@ -2,6 +2,7 @@
 // metrics are declared with the packet engine.
 
 import {
+  byTag,
   type CallRequestSeries,
   type CallSeries,
   callMetrics,
@@ -11,6 +12,9 @@ import {
   requestMetrics,
 } from '../../protocols/calls/metrics.ts';
 import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+
+const TRANSFER_ROLES = ['transferor', 'transferee', 'target'] as const;
+export type TransferRole = (typeof TRANSFER_ROLES)[number];
 
 export const sipSignalingMetrics: readonly MetricDeclaration[] = [
   ...registerMetrics('sip', { answer: 'its 200 response, including challenges', request: 'REGISTER' }),
@@ -26,15 +30,46 @@ export const sipSignalingMetrics: readonly MetricDeclaration[] = [
     help: 'time from a hold or resume re-INVITE to its 200 response',
     requests: { name: 're-INVITE' },
   },
+  {
+    name: 'sip_call_rejected',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'rate of calls that were rejected or ignored as planned, by reject (in) or expectRejections (out)',
+    tags: ['direction'],
+    tagValues: { direction: ['in', 'out'] },
+  },
+  {
+    name: 'sip_transfer_duration',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from REFER, or from the INVITE with Replaces, until the transfer is complete',
+    tags: ['role'],
+    tagValues: { role: TRANSFER_ROLES },
+  },
+  {
+    name: 'sip_transfer_failed',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'rate of transfers that were refused, failed or were never confirmed',
+    tags: ['role'],
+    tagValues: { role: TRANSFER_ROLES },
+  },
   ...requestMetrics('sip'),
 ];
 
 export interface SipSeries extends CallSeries, CallRequestSeries {
   readonly reinviteDuration: ReturnType<Recorder['trend']>;
+  readonly callRejected: (direction: 'in' | 'out') => ReturnType<Recorder['rate']>;
+  readonly transfer: (role: TransferRole) => { duration: ReturnType<Recorder['trend']>; failed: ReturnType<Recorder['rate']> };
 }
 
 export const createSipSeries = (recorder: Recorder): SipSeries => ({
   ...createCallSeries(recorder, 'sip'),
   ...createRequestSeries(recorder, 'sip'),
   reinviteDuration: recorder.trend('sip_reinvite_duration'),
+  callRejected: byTag((direction) => recorder.rate('sip_call_rejected', { direction })),
+  transfer: byTag((role) => ({
+    duration: recorder.trend('sip_transfer_duration', { role }),
+    failed: recorder.rate('sip_transfer_failed', { role }),
+  })),
 });

@@ -2,13 +2,23 @@
 // and most of `media:` are common to all calling types.
 
 import { z } from 'zod';
-import { durationSchema, headersSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, headersSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
 
 const infoStep = z.strictObject({ info: z.strictObject({ type: z.string(), body: z.string() }) });
 const optionsStep = z.strictObject({ options: z.literal(true).describe('Send OPTIONS and wait for the response.') });
-export type SipStep = z.output<typeof infoStep> | z.output<typeof optionsStep>;
+const transferStep = z.strictObject({
+  transfer: z
+    .strictObject({
+      to: z.string().min(1).describe('URI of the transfer target.'),
+      consult: thinkSchema.optional().describe('Makes the transfer attended: first talk to the target for this long.'),
+    })
+    .describe('Transfer the peer with REFER, which ends the call if it succeeds.'),
+});
+export type SipStep = z.output<typeof infoStep> | z.output<typeof optionsStep> | z.output<typeof transferStep>;
+
+const rejectionSchema = z.union([z.int().min(400).max(699), z.literal('no-answer')]);
 
 const mediaSchema = z.strictObject({
   ...callMediaOptions,
@@ -28,12 +38,29 @@ export const optionsSchema = z.strictObject({
     .strictObject({
       registrar: z.string().optional().describe('Request-URI; default: sip:DOMAIN of `from`.'),
       expires: durationSchema.default(600_000),
+      keepAlive: z
+        .strictObject({
+          method: z.enum(['crlf', 'options', 'stun']).default('crlf'),
+          every: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).default(29_000),
+        })
+        .optional()
+        .describe('Keep-alives that each phone sends. Default: over UDP, CRLF CRLF once for each socket.'),
     })
     .optional()
     .describe('Register first, refresh the registration, and unregister on leaving.'),
   call: z.string().optional().describe('URI to call, e.g. sip:${meeting.id}@HOST. If omitted, the endpoint waits for calls.'),
   ...callOptions,
-  do: stepsSchema(infoStep, optionsStep).default(DEFAULT_CALL_STEPS),
+  reject: z
+    .array(z.strictObject({ share: percentageSchema, status: rejectionSchema.default(486) }))
+    .min(1)
+    .optional()
+    .describe('Shares of the incoming calls to reject with a status, or to let ring (no-answer).'),
+  expectRejections: z
+    .array(rejectionSchema)
+    .min(1)
+    .optional()
+    .describe('Final statuses of an outgoing call, or no-answer, that do not count as failures.'),
+  do: stepsSchema(infoStep, optionsStep, transferStep).default(DEFAULT_CALL_STEPS),
   media: mediaSchema.prefault({}),
   headers: headersSchema.default({}).describe('Additional INVITE headers. Values may contain ${...}.'),
   sessionExpires: durationSchema.optional().describe('Session interval to request (RFC 4028), at least 90 s.'),

@@ -2,45 +2,55 @@
 // places and accepts calls for `CallParticipant`.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
+import { uriHost } from '../../base/host-port.ts';
 import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
-import type { SipAgent, SipIncomingCall, SipRegistration } from '../../protocols/sip/types.ts';
+import { parseUri } from '../../protocols/sip/codec/uri.ts';
+import type { HeaderPair, ReferTarget, SipAgent, SipIncomingCall, SipKeepAlive, SipRegistration } from '../../protocols/sip/types.ts';
 import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { errorOfRejection, SdpMedia } from './sdp-media.ts';
+import type { TransferHost } from './transfer.ts';
+
+interface CallTaker {
+  isBusy(): boolean;
+  take(call: IncomingSipCallAdapter): void;
+}
 
 /** RFC 4028, 4. */
 const SESSION_S_MIN = 90;
 
-export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBinder {
+export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBinder, TransferHost {
   readonly registration: CallRegistration | null;
-  readonly #group: SipGroup;
-  readonly #context: EndpointContext;
+  readonly group: SipGroup;
+  readonly context: EndpointContext;
   readonly #contactSuffix: string;
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
+  #aor = '';
 
   /** `contactSuffix` tells the phones of one user apart. */
   constructor(group: SipGroup, context: EndpointContext, contactSuffix = '') {
     this.#contactSuffix = contactSuffix;
-    this.#group = group;
-    this.#context = context;
+    this.group = group;
+    this.context = context;
     this.registration = group.options.register === undefined ? null : new RegistrationManager(group, context, this);
   }
 
-  async open(handler: IncomingCallHandler<SipCallAdapter> | null): Promise<boolean> {
-    const { stack, media, compiled, options, serverUri } = this.#group;
-    const { values, sessionIndex } = this.#context;
+  async open(handler: IncomingCallHandler<SipCallAdapter> | null, isBusy: () => boolean): Promise<boolean> {
+    const { stack, media, compiled, options, serverUri } = this.group;
+    const { values, sessionIndex } = this.context;
     const { auth } = compiled;
-    const aor = renderOrReport(compiled.from, this.#context);
-    const displayName = renderOrReport(compiled.displayName, this.#context);
-    const user = auth === null ? '' : renderOrReport(auth.user, this.#context);
-    const password = auth === null ? '' : renderOrReport(auth.password, this.#context);
+    const aor = renderOrReport(compiled.from, this.context);
+    const displayName = renderOrReport(compiled.displayName, this.context);
+    const user = auth === null ? '' : renderOrReport(auth.user, this.context);
+    const password = auth === null ? '' : renderOrReport(auth.password, this.context);
     if (aor === null || displayName === null || user === null || password === null) return false;
+    this.#aor = aor;
     this.#ports = await media.openPorts();
     this.#agent = await stack.createAgent({
       aor,
@@ -60,19 +70,20 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
               refreshBy: 'update',
             },
       reliableProvisionals: options.reliableProvisional ? 'supported' : 'off',
-      ...(handler === null ? {} : { onInvite: (call: SipIncomingCall) => this.#onInvite(call, handler) }),
+      onInvite: (call) => (handler === null ? call.reject(isBusy() ? 486 : 480) : this.#onInvite(call, handler)),
     });
     return true;
   }
 
   bind(manager: RegistrationManager): SipRegistration | null {
-    const { options, compiled } = this.#group;
-    const registrar = renderOrReport(compiled.registrar, this.#context);
+    const { options, compiled } = this.group;
+    const registrar = renderOrReport(compiled.registrar, this.context);
     if (registrar === null || this.#agent === null) return null;
     return this.#agent.register({
       registrar,
       expiresS: Math.round(options.register!.expires / 1000),
-      dueMs: this.#context.dueMs,
+      dueMs: this.context.dueMs,
+      keepAlive: this.#keepAlive(),
       onState(event) {
         if (event.kind === 'registered') return manager.registered(event);
         if (event.kind === 'lost') return manager.lost(null, event.atMs);
@@ -82,20 +93,75 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     });
   }
 
+  #keepAlive(): SipKeepAlive | undefined {
+    const { options, series } = this.group;
+    if (options.register?.keepAlive === undefined) return undefined;
+    const { method, every } = options.register.keepAlive;
+    const onResult = (responseMs: number | null): void => {
+      series.requestFailed('keep-alive').add(responseMs === null);
+      if (responseMs !== null) return series.requestDuration('keep-alive').record(responseMs);
+      const detail = `no response to the ${method.toUpperCase()} keep-alive`;
+      reportCallError({ cause: 'keep-alive-timeout', detail, side: 'target' }, series, this.context);
+    };
+    return { method, intervalMs: every, onResult };
+  }
+
   dial(dueMs: number): SipCallAdapter | null {
-    const { compiled, series } = this.#group;
-    const target = compiled.call === null ? null : renderOrReport(compiled.call, this.#context);
-    const headers: [string, string][] = [];
+    const { call } = this.group.compiled;
+    const target = call === null ? null : renderOrReport(call, this.context);
+    return target === null ? null : this.place(target, dueMs);
+  }
+
+  place(target: string, dueMs: number, transferHeaders: readonly HeaderPair[] = []): SipCallAdapter | null {
+    const { compiled } = this.group;
+    const headers = [...transferHeaders];
     for (const [name, value] of compiled.headers) {
-      const text = renderOrReport(value, this.#context);
-      if (text !== null) headers.push([name, text]);
+      const text = renderOrReport(value, this.context);
+      if (text === null) return null;
+      headers.push([name, text]);
     }
-    if (target === null || headers.length < compiled.headers.length) return null;
     const sdp = this.#createSdpMedia();
-    return new SipCallAdapter(series, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
+    return new SipCallAdapter(this, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
+  }
+
+  /** The proxy would forward a call to any host, so the domains of the scenario and the run's targets limit where a peer can refer to. */
+  allows({ address }: ReferTarget): boolean {
+    if (address === null) return true;
+    const { compiled, media } = this.group;
+    const own = [this.#aor, compiled.call?.render(this.context.values) ?? ''].map(parseUri);
+    const host = address.host.toLowerCase();
+    if (own.some((uri) => uri?.kind === 'sip' && uri.host.toLowerCase() === host && (uri.port ?? 5060) === address.port)) return true;
+    try {
+      media.admitTarget(`${uriHost(host)}:${address.port}`);
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   #onInvite(call: SipIncomingCall, handler: IncomingCallHandler<SipCallAdapter>): void {
+    const { options, series } = this.group;
+    if (options.reject === undefined || handler.isBusy()) return this.accept(call, handler);
+    let draw = this.context.rng.float();
+    const status = options.reject.find(({ share }) => {
+      draw -= share;
+      return draw < 0;
+    })?.status;
+    series.callRejected('in').add(status !== undefined);
+    if (typeof status === 'number') {
+      series.callsIn.add(1);
+      return call.reject(status);
+    }
+    this.accept(call, {
+      isBusy: () => handler.isBusy(),
+      take(adapter) {
+        adapter.isIgnored = status === 'no-answer';
+        handler.take(adapter);
+      },
+    });
+  }
+
+  accept(call: SipIncomingCall, handler: CallTaker): void {
     if (handler.isBusy()) return call.reject(486, 'Busy Here');
     const sdp = this.#createSdpMedia();
     const name = call.sdp === null ? null : findSdpHostName(call.sdp);
@@ -108,23 +174,23 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     );
   }
 
-  #handleOffer(call: SipIncomingCall, offer: string | null, sdp: SdpMedia, handler: IncomingCallHandler<SipCallAdapter>): void {
-    const { series } = this.#group;
+  #handleOffer(call: SipIncomingCall, offer: string | null, sdp: SdpMedia, handler: CallTaker): void {
+    const { series } = this.group;
     const answer = offer === null ? ({ ok: true, sdp: sdp.offer() } as const) : sdp.answerTo(offer);
     if (answer.ok) {
       for (const kind of sdp.declined) series.unexpected(kind, 1);
-      return handler.take(new IncomingSipCallAdapter(series, sdp, call, answer.sdp));
+      return handler.take(new IncomingSipCallAdapter(this, sdp, call, answer.sdp));
     }
     const error = errorOfRejection('offer', answer);
     series.unexpected(error.cause, 1);
-    reportCallError(error, series, this.#context);
+    reportCallError(error, series, this.context);
     call.reject(488, 'Not Acceptable Here');
   }
 
   #createSdpMedia(): SdpMedia {
-    const { media, options } = this.#group;
+    const { media, options } = this.group;
     const { rtcpMux: isMuxed, srtp } = options.media;
-    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.#context, isMuxed, isSecure: srtp === 'sdes' });
+    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.context, isMuxed, isSecure: srtp === 'sdes' });
   }
 
   cut(): void {

@@ -20,8 +20,8 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
   readonly #opened = Promise.withResolvers<boolean>();
   /** The commands that wait for a call to be placed or received. Null once the session has ended. */
   #waiting: CallCommand[] | null = [];
-  /** The latest call, which may have ended. */
-  #call: C | null = null;
+  /** The conversation of the latest call, which may have ended. */
+  #latest: Conversation<C> | null = null;
   #conversation: Conversation<C> | null = null;
   #noCallTimer: TimerEntry | null = null;
   #isMuted = false;
@@ -48,11 +48,11 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
     this.#participant.cut();
   }
 
-  started(call: C, conversation: Conversation<C>): void {
-    this.#call = call;
+  started(conversation: Conversation<C>): void {
+    this.#latest = conversation;
     this.#conversation = conversation;
     conversation.onOpened = () => this.#opened.resolve(true);
-    if (this.#isMuted) call.media.setMuted(true);
+    if (this.#isMuted) conversation.setMuted(true);
     for (const command of this.#waiting?.splice(0) ?? []) conversation.enqueue(command);
   }
 
@@ -71,7 +71,7 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
     this.#accepted.resolve();
     if (this.#waiting === null) return this.#opened.promise;
     this.#noCallTimer ??= clock.at(clock.nowMs() + answerTimeout, () => {
-      if (this.#call !== null || context.leaving !== null) return;
+      if (this.#latest !== null || context.leaving !== null) return;
       reportCallError({ cause: 'no-call', detail: `no incoming call within ${answerTimeout} ms`, side: 'target' }, series, context);
       context.session?.('lost');
       context.disconnected();
@@ -82,7 +82,7 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
 
   setMuted(isMuted: boolean): void {
     this.#isMuted = isMuted;
-    if (this.#conversation !== null) this.#call?.media.setMuted(isMuted);
+    this.#conversation?.setMuted(isMuted);
   }
 
   setHeld(isHeld: boolean): Promise<boolean> {
@@ -93,6 +93,10 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
     return new Promise((done) => this.#enqueue({ digits, done }));
   }
 
+  transfer(transferTo: string, consultMs: number | null): Promise<boolean> {
+    return new Promise((done) => this.#enqueue({ transferTo, consultMs, done }));
+  }
+
   #enqueue(command: CallCommand): void {
     if (this.#conversation !== null) this.#conversation.enqueue(command);
     else if (this.#waiting === null) command.done(false);
@@ -100,6 +104,6 @@ export class ControlledPhone<C extends Call> implements ClientEndpoint<PhoneCont
   }
 
   stats(): CallStats {
-    return this.#call?.media.stats() ?? callStatsOf([], null);
+    return this.#latest?.call.media.stats() ?? callStatsOf([], null);
   }
 }

@@ -18,6 +18,8 @@ export interface CallGroup<C extends Call> {
   readonly behavior: CallBehavior<C>;
   readonly series: CallSeries;
   readonly clock: Clock;
+  /** The causes with which a call may be refused without counting as failed, and the rate of such calls. */
+  readonly expectedRejections?: { readonly causes: ReadonlySet<string>; readonly rate: CallSeries['callFailed']['out'] } | undefined;
 }
 
 /** How a call ended. A `failed` outcome has already been reported through the endpoint context. */
@@ -28,7 +30,11 @@ export type CallOutcome =
   | { readonly kind: 'failed'; readonly retryAfterMs: number | null };
 
 /** A step that a script requests. `done` gets false if the call ended first. */
-export type CallCommand = ({ readonly isHeld: boolean } | { readonly digits: string }) & { readonly done: (isPerformed: boolean) => void };
+export type CallCommand = (
+  | { readonly isHeld: boolean }
+  | { readonly digits: string }
+  | { readonly transferTo: string; readonly consultMs: number | null }
+) & { readonly done: (isPerformed: boolean) => void };
 
 /**
  * A step's request normally ends with a response or a signaling timeout. This limit only covers peers that keep a
@@ -47,7 +53,9 @@ export class Conversation<C extends Call> implements CallListener {
   onOpened: (() => void) | null = null;
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
-  readonly #call: C;
+  /** A transfer replaces the call, but the direction remains that of the first. */
+  #call: C;
+  readonly #direction: 'out' | 'in';
   readonly #expectations: CallExpectations;
   readonly #onEnd: (end: CallOutcome) => void;
   /** Fires when the current step ends or its request times out. */
@@ -68,6 +76,9 @@ export class Conversation<C extends Call> implements CallListener {
   #isProceeding = false;
   #hasRung = false;
   #isOpened = false;
+  #isMuted = false;
+  /** The call was refused as the scenario expects. */
+  #isRejected = false;
   /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
   #packetsAtLastCheck = 0;
@@ -80,6 +91,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#group = group;
     this.#context = context;
     this.#call = call;
+    this.#direction = call.direction;
     this.#expectations = expectations;
     this.#onEnd = onEnd;
     const { series, clock, behavior } = group;
@@ -92,6 +104,15 @@ export class Conversation<C extends Call> implements CallListener {
       this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
       call.hangUp();
     });
+  }
+
+  get call(): C {
+    return this.#call;
+  }
+
+  setMuted(isMuted: boolean): void {
+    this.#isMuted = isMuted;
+    this.#call.media.setMuted(isMuted);
   }
 
   /** Hangs up. `onEnd` is called once the peer has responded. */
@@ -158,7 +179,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#answeredMs = atMs;
     this.#packetsAtLastCheck = this.#call.media.packetsReceived();
     series.callsActive.add(1);
-    if (this.#call.direction === 'out') series.callSetup.record(responseMs);
+    if (this.#direction === 'out') series.callSetup.record(responseMs);
     this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
   }
 
@@ -176,6 +197,21 @@ export class Conversation<C extends Call> implements CallListener {
     if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
     if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
     else this.#after(pin.afterMs, () => this.#sendDigits(pin.digits));
+  }
+
+  replaced(call: Call, atMs: number): void {
+    const { clock, behavior } = this.#group;
+    const { media } = call;
+    this.#call.media.close();
+    this.#call = call as C;
+    call.listen(this);
+    this.#expectations.suspend();
+    media.setMuted(this.#isMuted);
+    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
+    media.start(atMs, () => this.#join());
+    if (this.#mediaTimer !== null) clock.cancel(this.#mediaTimer);
+    this.#packetsAtLastCheck = 0;
+    this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
   }
 
   #join(): void {
@@ -213,7 +249,7 @@ export class Conversation<C extends Call> implements CallListener {
   ended(by: string, detail: string): void {
     if (this.#isOver) return;
     if (this.#outcome === null) {
-      const { peerHangUp = this.#call.direction === 'in' ? 'normal' : 'failure' } = this.#group.behavior.options;
+      const { peerHangUp = this.#direction === 'in' ? 'normal' : 'failure' } = this.#group.behavior.options;
       if (by === 'remote' && peerHangUp === 'normal') this.#outcome = { kind: 'hung-up' };
       else this.#fail(by === 'remote' ? 'dropped' : `ended-${by}`, detail);
     }
@@ -262,6 +298,7 @@ export class Conversation<C extends Call> implements CallListener {
 
   #performCommand(command: CallCommand): void {
     if ('digits' in command) return this.#pressDigits(command.digits);
+    if ('transferTo' in command) return this.#transfer(command.transferTo, command.consultMs);
     this.#call.hold(
       command.isHeld,
       this.#awaitRequest(() => this.#nextStep()),
@@ -275,23 +312,28 @@ export class Conversation<C extends Call> implements CallListener {
       case 'talk':
         return this.#after(drawThinkMs(step.think, float), () => this.#nextStep());
       case 'mute':
-        call.media.setMuted(true);
+        this.setMuted(true);
         return this.#after(drawThinkMs(step.think, float), () => {
-          call.media.setMuted(false);
+          this.setMuted(false);
           this.#nextStep();
         });
       case 'hold':
-        return this.#toggleFor(drawThinkMs(step.think, float), (isOn, done) => call.hold(isOn, done));
+        return this.#toggleFor(drawThinkMs(step.think, float), (isOn, done) => this.#call.hold(isOn, done));
       case 'dtmf':
         return this.#sendDigits(step.digits);
       case 'rejoin':
-        return this.leave({ kind: 'rejoin', waitMs: drawThinkMs(step.think, float) });
+        return this.leave(this.#outcomeOf(step));
       case 'leave':
         return this.leave();
       case 'protocol': {
         const { protocolStep } = step;
         if ('toggle' in protocolStep)
           return this.#toggleFor(drawThinkMs(protocolStep.think, float), (isOn, done) => protocolStep.toggle(call, isOn, done));
+        if ('transferTo' in protocolStep) {
+          const { transferTo, consult } = protocolStep;
+          const target = renderOrReport(transferTo, this.#context);
+          return target === null ? undefined : this.#transfer(target, consult && drawThinkMs(consult, float));
+        }
         const { text, perform } = protocolStep;
         const rendered = text === null ? '' : renderOrReport(text, this.#context);
         if (rendered !== null)
@@ -302,6 +344,20 @@ export class Conversation<C extends Call> implements CallListener {
           );
       }
     }
+  }
+
+  /** A completed transfer ends the call, and also the session unless the next step is `rejoin`. After a failed one, the steps continue. */
+  #transfer(target: string, consultMs: number | null): void {
+    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#call.transfer?.(target, consultMs, (isCompleted) => {
+      if (this.#outcome !== null || this.#isOver) return;
+      if (!isCompleted) return this.#nextStep();
+      this.leave(this.#outcomeOf(this.#group.behavior.steps[this.#stepIndex]));
+    });
+  }
+
+  #outcomeOf(step: CallStep<C> | undefined): CallOutcome {
+    return step?.kind === 'rejoin' ? { kind: 'rejoin', waitMs: drawThinkMs(step.think, this.#context.rng.float) } : { kind: 'left' };
   }
 
   /** Enters a state that needs the peer's agreement, stays in it for `ms`, and then asks to leave it. */
@@ -363,6 +419,13 @@ export class Conversation<C extends Call> implements CallListener {
     { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = TARGET_FAILURE_DEFAULTS,
   ): void {
     if (this.#outcome !== null) return;
+    // A call that never rang has not reached a callee who could ignore it.
+    const isRefusal = this.#direction === 'out' && Number.isNaN(this.#answeredMs) && (cause !== 'no-answer' || this.#hasRung);
+    if (isRefusal && this.#group.expectedRejections?.causes.has(cause) === true) {
+      this.#isRejected = true;
+      this.#outcome = this.#outcomeOf(this.#group.behavior.steps.find(({ kind }) => kind === 'rejoin'));
+      return;
+    }
     this.#outcome = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
     if (side === 'generator') this.#expectations.close();
@@ -380,20 +443,23 @@ export class Conversation<C extends Call> implements CallListener {
       series.callsActive.add(-1);
       series.callDuration.record(clock.nowMs() - this.#answeredMs);
     }
-    const isUnanswered = Number.isNaN(this.#answeredMs) && this.#outcome?.kind !== 'failed';
+    const isUnanswered = Number.isNaN(this.#answeredMs) && this.#outcome?.kind !== 'failed' && !this.#isRejected;
     const waitedMs = clock.nowMs() - this.#startedMs;
-    if (isUnanswered && this.#call.direction === 'out' && !this.#isProceeding && waitedMs > UNANSWERED_MS) {
+    if (isUnanswered && this.#direction === 'out' && !this.#isProceeding && waitedMs > UNANSWERED_MS) {
       this.#outcome = null;
       this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
     const end = this.#outcome ?? { kind: 'left' };
     // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
-    const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
+    const isUndecided = isUnanswered || (this.#direction === 'out' && !this.#isOpened && !this.#isRejected);
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
-    else series.callFailed[this.#call.direction].add(end.kind === 'failed');
+    else {
+      series.callFailed[this.#direction].add(end.kind === 'failed');
+      if (this.#direction === 'out') this.#group.expectedRejections?.rate.add(this.#isRejected);
+    }
     if (end.kind !== 'failed' && (this.#hungUpMs ?? clock.nowMs()) - this.#answeredMs < MEDIA_CALL_MS_MIN) this.#expectations.suspend();
     // A callee does not redial, so its session ends even after a failure.
-    if (end.kind !== 'failed' || this.#call.direction === 'in') {
+    if (end.kind !== 'failed' || this.#direction === 'in') {
       this.#context.session?.('over');
       this.#expectations.close();
     }

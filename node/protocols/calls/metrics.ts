@@ -127,7 +127,7 @@ export interface CallSeries {
 }
 
 /** Creates one series per tag value, on first use. */
-function byTag<T>(create: (value: string) => T): (value: string) => T {
+export function byTag<T>(create: (value: string) => T): (value: string) => T {
   const seriesByValue = new Map<string, T>();
   return (value) => {
     let series = seriesByValue.get(value);

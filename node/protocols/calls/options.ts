@@ -69,10 +69,11 @@ export type CallOptions = z.output<typeof callSchema> & {
   readonly media: { readonly firstPacketWithin: number; readonly silenceMax: number };
 };
 
-/** A protocol-specific step: either a request, whose `text` is rendered on each execution, or a state that is held for some time. */
+/** A protocol-specific step: a request, whose `text` is rendered on each execution, a state that is held for some time, or a transfer. */
 export type ProtocolStep<C extends Call> =
   | { readonly text: Template | null; readonly perform: (call: C, text: string, done: () => void) => void }
-  | { readonly think: ThinkTime; readonly toggle: (call: C, isOn: boolean, done: () => void) => void };
+  | { readonly think: ThinkTime; readonly toggle: (call: C, isOn: boolean, done: () => void) => void }
+  | { readonly transferTo: Template; readonly consult: ThinkTime | null };
 
 type CommonCallStep =
   | { readonly kind: 'talk' | 'mute' | 'hold' | 'rejoin'; readonly think: ThinkTime }

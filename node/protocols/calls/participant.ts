@@ -19,7 +19,7 @@ const REDIAL_MS_MIN = 10;
 /** Lets a script control a participant's calls. A callee then takes only one call. */
 export interface CallController<C extends Call> {
   /** Called for each call that is placed or received. */
-  started(call: C, conversation: Conversation<C>): void;
+  started(conversation: Conversation<C>): void;
   ended(): void;
   /** Calls `answer` once the script wants the incoming call to be answered. */
   whenAccepted(answer: () => void): void;
@@ -80,7 +80,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
 
   async #open(): Promise<boolean> {
     try {
-      return await this.#signaling.open(this.#group.behavior.isCalling ? null : this);
+      return await this.#signaling.open(this.#group.behavior.isCalling ? null : this, () => this.isBusy());
     } catch (error) {
       const { side, cause } = networkCause(error as Error & { code?: string });
       reportCallError({ side, cause, detail: (error as Error).message }, this.#group.series, this.#context);
@@ -128,7 +128,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
       onEnd(outcome);
     });
     this.#conversation = conversation;
-    this.#controller?.started(call, conversation);
+    this.#controller?.started(conversation);
     return conversation;
   }
 

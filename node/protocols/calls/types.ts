@@ -15,10 +15,10 @@ export interface CallSignaling<C extends Call = Call> {
   readonly registration: CallRegistration | null;
   /**
    * Acquires the resources for calls: ports, sockets, a login. `handler` receives incoming calls, and is null if none
-   * are accepted. Resolves to false after reporting a failure, or rejects with a network error for the participant to
+   * are accepted; `isBusy` then tells how to refuse them. Resolves to false after reporting a failure, or rejects with a network error for the participant to
    * report.
    */
-  open(handler: IncomingCallHandler<C> | null): Promise<boolean>;
+  open(handler: IncomingCallHandler<C> | null, isBusy: () => boolean): Promise<boolean>;
   /** Places a call whose latencies are measured from `dueMs`. Returns null, after reporting the error, if it cannot be placed. */
   dial(dueMs: number): C | null;
   /**
@@ -58,6 +58,8 @@ export interface Call {
   sendDigit(digit: string, done: () => void): void;
   /** Sends DTMF digits before the answer if signaling can carry them. Returns whether they were sent. */
   trySendEarlyDigits?(digits: string): boolean;
+  /** Transfers the peer to `target`, after a consultation call of `consultMs` unless that is null. `done` is not called if the call ends first. */
+  transfer?(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void;
   /** Cancels an unanswered call or ends an answered one. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }
@@ -112,6 +114,8 @@ export interface CallListener {
   answered(atMs: number, responseMs: number): void;
   /** Media can flow. Never precedes `answered`. */
   opened(atMs: number): void;
+  /** A transfer has put another call, whose media can flow, in the place of this one. Later events are those of the new call. */
+  replaced?(call: Call, atMs: number): void;
   /** The call is established but unusable, for example without a common codec. The participant hangs up. */
   unusable(cause: string, detail: string, side?: CallError['side']): void;
   /** An in-call request was rejected. The call continues. */

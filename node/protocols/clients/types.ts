@@ -38,6 +38,8 @@ export interface PhoneControls extends CallControls {
   answer(): Promise<boolean>;
   setHeld(isHeld: boolean): Promise<boolean>;
   sendDtmf(digits: string): Promise<boolean>;
+  /** SIP only. A completed transfer ends the call. */
+  transfer(target: string, consultMs: number | null): Promise<boolean>;
 }
 
 export interface WebrtcControls extends CallControls {

@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { sdpOf } from './body.ts';
-import type { BaseSipCall } from './call.ts';
+import { BaseSipCall } from './call.ts';
 import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import type { SipCore, StackAgent } from './core.ts';
 import { calleeDialog } from './dialog.ts';
@@ -12,6 +12,7 @@ import { SipAnsweringCall } from './incoming-call.ts';
 import { sendOutOfDialogRequest } from './out-of-dialog-request.ts';
 import { SipDialingCall } from './outgoing-call.ts';
 import type { SipPort } from './path.ts';
+import { parseReplaces } from './refer.ts';
 import { AgentRegistration } from './registration.ts';
 import { negotiateSessionTimer } from './session-timer.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
@@ -68,7 +69,9 @@ export class Agent implements SipAgent, StackAgent {
       core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
     const mergeKey = `${request.callId} ${request.fromTag} ${request.cseq}`;
     if (core.mergeKeys.has(mergeKey)) return reject(482);
-    if (init.onInvite === undefined) return reject(480);
+    const replaced = this.#replacedBy(request);
+    if (typeof replaced === 'number') return reject(replaced);
+    if (replaced === null && init.onInvite === undefined) return reject(480);
     if (headerOf(request, 'contact') === undefined) return reject(400, undefined, 'Missing Contact');
     if (!this.#hasCapacity()) return reject(503);
     const timer = negotiateSessionTimer(request, init.sessionTimer ?? null);
@@ -76,7 +79,21 @@ export class Agent implements SipAgent, StackAgent {
     const dialogOf = (localTag: string) => calleeDialog(request, localTag);
     const call = new SipAnsweringCall(this.#identity, request, transaction, dialogOf, timer, mergeKey, atMs);
     this.#add(call);
-    init.onInvite(call);
+    if (replaced === null) init.onInvite?.(call);
+    else replaced.replaceWith(call);
+  }
+
+  /** Returns the call that the INVITE replaces, null if it has no Replaces, or the status with which to reject it (RFC 3891, 3). */
+  #replacedBy(invite: SipRequest): BaseSipCall | number | null {
+    const value = headerOf(invite, 'replaces');
+    if (value === undefined) return null;
+    const id = parseReplaces(value);
+    if (id === null) return 400;
+    const call = this.#core.calls.get(id.localTag);
+    const isOwn = call instanceof BaseSipCall && this.#identity.calls.has(call);
+    if (!isOwn || call.callId !== id.callId || call.dialogWith(id.remoteTag) === null || call.state() === 'early') return 481;
+    if (call.state() !== 'established') return 603;
+    return id.isEarlyOnly ? 486 : call;
   }
 
   onMessage(request: SipRequest): void {

@@ -13,6 +13,7 @@ import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
+import { ReferNotifier, referLines, referProgressOf, referTargetOf } from './refer.ts';
 import { headerLine, requestText } from './request-text.ts';
 import {
   createSipSessionTimer,
@@ -29,7 +30,7 @@ import { NEVER } from './transaction/machine.ts';
 import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
 import { transmit, withPath } from './transmit.ts';
-import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener } from './types.ts';
+import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener, SipIncomingCall } from './types.ts';
 
 /** Options for a session timer that the peer required and the local side did not request. */
 const PEER_REQUIRED_TIMER: SessionTimerOptions = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
@@ -120,6 +121,17 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   options(): void {
     if (this.phase === 'established') this.sendRequest('OPTIONS', `Accept: ${SDP_TYPE}\r\n${this.identity.lines}`);
+  }
+
+  refer(target: string, replaces?: SipCall): void {
+    const dialog = replaces instanceof BaseSipCall ? replaces.dialog : null;
+    if (this.phase === 'established') this.sendRequest('REFER', referLines(this.identity, target, dialog));
+  }
+
+  /** Passes on an incoming call whose Replaces header names this one. */
+  replaceWith(call: SipIncomingCall): void {
+    if (this.listener === null) call.reject(603);
+    else this.emit({ kind: 'replace', call });
   }
 
   protected emit(event: SipCallEvent): void {
@@ -433,9 +445,36 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
         return respond(200, this.identity.capabilityHeaders);
       case 'MESSAGE':
         return respond(200);
+      case 'REFER':
+        return this.#serveRefer(dialog, request, respond, atMs);
+      case 'NOTIFY': {
+        const progress = referProgressOf(request);
+        respond(progress === null ? 489 : 200);
+        return progress === null ? undefined : this.emit({ kind: 'refer-progress', ...progress });
+      }
       default:
         return respond(501, this.identity.allowHeaders);
     }
+  }
+
+  #serveRefer(
+    dialog: SipDialog,
+    request: SipRequest,
+    respond: (status: number, headers?: readonly SipHeader[]) => void,
+    atMs: number,
+  ): void {
+    const target = referTargetOf(request);
+    if (target === null) return respond(400);
+    let isAccepted = false;
+    const accept = (): ((status: number) => void) => {
+      isAccepted = true;
+      respond(202, this.identity.responseHeaders);
+      const notifier = new ReferNotifier(this.identity, dialog, request.cseq);
+      notifier.notify(100);
+      return (status) => notifier.notify(status);
+    };
+    this.emit({ kind: 'refer', target, atMs, accept });
+    if (!isAccepted) respond(603);
   }
 
   #serveOffer(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
@@ -534,6 +573,6 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 }
 
 function responseFields(request: SipOutgoingRequest, atMs: number) {
-  const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE';
+  const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE' | 'REFER';
   return { kind: 'response', method, atMs, responseMs: atMs - request.startedAtMs } as const;
 }

@@ -63,8 +63,10 @@ export interface SipCore {
   readonly paths: Map<SipPort, Map<string, SipPath>>;
   /** Registrations, keyed by the path they were made over. */
   readonly bindings: Map<SipPath, Set<PathBinding>>;
-  /** The next keep-alive of each UDP path in `bindings`. */
+  /** The next shared keep-alive of each UDP path in `bindings`. */
   readonly keepAlives: Map<SipPath, TimerEntry>;
+  /** The pending STUN keep-alives, by transaction ID. */
+  readonly stunRequests: Map<string, (atMs: number) => void>;
   /** Keys of the active incoming INVITEs. A second INVITE with the same key and another branch is a merged request (8.2.2.2). */
   readonly mergeKeys: Set<string>;
   isClosed: boolean;

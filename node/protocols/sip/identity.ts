@@ -15,7 +15,19 @@ import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/c
 import { transmit, transmitStatelessly } from './transmit.ts';
 import type { SipAgentInit } from './types.ts';
 
-export const SUPPORTED_SIP_METHODS = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'INFO', 'UPDATE', 'PRACK', 'MESSAGE'] as const;
+export const SUPPORTED_SIP_METHODS = [
+  'INVITE',
+  'ACK',
+  'CANCEL',
+  'BYE',
+  'OPTIONS',
+  'INFO',
+  'UPDATE',
+  'PRACK',
+  'MESSAGE',
+  'REFER',
+  'NOTIFY',
+] as const;
 
 const ignoreResponses: ClientTransactionOwner = { onResponse: () => {}, onNoResponse: () => {} };
 
@@ -57,12 +69,11 @@ export class AgentIdentity implements ClientTransactionOwner {
     const contact = `<${this.contactUri}>`;
     const allow = SUPPORTED_SIP_METHODS.join(', ');
     const reliable = init.reliableProvisionals ?? 'off';
-    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : [])].join(', ');
+    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : []), 'replaces'].join(', ');
     this.lines = headerLines([['User-Agent', init.userAgentName], ...(init.headers ?? [])]);
-    const supported = options === '' ? '' : `Supported: ${options}\r\n`;
-    this.inviteLines = `Contact: ${contact}\r\nAllow: ${allow}\r\n${supported}${this.lines}`;
+    this.inviteLines = `Contact: ${contact}\r\nAllow: ${allow}\r\nSupported: ${options}\r\n${this.lines}`;
     this.reliableLines = reliable === 'required' ? 'Require: 100rel\r\n' : '';
-    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}`;
+    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}, replaces`;
     this.allowHeaders = [{ name: 'allow', value: allow }];
     this.capabilityHeaders = [
       ...this.allowHeaders,

@@ -12,16 +12,19 @@ import type { SipCore, StackAgent } from './core.ts';
 import { SUPPORTED_SIP_METHODS } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';
 import type { SipPath } from './path.ts';
+import { SIPFRAG_TYPE } from './refer.ts';
 import type { ServerTransaction } from './transaction/server-transactions.ts';
 
-/** MESSAGE and INFO may carry any body. All other requests may carry only a session description. */
+/** MESSAGE and INFO may carry any body, and NOTIFY the progress of a transfer. All other requests may carry only a session description. */
 const capabilities: ServerCapabilities = {
   role: 'endpoint',
   methods: SUPPORTED_SIP_METHODS,
-  extensions: ['100rel', 'timer'],
+  extensions: ['100rel', 'timer', 'replaces'],
   contentTypes: [SDP_TYPE, MULTIPART_TYPE],
   schemes: ['sip', 'sips', 'tel'],
 };
+
+const notifyCapabilities: ServerCapabilities = { ...capabilities, contentTypes: [SIPFRAG_TYPE] };
 
 export function handleMalformedMessage(core: SipCore, failure: SipParseFailure, path: SipPath): void {
   core.count(`malformed-${failure.kind}`, 1);
@@ -75,7 +78,7 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
     core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
   if (request.method === 'CANCEL') return serveCancel(core, request, transaction, atMs);
   const ignoresBodyType = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
-  const problem = ignoresBodyType ? null : requestProblem(request, capabilities);
+  const problem = ignoresBodyType ? null : requestProblem(request, request.method === 'NOTIFY' ? notifyCapabilities : capabilities);
   if (problem !== null) return respond(problem.status, problem.headers, problem.reason);
   if (request.toTag !== '') {
     const call = core.calls.get(request.toTag);
@@ -98,6 +101,9 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
       respond(200);
       agent.onMessage(request);
       return;
+    case 'NOTIFY':
+      // Servers send these without a subscription, as keep-alives and for voicemail.
+      return respond(489);
     default:
       // Other methods make sense only within a dialog.
       core.count('stray-request', 1);

@@ -35,6 +35,8 @@ export interface SipPortEvents {
   /** The message body is valid only during the callback. */
   readonly onMessage: (message: SipMessage, path: SipPath, atMs: number) => void;
   readonly onMalformed: (failure: SipParseFailure, path: SipPath) => void;
+  /** `id` is the transaction ID in hexadecimal. */
+  readonly onStunResponse?: (id: string, atMs: number) => void;
   /** A connection could not be opened, or broke. */
   readonly onLost: (path: SipPath, detail: string) => void;
 }

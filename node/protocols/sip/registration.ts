@@ -14,7 +14,7 @@ import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { type SipHop, transmit } from './transmit.ts';
-import { startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
+import { AgentKeepAlive, startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
 import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
 
 const REFRESH_FRACTION = 0.8;
@@ -43,6 +43,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   #timer: TimerEntry | null = null;
   /** The path over which the binding was made. */
   #path: SipPath | null = null;
+  #keepAlive: AgentKeepAlive | null = null;
 
   constructor(identity: AgentIdentity, init: SipRegisterInit) {
     const { core } = identity;
@@ -102,11 +103,15 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
       }
     }
     this.#path = path;
+    this.#keepAlive?.stop();
+    this.#keepAlive = null;
     if (path === null) return;
     const pathBindings = bindings.get(path);
     if (pathBindings === undefined) bindings.set(path, new Set([this]));
     else pathBindings.add(this);
-    if (pathBindings === undefined && !path.isReliable) startKeepAlive(core, path);
+    const { keepAlive, registrar } = this.#init;
+    if (keepAlive !== undefined) this.#keepAlive = new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
+    else if (!path.isReliable && !core.keepAlives.has(path)) startKeepAlive(core, path);
   }
 
   onPathLost(): void {

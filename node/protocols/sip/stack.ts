@@ -37,6 +37,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
     onMalformed: (failure, path) => {
       if (!core.isClosed) handleMalformedMessage(core, failure, path);
     },
+    onStunResponse: (id, atMs) => core.stunRequests.get(id)?.(atMs),
     onLost: (path, detail) => {
       if (core.isClosed) return;
       core.clients.pathLost(path, detail);
@@ -116,6 +117,7 @@ function createCore(init: SipStackInit): SipCore {
     paths: new Map(),
     bindings: new Map(),
     keepAlives: new Map(),
+    stunRequests: new Map(),
     mergeKeys: new Set(),
     isClosed: false,
   };

@@ -12,7 +12,7 @@ const peerText = ({ transport, remote }: Peer): string => `${transport}://${uriH
 /** Reports a message as it is on the wire, even if it is malformed. Keep-alives are skipped. */
 export function traceSipText(trace: Trace, direction: TraceDirection, message: string | Uint8Array, peer?: Peer): void {
   const text = typeof message === 'string' ? message : new TextDecoder().decode(message);
-  if (text.trim() === '') return;
+  if (text.trim() === '' || (direction === 'sent' && text.startsWith('\0'))) return;
   const [head = '', ...body] = text.split('\r\n\r\n');
   const [summary = '', ...lines] = head.split(/\r\n(?![ \t])/);
   const headers = lines.map((line): TraceHeader => {

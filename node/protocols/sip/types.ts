@@ -207,7 +207,16 @@ export interface SipRegisterInit {
   readonly dueMs?: number;
   /** Fraction of the granted time after which the registration is refreshed. Defaults to 0.8. */
   readonly refreshFraction?: number;
+  /** If absent, the registrations that share a UDP flow share one CRLF keep-alive. */
+  readonly keepAlive?: SipKeepAlive | undefined;
   readonly onState: (event: SipRegistrationEvent) => void;
+}
+
+export interface SipKeepAlive {
+  readonly method: 'crlf' | 'options' | 'stun';
+  readonly intervalMs: number;
+  /** Called for OPTIONS and STUN, with null if there was no response. The agent then registers again. */
+  readonly onResult: (responseMs: number | null) => void;
 }
 
 export type SipRegistrationEvent =
@@ -222,7 +231,7 @@ export type SipRegistrationEvent =
     }
   /** The agent is unregistered, and does not retry unless `refresh` is called. */
   | ({ readonly kind: 'failed'; readonly isRefresh: boolean } & SipFailure)
-  /** The connection of the binding has closed. The agent cannot be called until it has registered again, which it does itself. */
+  /** The flow of the binding has failed. The agent cannot be called until it has registered again, which it does itself. */
   | { readonly kind: 'lost'; readonly atMs: number }
   /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
   | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
@@ -274,17 +283,34 @@ export type SipCallEvent =
     }
   /** A re-INVITE or UPDATE with an offer, which must be answered now or later. Without a listener, the last local SDP is resent. */
   | { readonly kind: 'offer'; readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string; readonly atMs: number; readonly offer: PeerOffer }
-  /** The final response to a local in-call request (INVITE, UPDATE, INFO or OPTIONS, but not BYE). `status` is null if none arrived. */
+  /** The final response to a local in-call request other than BYE. `status` is null if none arrived. */
   | {
       readonly kind: 'response';
-      readonly method: 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE';
+      readonly method: 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE' | 'REFER';
       readonly status: number | null;
       readonly cause: SipFailureCause | null;
       readonly sdp: string | null;
       readonly atMs: number;
       readonly responseMs: number;
     }
+  /**
+   * The peer asks for a transfer. It is declined unless the listener calls `accept` at once. That returns a function that reports
+   * the status of the new call, until a final one.
+   */
+  | { readonly kind: 'refer'; readonly target: ReferTarget; readonly atMs: number; readonly accept: () => (status: number) => void }
+  /** A NOTIFY for a local REFER. `status` is that of the transferee's call to the target. */
+  | { readonly kind: 'refer-progress'; readonly status: number | null; readonly isTerminated: boolean }
+  /** An incoming call is to replace this one (RFC 3891). The listener must answer or reject it. */
+  | { readonly kind: 'replace'; readonly call: SipIncomingCall }
   | { readonly kind: 'info'; readonly contentType: string; readonly body: string; readonly atMs: number };
+
+export interface ReferTarget {
+  readonly uri: string;
+  /** Null for a tel URI. */
+  readonly address: { readonly host: string; readonly port: number } | null;
+  /** For the INVITE: Referred-By and Replaces. */
+  readonly headers: readonly HeaderPair[];
+}
 
 export interface PeerOffer {
   readonly answer: (sdp: string) => void;
@@ -310,6 +336,8 @@ export interface SipCall {
   readonly update: (sdp?: string) => void;
   readonly info: (contentType: string, body: string) => void;
   readonly options: () => void;
+  /** Asks the peer to call `target`, and with `replaces` to take over that call. A 'response' and 'refer-progress' events follow. */
+  readonly refer: (target: string, replaces?: SipCall) => void;
 }
 
 export interface SipOutgoingCall extends SipCall {

@@ -17,9 +17,15 @@ export interface BaresipOptions {
 
 const MODULES = ['g711', 'g722', 'vp8', 'ausine', 'aufile', 'fakevideo', 'srtp'];
 
-export const startBaresip = (options: BaresipOptions = {}): Promise<Phone> => retryOnPortConflict(() => startOnce(options));
+export interface Baresip extends Phone {
+  transfer(to: string): void;
+  /** Why each call has ended. */
+  readonly closeReasons: readonly string[];
+}
 
-async function startOnce({ account = [], config = [] }: BaresipOptions): Promise<Phone> {
+export const startBaresip = (options: BaresipOptions = {}): Promise<Baresip> => retryOnPortConflict(() => startOnce(options));
+
+async function startOnce({ account = [], config = [] }: BaresipOptions): Promise<Baresip> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-baresip-'));
   const [port, controlPort] = [await freePort(), await freePort()];
   const lines = [
@@ -46,7 +52,7 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
   writeFileSync(join(folder, 'contacts'), '');
   const daemon = startDaemon('baresip', ['-f', folder]);
   await whenReady(daemon, () => daemon.output().includes('baresip is ready') && isUdpPortTaken(port));
-  const { socket, digits } = await connectControl(controlPort);
+  const { socket, digits, closeReasons } = await connectControl(controlPort);
   const sendCommand = (command: string, params = ''): void => {
     const text = JSON.stringify({ command, params });
     socket.write(`${text.length}:${text},`);
@@ -58,6 +64,8 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
     call: (to) => sendCommand('dial', to),
     hold: () => sendCommand('hold'),
     resume: () => sendCommand('resume'),
+    closeReasons,
+    transfer: (to) => sendCommand('transfer', to),
     hangUp: () => sendCommand('hangup'),
     async stop() {
       socket.destroy();
@@ -67,9 +75,10 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
 }
 
 /** Each message is `LENGTH:JSON,`. */
-async function connectControl(port: number): Promise<{ socket: Socket; digits: string[] }> {
+async function connectControl(port: number): Promise<{ socket: Socket; digits: string[]; closeReasons: string[] }> {
   const socket = connect(port, '127.0.0.1');
   const digits: string[] = [];
+  const closeReasons: string[] = [];
   let text = '';
   socket.on('data', (data: Buffer) => {
     text += data.toString('latin1');
@@ -79,9 +88,10 @@ async function connectControl(port: number): Promise<{ socket: Socket; digits: s
       if (text.length <= end) return;
       const { type, param } = JSON.parse(text.slice(from, end)) as { type?: string; param?: string };
       if (type === 'CALL_DTMF_START') digits.push(param ?? '');
+      if (type === 'CALL_CLOSED') closeReasons.push(param ?? '');
       text = text.slice(end + 1);
     }
   });
   await new Promise<void>((resolve, reject) => socket.once('connect', resolve).once('error', reject));
-  return { socket, digits };
+  return { socket, digits, closeReasons };
 }

@@ -12,7 +12,7 @@ export interface Kamailio extends Daemon {
   readonly port: number;
 }
 
-const MODULES = ['kex', 'corex', 'tm', 'tmx', 'sl', 'rr', 'pv', 'maxfwd', 'textops', 'siputils', 'usrloc', 'registrar', 'auth'];
+const MODULES = ['kex', 'corex', 'tm', 'tmx', 'sl', 'rr', 'pv', 'maxfwd', 'textops', 'siputils', 'usrloc', 'registrar', 'auth', 'stun'];
 
 const configuration = (port: number, children: number): string => `#!KAMAILIO
 debug=1

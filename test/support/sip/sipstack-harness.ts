@@ -77,11 +77,12 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
       return {
         local,
         send(bytes, to) {
-          const text = Buffer.from(bytes).toString();
+          const copy = Buffer.from(bytes);
+          const text = copy.toString();
           const delays = network.deliveryPolicy(text, local, to);
           network.onSent(text, local, to, delays);
           for (const delayMs of delays) {
-            clock.at(clock.nowMs() + delayMs, () => sockets.get(to)?.onPacket(Buffer.from(text), local, clock.nowMs()));
+            clock.at(clock.nowMs() + delayMs, () => sockets.get(to)?.onPacket(Buffer.from(copy), local, clock.nowMs()));
           }
         },
         flush: () => {},

@@ -1,10 +1,11 @@
 // The call and player objects that a script gets. Each checks its arguments and delegates to the controls of its session.
 
 import type { CallControls, PhoneControls, PlayerControls, WebrtcControls } from '../../../protocols/clients/types.ts';
-import type { ScriptSession } from '../session.ts';
+import { parseUri } from '../../../protocols/sip/codec/uri.ts';
+import { durationMs, type ScriptSession } from '../session.ts';
 import { DataChannel } from './data-channel.ts';
 import { ClientHandle } from './handle.ts';
-import type { Call, ClientParams, PhoneCall, Player, WebrtcCall } from './types.ts';
+import type { Call, ClientParams, PhoneCall, Player, SipCall, WebrtcCall } from './types.ts';
 
 function callOf(handle: ClientHandle<CallControls>): Call {
   return {
@@ -17,8 +18,8 @@ function callOf(handle: ClientHandle<CallControls>): Call {
   };
 }
 
-export function startPhoneCall(session: ScriptSession, type: 'sip' | 'h323', name: string, params?: ClientParams): PhoneCall {
-  const handle = new ClientHandle<PhoneControls>(session, type, name, params);
+function phoneCallOf(handle: ClientHandle<PhoneControls>): PhoneCall {
+  const { name } = handle;
   return {
     ...callOf(handle),
     async answer() {
@@ -31,6 +32,22 @@ export function startPhoneCall(session: ScriptSession, type: 'sip' | 'h323', nam
       // The digits are not quoted, because they are often a PIN.
       if (typeof digits !== 'string' || !/^[\d*#A-D]+$/i.test(digits)) throw new TypeError('sendDtmf takes a string of 0-9, *, # and A-D');
       return handle.request((phone) => phone.sendDtmf(digits));
+    },
+  };
+}
+
+export const startH323Call = (session: ScriptSession, name: string, params?: ClientParams): PhoneCall =>
+  phoneCallOf(new ClientHandle(session, 'h323', name, params));
+
+export function startSipCall(session: ScriptSession, name: string, params?: ClientParams): SipCall {
+  const handle = new ClientHandle<PhoneControls>(session, 'sip', name, params);
+  return {
+    ...phoneCallOf(handle),
+    transfer(to, { consult } = {}) {
+      if (typeof to !== 'string' || (parseUri(to)?.kind ?? 'other') === 'other')
+        throw new TypeError('transfer takes a URI such as sip:USER@HOST');
+      const consultMs = consult === undefined ? null : durationMs(consult as Parameters<typeof durationMs>[0]);
+      return handle.request((phone) => phone.transfer(to, consultMs));
     },
   };
 }

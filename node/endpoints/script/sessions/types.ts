@@ -44,6 +44,14 @@ export interface PhoneCall extends Call {
   sendDtmf(digits: string): Promise<void>;
 }
 
+export interface SipCall extends PhoneCall {
+  /**
+   * Transfers the peer to a SIP or tel URI with REFER, and resolves when that has ended the call. With `consult`, the transfer is
+   * attended: the phone first talks to the target for that long. If the transfer fails, it rejects and the call continues.
+   */
+  transfer(to: string, options?: { readonly consult?: number | string }): Promise<void>;
+}
+
 export interface WebrtcCall extends Call {
   /** Sends a message on the data channel, once that is open. The client needs the option `data`. */
   send(text: string): Promise<void>;

@@ -1,9 +1,16 @@
 // Keeps the way back from a registrar open over UDP. NATs and cloud firewalls forget an idle flow long before a registration is
 // refreshed (EC2 after 30 to 180 s), and incoming calls would then be dropped. Like many phones, the stack sends CRLF CRLF, which
-// a server ignores (RFC 3261, 7.5). Registrations that share a socket and a registrar share one keep-alive.
+// a server ignores (RFC 3261, 7.5). Registrations that share a socket and a registrar share one keep-alive, unless each agent is
+// configured to send its own, which can also be an OPTIONS or a STUN request (RFC 5626, 4.4.2).
 
-import type { SipCore } from '../core.ts';
+import type { TimerEntry } from '../../../base/clock.ts';
+import { CLASS, encodeStun, METHOD, STUN_ID_BYTES } from '../../webrtc/link/stun.ts';
+import type { PathBinding, SipCore } from '../core.ts';
+import type { AgentIdentity } from '../identity.ts';
+import { sendOutOfDialogRequest } from '../out-of-dialog-request.ts';
 import type { SipPath } from '../path.ts';
+import { retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from '../transaction/retransmission.ts';
+import type { SipKeepAlive } from '../types.ts';
 
 /** The interval that RFC 5626, 4.4.2 recommends for UDP. */
 const INTERVAL_MS_MIN = 24_000;
@@ -22,4 +29,86 @@ export function stopKeepAlive(core: SipCore, path: SipPath): void {
   const timer = core.keepAlives.get(path);
   if (timer !== undefined) core.clock.cancel(timer);
   core.keepAlives.delete(path);
+}
+
+/** Each interval is shortened by up to this fraction (RFC 5626, 4.4.1). */
+const JITTER_FRACTION = 0.2;
+
+/** The keep-alives of one registration. A request without any response means that the flow has failed. */
+export class AgentKeepAlive {
+  readonly #identity: AgentIdentity;
+  readonly #path: SipPath;
+  readonly #registrar: string;
+  readonly #options: SipKeepAlive;
+  readonly #binding: PathBinding;
+  #timer: TimerEntry | null = null;
+  #stunId = '';
+  #isStopped = false;
+
+  constructor(identity: AgentIdentity, path: SipPath, registrar: string, options: SipKeepAlive, binding: PathBinding) {
+    this.#identity = identity;
+    this.#path = path;
+    this.#registrar = registrar;
+    this.#options = options;
+    this.#binding = binding;
+    // Phones that register together must not send their keep-alives together.
+    this.#schedule(1);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel();
+  }
+
+  #cancel(): void {
+    const { clock, stunRequests } = this.#identity.core;
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    stunRequests.delete(this.#stunId);
+  }
+
+  #schedule(jitterFraction: number): void {
+    const { clock, random } = this.#identity.core;
+    this.#timer = clock.at(clock.nowMs() + this.#options.intervalMs * (1 - jitterFraction * random()), () => this.#send());
+  }
+
+  #send(): void {
+    const { method } = this.#options;
+    if (method === 'stun') return this.#sendStun();
+    if (method === 'crlf') {
+      this.#path.send('\r\n\r\n');
+      return this.#schedule(JITTER_FRACTION);
+    }
+    sendOutOfDialogRequest(this.#identity, {
+      method: 'OPTIONS',
+      target: this.#registrar,
+      onResult: ({ status, cause, responseMs }) => {
+        // The stack has counted its own overload, which says nothing about the flow.
+        if (cause !== 'overload') this.#onResult(status === null ? null : responseMs);
+        else if (!this.#isStopped) this.#schedule(JITTER_FRACTION);
+      },
+    });
+  }
+
+  #sendStun(): void {
+    const { clock, random, timers, stunRequests } = this.#identity.core;
+    const startedMs = clock.nowMs();
+    this.#stunId = Buffer.from(Array.from({ length: STUN_ID_BYTES }, () => random() * 256)).toString('hex');
+    stunRequests.set(this.#stunId, (atMs) => this.#onResult(atMs - startedMs));
+    const request = encodeStun(METHOD.binding | CLASS.request, this.#stunId, [], null);
+    const repeat = start2xxRetransmission(startedMs, timers);
+    const step = (action: ReturnType<typeof stepRetransmission>): void => {
+      if (action === 'give-up') return this.#onResult(null);
+      if (action === 'send') this.#path.send(request);
+      this.#timer = clock.at(retransmissionWakeAtMs(repeat), () => step(stepRetransmission(repeat, clock.nowMs())));
+    };
+    step('send');
+  }
+
+  #onResult(responseMs: number | null): void {
+    if (this.#isStopped) return;
+    this.#cancel();
+    this.#options.onResult(responseMs);
+    if (responseMs === null) this.#binding.onPathLost();
+    else this.#schedule(JITTER_FRACTION);
+  }
 }

@@ -2,6 +2,7 @@
 // connection (transport=tcp in the URI, or a large request) go to the port's connection pool.
 
 import type { NetAddress, UdpNetwork, UdpSocket } from '../../media/udp/udp.ts';
+import { decodeStun, isResponse } from '../../webrtc/link/stun.ts';
 import { parseSip } from '../codec/parse.ts';
 import { bracketed } from '../codec/text.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
@@ -78,6 +79,9 @@ export class UdpPort implements SipPort {
     if (!this.#isOpen) return;
     if (isKeepAlive(bytes)) return this.#init.count('keep-alive', 1);
     const { events } = this.#init;
+    // STUN is told from SIP by its first byte (RFC 5626, 8).
+    const stun = (bytes[0] as number) < 2 ? decodeStun(bytes) : null;
+    if (stun !== null && isResponse(stun)) return events.onStunResponse?.(stun.id, atMs);
     if (events.trace !== undefined) traceSipText(events.trace, 'received', bytes, this.#path(from));
     const parsed = parseSip(bytes);
     if (parsed.ok) events.onMessage(parsed.message, this.#path(from), atMs);

@@ -169,7 +169,7 @@ describe('a phone whose registrar is down', () => {
       reportGeneratorError() {},
     } as unknown as EndpointContext;
     const phone = new SipPhone(group, context);
-    await phone.open(null);
+    await phone.open(null, () => false);
     const registered = phone.registration!.register();
     const at = () => ({ atMs: hand.nowMs() });
     return {

@@ -29,7 +29,15 @@ async function muteAgainstEcho(codec: 'PCMU' | 'opus', mode: SilenceMode) {
   const series = createRecordingSeries();
   const usable: (number | null)[] = [];
   const stream = engine.openStream({
-    ...{ port, series, script, ssrc: 1, firstSequence: 0, firstTimestamp: 0, cname: 'test', startAtMs: 20, sendPayloadType: 96 },
+    port,
+    series,
+    script,
+    ssrc: 1,
+    firstSequence: 0,
+    firstTimestamp: 0,
+    cname: 'test',
+    startAtMs: 20,
+    sendPayloadType: 96,
     remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: null },
     receive: { payloadTypes: [96, 13], clockRateHz: script.clockRateHz, codec, expectedBitsPerSecond: codec === 'opus' ? null : 80_000 },
     dtmfPayloadType: null,

@@ -5,7 +5,9 @@ import { callStories } from '../../../../support/sip/sipstack-call-stories.ts';
 import { dialogStories } from '../../../../support/sip/sipstack-dialog-stories.ts';
 import { testTranscripts } from '../../../../support/sip/sipstack-golden.ts';
 import { clientInvite, clientOther, serverInvite, serverOther } from '../../../../support/sip/sipstack-stories.ts';
+import { transferStories } from '../../../../support/sip/sipstack-transfer-stories.ts';
 
+testTranscripts('transfer', transferStories);
 testTranscripts('client-invite', clientInvite);
 testTranscripts('client-other', clientOther);
 testTranscripts('server-invite', serverInvite);

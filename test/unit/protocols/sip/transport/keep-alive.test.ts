@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { agentInit, createSipHarness } from '../../../../support/sip/sipstack-harness.ts';
+import { replyText } from '../../../../support/sip/sipstack-wire.ts';
 
 it.each([
   ['own', 2],
@@ -38,3 +39,49 @@ it.each([
   clock.runTo(900_000);
   expect([keepAlivesMs.size, clock.waiting()]).toEqual([0, 0]);
 });
+
+it.each(['crlf', 'options', 'stun'] as const)(
+  'phones spread their own keep-alives by %s, and notice a missing response',
+  async (method) => {
+    const { clock, network, host } = createSipHarness();
+    const arrivalsMs: number[] = [];
+    let isAnswering = true;
+    const registrar = await network.open({
+      host: '10.0.0.9',
+      port: 5060,
+      onPacket(bytes, from, atMs) {
+        const text = Buffer.from(bytes).toString();
+        if (text.startsWith('REGISTER')) return registrar.send(Buffer.from(replyText(text, 200)), from);
+        arrivalsMs.push(atMs);
+        const stunResponse = Buffer.concat([Buffer.of(1, 1, 0, 0), bytes.subarray(4, 20)]);
+        if (isAnswering && method !== 'crlf') registrar.send(method === 'stun' ? stunResponse : Buffer.from(replyText(text, 404)), from);
+      },
+    });
+    const { stack } = await host('10.0.0.1');
+    const results: (number | null)[] = [];
+    const states: string[] = [];
+    const keepAlive = { method, intervalMs: 20_000, onResult: (responseMs: number | null) => void results.push(responseMs) };
+    for (let index = 0; index < 40; index++) {
+      const agent = await stack.createAgent(agentInit(`user${index}`, '10.0.0.9'));
+      agent.register({ registrar: 'sip:10.0.0.9', expiresS: 600, keepAlive, onState: ({ kind }) => void states.push(kind) });
+    }
+    await new Promise((resume) => setImmediate(resume));
+
+    clock.runTo(20_010);
+    expect(arrivalsMs.length).toBeGreaterThanOrEqual(40);
+    expect(new Set(arrivalsMs.slice(0, 40).map((atMs) => Math.floor(atMs / 5000))).size).toBe(4);
+    expect(new Set(results.map((ms) => Math.round(ms ?? -1)))).toEqual(new Set(method === 'crlf' ? [] : [2]));
+
+    isAnswering = false;
+    states.length = 0;
+    clock.runTo(20_010 + 20_000 + 32_000);
+    const lost = method === 'crlf' ? 0 : 40;
+    expect([results.filter((ms) => ms === null).length, states.filter((kind) => kind === 'lost').length]).toEqual([lost, lost]);
+    clock.runTo(75_000);
+    expect(states.filter((kind) => kind === 'registered').length).toBe(lost);
+    await stack.close();
+    // Datagrams that are in flight have timers too.
+    clock.runTo(75_002);
+    expect(clock.waiting()).toBe(0);
+  },
+);
