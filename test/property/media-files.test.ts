@@ -77,7 +77,12 @@ describe(`seed ${seed}`, { timeout: 600_000 }, () => {
   it.each([
     ['H264', MP4_START, avcC, units.slice(2).map(prefixed)],
     ['AV1', Buffer.from('1a45dfa38100185380678100', 'hex'), Buffer.of(0x81, 0, 0, 0), firstFrames('AV1')],
-    ['opus', builtinBytes('speech.ogg').subarray(0, 47), Buffer.from('OpusHead\x01\x01'), [Buffer.of(0xf8, 1), Buffer.of(0x7b, 3, 1)]],
+    [
+      'opus',
+      builtinBytes('speech.ogg').subarray(0, 47),
+      Buffer.from('OpusHead\x01\x01'),
+      [Buffer.of(0xf8, 1), Buffer.alloc(1500, Buffer.of(0xfb, 0xc3, 9, 252, 60))],
+    ],
   ] as const)('reads damaged %s packets of a damaged container', (codec, container, configuration, packets) => {
     fuzz((rng) =>
       readClip(mutated(container, rng), { kind: kindOfCodec(codec) }, () =>

@@ -3,6 +3,7 @@
 
 import { globSync, readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { BufferTarget, EncodedAudioPacketSource, EncodedPacket, OggOutputFormat, Output } from 'mediabunny';
 import { describe, expect, it } from 'vitest';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
 import { scenarioFiles } from '../../../node/app/plan/read-scenario.ts';
@@ -21,6 +22,19 @@ const { folder, make, write, read, resolve, load, problemOf, convert, picturesIn
 const casesOf = <Case>(count: number, cases: Case[]): Case[] => (long.isMissing ? cases.slice(0, count) : cases);
 const dataOf = ({ frames }: Clip): Uint8Array[] => frames.map(({ data }) => data);
 const keyIndexes = ({ frames }: Clip): number[] => frames.flatMap(({ isKey }, index) => (isKey ? [index] : []));
+
+async function oggOf(frames: Clip['frames']): Promise<Uint8Array> {
+  const output = new Output({ format: new OggOutputFormat(), target: new BufferTarget() });
+  const source = new EncodedAudioPacketSource('opus');
+  output.addAudioTrack(source);
+  await output.start();
+  const description = Buffer.from('OpusHead\x01\x01\0\0\x80\xbb\0\0\0\0\0', 'latin1');
+  const decoderConfig = { codec: 'opus', numberOfChannels: 1, sampleRate: 48_000, description };
+  for (const { data, ticks } of frames) await source.add(new EncodedPacket(data, 'key', ticks / 48_000, 0.02), { decoderConfig });
+  await output.finalize();
+  return new Uint8Array(output.target.buffer as ArrayBuffer);
+}
+
 const AV1 = '-c:v libaom-av1 -usage realtime -cpu-used 8 -g 10';
 
 describe('the built-in clip', () => {
@@ -135,6 +149,23 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
       expect(clip.frames.map(({ ticks }) => ticks)).toEqual(clip.frames.map((_, index) => 48 * ms * index));
     });
 
+    it.each([
+      [40, 'constrained'],
+      [40, 'off'],
+      [60, 'constrained'],
+      [60, 'off'],
+    ])('splits large Opus packets of %d ms with VBR %s into frames that decode to the same samples', async (ms, vbr) => {
+      const noise = '-f lavfi -i anoisesrc=d=1:seed=1:a=0.2';
+      const file = make('rich.ogg', `${noise} -c:a libopus -b:a 256k -vbr ${vbr} -frame_duration ${ms}`);
+      const { frames } = load(file, AUDIO);
+      expect(frames.slice(0, 48).map(({ ticks }) => ticks)).toEqual(Array.from({ length: 48 }, (_, index) => 960 * index));
+      const ogg = await oggOf(frames);
+      const [split, whole] = [write('split.ogg', ogg), file].map((each) =>
+        read(make('samples.raw', `-flags2 skip_manual -c:a libopus -i ${each} -f s16le`)),
+      );
+      expect(split?.subarray(0, 90_000).equals(whole?.subarray(0, 90_000) as Buffer)).toBe(true);
+    });
+
     it('keeps a pause between Opus packets', () => {
       const clip = load(make('pause.webm', `${TONE} -c:a libopus -bsf:a noise=drop=between(n\\,10\\,29)`), AUDIO);
       expect(clip.frames.slice(9, 12).map(({ ticks }) => ticks / 960)).toEqual([9, 30, 31]);
@@ -173,7 +204,7 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('a refused file'), () => {
       ['talk.wav', TONE, 'is a WAV file', AUDIO],
       ['vorbis.ogg', `${TONE} -c:a libvorbis`, 'has Vorbis audio', AUDIO],
       ['surround.ogg', `${TONE} -ac 6 -c:a libopus`, 'has 6 audio channels', AUDIO],
-      ['rich.ogg', `${TONE} -c:a libopus -b:a 256k -frame_duration 60`, 'has an Opus packet of', AUDIO],
+      ['rich.ogg', `${TONE} -c:a libopus -ac 2 -b:a 500k -vbr off`, 'has an Opus frame of', AUDIO],
     ]),
   )('%s is accepted after the suggested conversion', (file, flags, cause, request) => {
     const problem = problemOf(make(file, flags), request);

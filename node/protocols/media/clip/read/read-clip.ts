@@ -2,12 +2,12 @@
 // frame, and converts its timing to RTP timestamps.
 
 import { ok, type Result } from '../../../../base/errors.ts';
-import { VIDEO_PAYLOAD_BYTES } from '../../codec/video/types.ts';
 import { bufferOf, clipOf } from '../frame-table.ts';
 import { CLIP_CLOCK_HZ, CLIP_VIDEO_CODECS, type Clip, type ClipFrame, type ClipVideoCodec } from '../types.ts';
 import { createAv1Reader } from './av1.ts';
 import { type Demuxer, readTrack, type TrackRequest } from './containers.ts';
 import { createH264Reader } from './h264.ts';
+import { opusClip } from './opus.ts';
 import {
   CLIP_BYTES_MAX,
   CLIP_SECONDS_MAX,
@@ -73,42 +73,10 @@ function videoClip({ codec: name, configuration, packets, endSeconds }: Track): 
   return isTooFast ? unsupported(`has ${clip.framesPerSecond} frames per second, and the limit is ${FRAMES_PER_SECOND_MAX}`) : ok(clip);
 }
 
-const OPUS_PACKET_TICKS_MAX = 5760;
-/** The offset of the channel count in OpusHead (RFC 7845, 5.1). */
-const OPUS_CHANNELS_AT = 9;
-
-/** Returns the duration that a packet's TOC byte and frame count state (RFC 6716, 3.1). */
-function opusTicks([toc = 0, countByte = 0]: Uint8Array): number {
-  const configuration = toc >> 3;
-  const frameSizes = configuration < 12 ? [480, 960, 1920, 2880] : configuration < 16 ? [480, 960] : [120, 240, 480, 960];
-  const frameCount = [1, 2, 2, countByte & 0x3f][toc & 3] as number;
-  return frameCount * (frameSizes[configuration % frameSizes.length] as number);
-}
-
-function audioClip({ codec, configuration, packets }: Track): Result<Clip> {
-  if (codec !== 'opus') return unsupported(`has ${codec} audio, and not Opus`);
-  const channels = configuration?.[OPUS_CHANNELS_AT] ?? 1;
-  if (channels > 2) return unsupported(`has ${channels} audio channels, and RTP carries at most 2`);
-  const frames: ClipFrame[] = [];
-  let ticks = 0;
-  for (const [index, { data, seconds }] of packets.entries()) {
-    if (data.length === 0) continue;
-    const duration = opusTicks(data);
-    if (duration === 0 || duration > OPUS_PACKET_TICKS_MAX) return damaged('has a damaged Opus packet');
-    if (data.length > VIDEO_PAYLOAD_BYTES)
-      return unsupported(`has an Opus packet of ${data.length} bytes, and an RTP packet holds ${VIDEO_PAYLOAD_BYTES}`);
-    frames.push({ data, isKey: true, ticks });
-    // Container times are rounded, and count only where whole packets are absent, as in a recording with DTX.
-    const step = ((packets[index + 1]?.seconds ?? seconds) - seconds) * CLIP_CLOCK_HZ.audio;
-    ticks += duration * Math.max(1, Math.floor(step / duration + 0.1));
-  }
-  return frames.length === 0 ? missing('has no audio packets') : ok(clipOf({ codec, width: 0, height: 0, frames, cycleTicks: ticks }));
-}
-
 /** The message of a problem continues a sentence whose subject is the file. */
 export function readClip(bytes: Uint8Array, request: TrackRequest, demux: Demuxer): Result<Clip> {
   const track = readTrack(bufferOf(bytes), request, demux);
   if (!track.ok) return track;
-  const clip = request.kind === 'video' ? videoClip(track.value) : audioClip(track.value);
+  const clip = request.kind === 'video' ? videoClip(track.value) : opusClip(track.value);
   return !clip.ok || clip.value.cycleTicks <= CLIP_SECONDS_MAX * LIMIT_TOLERANCE * clip.value.clockRateHz ? clip : TOO_LONG;
 }
