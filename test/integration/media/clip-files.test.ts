@@ -1,6 +1,7 @@
 // Media files from ffmpeg become clips with the same pictures and timing, and every refusal names its cause and a command
 // whose output is accepted. Each case starts several processes, so `npm test` runs one of each kind.
 
+import { spawnSync } from 'node:child_process';
 import { globSync, readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { BufferTarget, EncodedAudioPacketSource, EncodedPacket, OggOutputFormat, Output } from 'mediabunny';
@@ -14,6 +15,7 @@ import { derivedFilesOf } from '../../../node/scenario/derived-files.ts';
 import { videoFileOf } from '../../../tools/bench/shared/video-file.ts';
 import { AUDIO, BASELINE, clipFolder, PICTURE, TONE } from '../../support/media/clip-files.ts';
 import { long, needs } from '../../support/prerequisites.ts';
+import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 
 const ffmpeg = needs('ffmpeg');
 const { folder, make, write, read, resolve, load, problemOf, convert, picturesIn, picturesOf } = clipFolder();
@@ -55,9 +57,17 @@ describe('the built-in clip', () => {
     expect(load('builtin', AUDIO)).toMatchObject({ codec: 'opus', framesPerSecond: 50, clockRateHz: 48_000 });
   });
 
-  it('fits into 1.5 MB', () => {
+  it('fits into 1.1 MB', () => {
     const { clips } = entryPaths();
-    expect(readdirSync(clips).reduce((sum, file) => sum + statSync(join(clips, file)).size, 0)).toBeLessThan(1_500_000);
+    expect(readdirSync(clips).reduce((sum, file) => sum + statSync(join(clips, file)).size, 0)).toBeLessThan(1_100_000);
+  });
+
+  it('is in the built program, which also reads containers', { timeout: BUILD_MS_MAX }, async () => {
+    const behavior = { whip: { url: 'http://127.0.0.1:1/whip' }, publish: { video: { file: 'builtin' }, audio: { file: 'builtin' } } };
+    const groups = { cameras: { type: 'webrtc', load: { endpoints: 1, shape: [{ hold: '1s' }] }, behavior } };
+    const scenario = write('scenario.yaml', JSON.stringify({ name: 'clips', targets: { server: 'http://127.0.0.1:1' }, groups }));
+    const { stdout, stderr } = spawnSync(process.execPath, [await builtProgram(), 'validate', scenario], { cwd: folder, encoding: 'utf8' });
+    expect(stdout + stderr).toBe('scenario.yaml: valid\n');
   });
 
   it('gives a node the same summary from the bundle alone', () => {

@@ -73,6 +73,8 @@ describe('the programs a node starts', () => {
       worker: join('/', 'somewhere', 'node', 'runtime', 'worker', 'worker.ts'),
       statistics: join('/', 'somewhere', 'node', 'app', 'statistics-main.ts'),
       watchdog: join('/', 'somewhere', 'node', 'app', 'faults', 'watchdog-main.ts'),
+      demuxer: join('/', 'somewhere', 'node', 'app', 'media', 'demuxer-main.ts'),
+      clips: join('/', 'somewhere', 'node', 'app', 'media', 'clips'),
     });
   });
 
@@ -82,6 +84,8 @@ describe('the programs a node starts', () => {
       worker: join('/', 'somewhere', 'dist', 'worker.mjs'),
       watchdog: join('/', 'somewhere', 'dist', 'watchdog.mjs'),
       statistics: join('/', 'somewhere', 'dist', 'statistics.mjs'),
+      demuxer: join('/', 'somewhere', 'dist', 'demuxer.mjs'),
+      clips: join('/', 'somewhere', 'dist', 'clips'),
     });
   });
 });
