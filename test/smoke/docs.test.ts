@@ -9,6 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { DerivedFiles } from '../../node/api/user-code.ts';
 import { planFaults } from '../../node/app/plan/fault-plan.ts';
+import { builderIn } from '../../node/app/plan/read-scenario.ts';
 import { EXIT, ok } from '../../node/base/errors.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
 import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
@@ -154,9 +155,10 @@ const files = {
     /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || path === './my-call.xml',
   commandExists: () => true,
 };
-/** Every script of the manual compiles, and declares nothing. */
+/** Every script of the manual compiles, and declares nothing. Its examples send the built-in clip. */
 const derived: DerivedFiles = {
   ...derivedFilesOf(files),
+  derive: (name, build) => derivedFilesOf(files, name.endsWith('.clip') ? builderIn(root, null) : undefined).derive(name, build),
   compile: (name) => ok({ name, hash: '', exports: ['default'], description: { metrics: [] } }),
 };
 const plugins = derivedFromModules({ './tcp-connect.ts': tcpConnect, './maintenance.ts': maintenance });
