@@ -1,6 +1,7 @@
 // Tests transfers, planned rejections, keep-alives and muted phones of the sip endpoint type: between our phones through
 // Kamailio, and against baresip and SIPp. The tests wait for metrics, and run concurrently.
 
+import { createSocket } from 'node:dgram';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -91,10 +92,13 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
   it.for([
     ['a busy target', 'carol', undefined, ['referred-status-486', 'transfer-status-486'], 2],
     ['a busy target of a consultation', 'carol', '50ms', ['consult-status-486'], 1],
-    ['a host outside the targets', 'sip:x@127.0.0.2', undefined, ['refer-status-603', 'referred-target-refused'], 2],
+    ['a host outside the targets', 'outsider', undefined, ['refer-status-603', 'referred-target-refused'], 2],
   ] as const)('a transfer to %s fails, and the call continues', async ([, to, consult, causes, undelivered], test) => {
     const { uri, caller, callee } = users();
-    const transfer = { to: to === 'carol' ? uri(to) : to, consult };
+    const outsider = createSocket('udp4');
+    test.onTestFinished(() => void outsider.close());
+    await new Promise<void>((resolve) => outsider.bind(0, '127.0.0.2', resolve));
+    const transfer = { to: to === 'carol' ? uri(to) : `sip:x@127.0.0.2:${outsider.address().port}`, consult };
     const run = await startPhones(test, {
       bob: callee('bob'),
       carol: callee('carol', { reject: [{ share: '100%' }] }),
