@@ -64,7 +64,7 @@ describe('the built-in clip', () => {
 
   it('is in the built program, which also reads containers', { timeout: BUILD_MS_MAX }, async () => {
     const behavior = { whip: { url: 'http://127.0.0.1:1/whip' }, publish: { video: { file: 'builtin' }, audio: { file: 'builtin' } } };
-    const groups = { cameras: { type: 'webrtc', load: { endpoints: 1, shape: [{ hold: '1s' }] }, behavior } };
+    const groups = { cameras: { type: 'webrtc', load: { endpoints: 1, shape: [{ ramp: '100%', over: '1s' }] }, behavior } };
     const scenario = write('scenario.yaml', JSON.stringify({ name: 'clips', targets: { server: 'http://127.0.0.1:1' }, groups }));
     const { stdout, stderr } = spawnSync(process.execPath, [await builtProgram(), 'validate', scenario], { cwd: folder, encoding: 'utf8' });
     expect(stdout + stderr).toBe('scenario.yaml: valid\n');
