@@ -23,8 +23,8 @@ export const h323VideoSchema = z.strictObject({
 const videoSchema = z.union([
   z.literal(false).describe('None.'),
   z.literal('video-150k').describe('H.264, 15 frames/s, 150 kbit/s on the wire.'),
-  h323VideoSchema,
   fileVideoSchemaOf(['H264']),
+  h323VideoSchema,
 ]);
 
 const mediaSchema = z.strictObject({

@@ -54,20 +54,30 @@ export const videoKeys = {
   pcap: z.string().optional(),
 };
 
-/** A file has its own rates. `codecs` lists those that the protocol supports. */
+/** The schema lets the key through, so that `resolveStream` can explain it instead of reporting an unknown key. */
+const notForFiles = z.unknown().optional().describe('Does not apply to a file.');
+
+/** `codecs` lists those that the protocol supports. In a union, this comes first, because a tie reports the first member's errors. */
 export const fileVideoSchemaOf = (codecs: readonly [ClipVideoCodec, ...ClipVideoCodec[]]) =>
   z.strictObject({
     file: videoFileSchema,
     codec: z.enum(codecs).optional().describe("The codec of the built-in clip, or the one that the file must have. Default: the file's."),
-    height: z.literal([180, 360, 720]).optional().describe('The size of the built-in clip. Default: 360.'),
+    height: z
+      .int()
+      .refine((height) => [180, 360, 720].includes(height), 'must be 180, 360 or 720')
+      .optional()
+      .describe('The size of the built-in clip: 180, 360 (the default) or 720.'),
     framesPerSecond: videoKeys.framesPerSecond.unwrap().optional().describe('The rate of an Annex B stream that does not state its own.'),
+    bitrate: notForFiles,
+    keyframeEvery: notForFiles,
+    pcap: notForFiles,
   });
 
 export const videoSchema = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
-  z.strictObject({ codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8'), ...videoKeys }),
   fileVideoSchemaOf(CLIP_VIDEO_CODECS),
+  z.strictObject({ codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8'), ...videoKeys }),
 ]);
 
 export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>;

@@ -88,15 +88,29 @@ export function resolveStream<Options extends StreamOptions | undefined>(
   const { file, codec } = stream;
   const isAudio = 'packetTime' in stream;
   if (isAudio && codec !== 'opus') return ok(configured);
-  if (!isAudio && stream.height !== undefined && file !== BUILTIN_CLIP) {
-    const hint = 'remove height; a file is sent at its own size';
-    return fail({ code: 'QUILT_MEDIA_FILE', message: 'height applies only to the built-in clip', key: `${key}.height`, hint });
-  }
+  const conflicts = conflictsWithFile(stream, key);
+  if (conflicts.length > 0) return fail(...conflicts);
   const request: ClipRequest = isAudio
     ? { file, codecs: ['opus'] }
     : { ...stream, codecs: stream.codec === undefined ? videoCodecs : [stream.codec] };
   const clip = resolveClip(request, environment, `${key}.file`);
   return clip.ok ? ok({ ...stream, clip: clip.value } as unknown as Options) : clip;
+}
+
+function conflictsWithFile(stream: AudioOptions | FileVideoOptions, key: string): Problem[] {
+  const { file, bitrate, pcap } = stream;
+  const others =
+    'packetTime' in stream
+      ? { accept: stream.accept?.find((codec) => codec !== 'opus') }
+      : { keyframeEvery: stream.keyframeEvery, height: file === BUILTIN_CLIP ? undefined : stream.height };
+  return Object.entries({ bitrate, pcap, ...others })
+    .filter(([, value]) => value !== undefined)
+    .map(([name]) => ({
+      code: 'QUILT_MEDIA_FILE',
+      message: `${name} does not apply to ${file}, which is sent as it was encoded`,
+      key: `${key}.${name}`,
+      hint: `remove ${name}`,
+    }));
 }
 
 /** Returns the codecs in order of preference, without duplicates. */
@@ -254,9 +268,8 @@ export function streamWarnings(configured: StreamOptions | undefined, key: strin
  */
 export function checkStream(stream: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
   if (stream === false) return [];
-  const { clip, options: configured } = sourceOf(stream);
-  if (clip !== undefined) return clip.codec === 'opus' ? opusClipProblems(stream as AudioOptions, key) : [];
-  if (typeof configured === 'string') return [];
+  const configured = sourceOf(stream).options;
+  if (typeof configured !== 'object') return [];
   const problems: Problem[] = [];
   const addProblem = (name: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_MEDIA_FILE', message, key: `${key}.${name}`, hint });
@@ -292,14 +305,6 @@ export function checkStream(stream: StreamOptions, key: string, files: MediaFile
     }
   }
   return problems;
-}
-
-function opusClipProblems({ accept = [], pcap, bitrate }: AudioOptions, key: string): Problem[] {
-  const code = 'QUILT_MEDIA_FILE';
-  const conflicts = Object.entries({ accept: accept.find((codec) => codec !== 'opus'), pcap, bitrate });
-  return conflicts.flatMap(([name, value]) =>
-    value === undefined ? [] : { code, message: `${name} does not apply to an Opus file`, key: `${key}.${name}`, hint: `remove ${name}` },
-  );
 }
 
 export interface MediaFileAccess {
