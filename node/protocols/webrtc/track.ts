@@ -75,8 +75,6 @@ export class RemoteTrack implements VideoPlaybackListener {
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
   #format: ReturnType<typeof formatOf>;
-  /** The picture's shorter side relative to its height, which is below 1 for portrait video. */
-  #shortSideRatio = 1;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -173,7 +171,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   #readKeyHeight(bytes: Uint8Array, from: number, to: number): number {
     const height = this.#format?.keyHeight(bytes, from, to, keySize) ?? NOT_KEY_FRAME;
-    if (height > BLANK_HEIGHT_MAX) this.#shortSideRatio = Math.min(1, keySize.width / height);
+    if (height > BLANK_HEIGHT_MAX && this.playback !== null) this.playback.shortSideRatio = Math.min(1, keySize.width / height);
     return height;
   }
 
@@ -361,7 +359,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     this.#series.frameRate.record(framesPerSecond);
     if (this.playback?.height) this.#series.frameHeight.record(this.playback.height);
     return videoScore({
-      height: stats.meanHeight * this.#shortSideRatio,
+      height: stats.meanHeight,
       framesPerSecond,
       rateBps,
       frozenRatio: stats.frozenMs / stats.spanMs,

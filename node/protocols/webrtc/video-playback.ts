@@ -24,6 +24,7 @@ export interface VideoPlaybackListener {
 export interface PlaybackStats {
   readonly spanMs: number;
   readonly frames: number;
+  /** For portrait video, the mean width. */
   readonly meanHeight: number;
   readonly frozenMs: number;
 }
@@ -31,6 +32,8 @@ export interface PlaybackStats {
 export class VideoPlayback {
   /** Height from the last keyframe that specified one. */
   height = 0;
+  /** The picture's shorter side relative to its height, which is below 1 for portrait video. */
+  shortSideRatio = 1;
   needsKeyFrame = true;
   readonly #listener: VideoPlaybackListener;
   readonly #buffered = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
@@ -114,7 +117,7 @@ export class VideoPlayback {
       const stepMs = ((this.#timestamp - this.#shownTimestamp) | 0) / TICKS_PER_MS;
       if (stepMs === 0) return;
       this.#frames++;
-      this.#heightSum += this.height;
+      this.#heightSum += this.height * this.shortSideRatio;
       if (Number.isNaN(this.#frameIntervalMs)) this.#frameIntervalMs = Math.min(Math.abs(stepMs), ONGOING_FREEZE_MS_MIN);
       if (this.#maybeFreeze(atMs, 0)) this.#listener.freeze(atMs - this.#shownMs);
       // One long interval barely changes the expected interval, but a lower frame rate does within a few frames.
