@@ -16,6 +16,7 @@ const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const LIBRARY_ENTRIES = {
   index: 'node/library/index.ts',
   compliance: 'node/library/compliance.ts',
+  mediasoup: 'node/api/mediasoup.ts',
   plugin: 'node/api/plugin.ts',
   script: 'node/endpoints/script/public.ts',
 } as const;

@@ -87,6 +87,8 @@ export interface EndpointType<Options = unknown> {
   readonly names?: readonly string[];
   /** The client faults that the endpoints support. Default: none. */
   readonly clientFaults?: readonly ClientFaultKind[];
+  /** Returns the key of an option that only a client can have, because it needs a script or a plug-in. */
+  clientOnlyKey?(options: Options): string | undefined;
   /** True if its endpoints call `context.iterations.next`. Otherwise a session is one iteration. */
   readonly iterates?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */

@@ -42,6 +42,7 @@ const CONTRACTS: Readonly<Record<keyof PluginExports, z.ZodType>> = {
         'requests.failed must name a rate among them',
       ),
     clientFaults: z.array(z.literal('cut')).optional(),
+    clients: method.optional(),
     targets: method,
     costMillicores: method,
     prepare: method,

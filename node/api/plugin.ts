@@ -5,6 +5,9 @@
 import { z } from 'zod';
 import { networkCause as causeOfError } from '../base/network-cause.ts';
 import { durationSchema } from '../plan/option-schemas.ts';
+import type { OrtcCall } from './ortc.ts';
+
+export type * from './ortc.ts';
 
 /** The version of these contracts. Additions keep it, and any change that could break a plug-in increments it. */
 export const API_VERSION = 1;
@@ -118,6 +121,13 @@ export interface Expectation {
   close(): void;
 }
 
+/** A WebRTC call whose signaling the plug-in does. Its errors and its media are counted as in the type `webrtc`. */
+export interface WebrtcSession extends OrtcCall {
+  /** Resolves when the call has ended, to the cause if it failed and otherwise to null. */
+  readonly ended: Promise<string | null>;
+  hangUp(): Promise<void>;
+}
+
 export interface EndpointContext {
   /** Unique in the group, across all nodes. */
   readonly endpointIndex: number;
@@ -138,6 +148,8 @@ export interface EndpointContext {
   /** Counts an error of the target. `cause` is a short identifier from a small set, and `example` is a message. */
   fail(cause: string, example: string): void;
   reportGeneratorError(cause: string, example: string): void;
+  /** Starts a call of one of the type's `clients`. It ends with the endpoint at the latest. */
+  webrtc(client: string): WebrtcSession;
 }
 
 /** One session of a virtual user. */
@@ -163,6 +175,8 @@ export interface EndpointPlugin<Options = unknown> extends Versioned {
   /** The first trend is the group's primary latency. */
   readonly metrics: readonly MetricDeclaration[];
   readonly clientFaults?: readonly 'cut'[];
+  /** Returns the calls that an endpoint can start, by name: behaviors of the type `webrtc` with the signaling `ortc`. */
+  clients?(options: Options): Readonly<Record<string, { readonly type: 'webrtc'; readonly [key: string]: unknown }>>;
   /** Returns the URLs or host:port pairs that receive load. */
   targets(options: Options): readonly string[];
   /** Returns the CPU use of one active endpoint, in thousandths of a core. */

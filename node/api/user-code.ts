@@ -58,7 +58,7 @@ export interface DerivedFiles {
 export const derivedPath = (name: string): string => posix.join(posix.dirname(name), `.quilt-derived-${posix.basename(name)}`);
 
 /** The modules that compiled code takes from the running program, by their public names. */
-export type ProvidedModules = Readonly<Partial<Record<'quilt-swarm/script' | 'quilt-swarm/plugin', object>>>;
+export type ProvidedModules = Readonly<Partial<Record<'quilt-swarm/script' | 'quilt-swarm/plugin' | 'quilt-swarm/mediasoup', object>>>;
 
 /** The key of the global through which compiled code finds the provided modules. */
 export const PROVIDED_MODULES_KEY = 'quilt-swarm.modules';

@@ -78,6 +78,8 @@ export interface PluginBehavior {
   readonly targets: readonly string[];
   readonly costMillicores: number;
   readonly clientFaults: readonly ClientFaultKind[];
+  /** As under `clients:` of a script. */
+  readonly clients?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 }
 
 /** Returns the built-in type that runs a group. */

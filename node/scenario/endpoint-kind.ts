@@ -42,6 +42,9 @@ export interface EndpointKind {
   uplinkBps?(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   connections?(options: any): HeldConnections;
+  /** Returns the key of an option that only a client can have, because it needs a script or a plug-in. */
+  // biome-ignore lint/suspicious/noExplicitAny: each type has its own options
+  clientOnlyKey?(options: any): string | undefined;
   /** By name, the `type` and the unchecked behavior of each client (protocols/clients/types.ts), as under `clients:`. */
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   clients?(options: any): Readonly<Record<string, Readonly<Record<string, unknown>>>> | undefined;

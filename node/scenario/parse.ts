@@ -284,6 +284,15 @@ function behaviorOfGroup(
   // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
   const behavior = behaviorOf(state, kind, raw[key], [...path, key], context);
+  const clientOnly = behavior && kind.clientOnlyKey?.(behavior.options);
+  if (clientOnly) {
+    const hint = 'declare this behavior under the clients of a script or a plug-in';
+    addProblems(
+      [{ code: 'QUILT_CLIENT_ONLY', key: clientOnly, message: `${clientOnly} needs code that drives it`, hint }],
+      [...path, key],
+      state.findings,
+    );
+  }
   const declared = Object.entries((behavior && kind.clients?.(behavior.options)) ?? {});
   if (behavior === null || declared.length === 0) return behavior;
   const clients = declared.flatMap(([name, { type, ...options }]) => {

@@ -22,7 +22,10 @@ const SUPPORT: Readonly<Record<ModuleKind, () => Promise<KindSupport>>> = {
     const { endpointType } = await import('../../endpoints/script/index.ts');
     const { describeScript } = await import('../../endpoints/script/description.ts');
     const declared = (await import('../../endpoints/script/metrics.ts')).collectDeclarations();
-    const provided = { 'quilt-swarm/script': await import('../../endpoints/script/public.ts') };
+    const provided = {
+      'quilt-swarm/script': await import('../../endpoints/script/public.ts'),
+      'quilt-swarm/mediasoup': await import('../../api/mediasoup.ts'),
+    };
     return { provided, describe: (module) => describeScript(module, declared, endpointType.metrics) };
   },
   plugin: async () => (await import('./describe-plugin.ts')).pluginSupport(),

@@ -2,6 +2,7 @@
 // runs in the compiler's child process (compiler-main.ts), which reports an exception with its position.
 
 import { z } from 'zod';
+import * as mediasoup from '../../api/mediasoup.ts';
 import * as pluginApi from '../../api/plugin.ts';
 import { contractViolations, pluginOf, pluginProblem } from '../../api/plugin-exports.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -13,6 +14,8 @@ import type { PluginAnswers, PluginQuestion } from '../../scenario/validate/plug
 import { checkInput, type ValidationContext } from '../../scenario/validate/schema.ts';
 import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+
+const clientsSchema = z.record(z.string().regex(/^[a-z][\w-]{0,62}$/i), z.looseObject({ type: z.literal('webrtc') }));
 
 type Module = Record<string, unknown>;
 
@@ -40,12 +43,14 @@ export async function pluginSupport() {
     const { input, output } = options.value;
     const targets = plugin.value.targets(output);
     const costMillicores = plugin.value.costMillicores(output);
+    const clients = plugin.value.clients?.(output);
     const violations = [
+      ...contractViolations(clientsSchema.optional(), clients, 'endpointType.clients()'),
       ...contractViolations(z.array(z.string().min(1)), targets, 'endpointType.targets()'),
       ...contractViolations(z.number().positive(), costMillicores, 'endpointType.costMillicores()'),
     ];
     if (violations.length > 0) return fail(...violations.map((message) => pluginProblem(message)));
-    return ok({ input, metrics, targets, costMillicores, clientFaults });
+    return ok({ input, metrics, targets, costMillicores, clientFaults, ...(clients && { clients }) });
   }
 
   function describeFault(module: Module, raw: unknown): Result<PluginAnswers['faultType']> {
@@ -60,7 +65,7 @@ export async function pluginSupport() {
   }
 
   return {
-    provided: { 'quilt-swarm/plugin': pluginApi },
+    provided: { 'quilt-swarm/plugin': pluginApi, 'quilt-swarm/mediasoup': mediasoup },
     describe(module: Module, question: unknown) {
       if (question === undefined) return null;
       const { key, options } = question as PluginQuestion;

@@ -2,6 +2,7 @@
 // validates what the script declares, loads it in a worker, and connects the components. public.ts is the script's API.
 
 import type { EndpointContext, EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
+import * as mediasoup from '../../api/mediasoup.ts';
 import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user-code.ts';
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
@@ -35,7 +36,10 @@ function loadScript({ scenarioFolder, recorder }: GroupContext<ScriptOptions>, c
   const loading = lastLoad.then(async () => {
     const declared = collectDeclarations();
     try {
-      const module = await importCompiled(scenarioFolder, compiled, { 'quilt-swarm/script': publicModule });
+      const module = await importCompiled(scenarioFolder, compiled, {
+        'quilt-swarm/script': publicModule,
+        'quilt-swarm/mediasoup': mediasoup,
+      });
       for (const metric of declared) bindMetric(metric, recorder);
       return module as ScriptModule;
     } catch (error) {

@@ -55,7 +55,10 @@ function capabilityProblems(options: WebrtcOptions): Problem[] {
     addProblem('subscribe', `${title} has ${publishersMax === 0 ? 'no publishers' : `only ${publishersMax}`} to subscribe to`);
   if (subscription.layer !== undefined && !capabilities.hasLayers)
     addProblem('subscribe.layer', `${title} does not support layer selection`);
-  if (data !== undefined && !capabilities.hasData) addProblem('data', `${title} does not support data channels`);
+  if (options.ortc !== undefined) {
+    if (options.reconnect !== undefined) addProblem('reconnect', 'ortc cannot reconnect by itself', 'start a new call in the script');
+    if (data !== undefined) addProblem('data', 'with ortc, the script opens the data channels', 'use ortc: { dataChannels: true }');
+  } else if (data !== undefined && !capabilities.hasData) addProblem('data', `${title} does not support data channels`);
   if (ice.restartEvery !== undefined && !capabilities.hasRestart) addProblem('ice.restartEvery', `${title} cannot restart ICE`);
   if (ice.trickle && !capabilities.hasTrickle) addProblem('ice.trickle', `${title} does not support trickle ICE`);
   if (ice.relayOnly && !capabilities.advertisesRelays && ice.servers.every(({ url }) => url.startsWith('stun:')))

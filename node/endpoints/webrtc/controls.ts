@@ -5,22 +5,25 @@ import { callStatsOf } from '../../protocols/clients/call-stats.ts';
 import type { CallStats, DataControls, WebrtcControls } from '../../protocols/clients/types.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
 import type { DataListener } from './data-messages.ts';
+import type { OrtcSession } from './ortc/call.ts';
 
 type Send = (text: string) => boolean;
 
 export class VisitControls implements WebrtcControls, DataListener {
   readonly data: DataControls | null;
+  readonly ortc: OrtcSession | null;
   /** The connections of the current visit, or of the latest one until the next has any. */
   #peers: Peer[] = [];
   #hasVisitEnded = false;
-  #sender: Peer | null = null;
+  #sender: Pick<Peer, 'setTalking'> | null = null;
   #channel = Promise.withResolvers<Send>();
   #isChannelOpen = false;
   #isMuted = false;
   #isTalking = true;
   #mos: number | null = null;
 
-  constructor(hasData: boolean) {
+  constructor(hasData: boolean, ortc: OrtcSession | null = null) {
+    this.ortc = ortc;
     this.data = hasData ? { send: async (text) => (await this.#channel.promise)(text), onMessage: null } : null;
   }
 
@@ -44,7 +47,7 @@ export class VisitControls implements WebrtcControls, DataListener {
   }
 
   /** Takes the sending connection. Speaker turns use the result, so that a turn does not end a mute. */
-  microphoneOf(peer: Peer): Pick<Peer, 'setTalking'> {
+  microphoneOf(peer: Pick<Peer, 'setTalking'>): Pick<Peer, 'setTalking'> {
     const setTalking = (isTalking: boolean): void => {
       this.#isTalking = isTalking;
       this.setMuted(this.#isMuted);
@@ -67,13 +70,15 @@ export class VisitControls implements WebrtcControls, DataListener {
     this.data?.onMessage?.(text);
   }
 
-  visitEnded(): void {
+  visitEnded(hasFailed = false): void {
+    this.ortc?.end(hasFailed);
     this.#hasVisitEnded = true;
     if (this.#isChannelOpen) this.#channel = Promise.withResolvers();
     this.#isChannelOpen = false;
   }
 
   close(): void {
+    this.ortc?.end(false);
     this.#channel.resolve(() => false);
   }
 }

@@ -16,8 +16,8 @@ import { createHttpTransport } from '../../protocols/http/transport/transport.ts
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
-import { openPeers } from '../../protocols/webrtc/peers.ts';
-import type { PairQuality, Peers, PublishProfile } from '../../protocols/webrtc/types.ts';
+import { openPeers, type Peers } from '../../protocols/webrtc/peers.ts';
+import type { PairQuality, PublishProfile } from '../../protocols/webrtc/types.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { loadPublishProfile } from './publish-files.ts';

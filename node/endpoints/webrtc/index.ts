@@ -14,9 +14,11 @@ import { VisitControls } from './controls.ts';
 import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics, withTransportTag } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
+import { OrtcSession } from './ortc/call.ts';
 import { WebrtcParticipant } from './participant.ts';
 import { publishedFileWarnings, resolvePublishedFiles } from './publish-files.ts';
 import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
+import type { OrtcOptions } from './signalling/ortc.ts';
 import { webrtcTargetsOf } from './targets.ts';
 import { transportSharesOf, transportTagValues } from './transports.ts';
 
@@ -33,7 +35,8 @@ const FEEDBACK_BPS = 10_000;
 function costMillicores(options: WebrtcOptions): number {
   const { sends, subscription, capabilities } = webrtcBehaviorOf(options);
   const messagesPerS = (options.data?.rate ?? 0) * (1 + subscription.publishers);
-  const sent = (packetsSentPerS(sends) + messagesPerS) * (options.data === undefined ? 1 : CHANNELS_FACTOR);
+  const sendsWithChannels = options.data !== undefined || (options.ortc !== undefined && capabilities.needsChannels);
+  const sent = (packetsSentPerS(sends) + messagesPerS) * (sendsWithChannels ? CHANNELS_FACTOR : 1);
   const received =
     packetsReceivedPerS(sends, subscription) * (options.data !== undefined || capabilities.needsChannels ? CHANNELS_FACTOR : 1);
   const factor = transportSharesOf(options.ice.transport).reduce(
@@ -51,8 +54,11 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFact
   const group = await prepareWebrtcGroup(context, pairs.add);
   return {
     create: (endpoint) => new WebrtcParticipant(group, endpoint),
-    createClient: (endpoint, { cookies }) =>
-      new WebrtcParticipant(group, endpoint, cookies, new VisitControls(context.options.data !== undefined)),
+    createClient(endpoint, { cookies }) {
+      const { data, ortc } = context.options;
+      const session = ortc === undefined ? null : new OrtcSession(ortc as OrtcOptions, group.sends);
+      return new WebrtcParticipant(group, endpoint, cookies, new VisitControls(data !== undefined, session));
+    },
     flush: () => group.peers.flush(),
     takeSeries: pairs.takeSeries,
     close() {
@@ -77,6 +83,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   once,
   resolve: resolvePublishedFiles,
   check: checkWebrtcOptions,
+  clientOnlyKey: ({ ortc }) => (ortc === undefined ? undefined : 'ortc'),
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
   metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics],

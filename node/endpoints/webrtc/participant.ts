@@ -78,7 +78,7 @@ export class WebrtcParticipant implements Endpoint {
         controls: this.controls,
       });
       const { hadJoined, failure } = await this.#visit.run();
-      this.controls?.visitEnded();
+      this.controls?.visitEnded(failure !== null);
       if (failure !== null) expectations.orphanAll();
       context.session?.(failure === null ? 'over' : 'lost');
       isDisconnected = failure !== null || (isDisconnected && !hadJoined);

@@ -10,6 +10,7 @@ import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
+import type { PublisherSet } from '../../protocols/webrtc/publisher-set.ts';
 import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { DataEnvelope } from './data-messages.ts';
 import type { Subscription } from './publish-subscribe.ts';
@@ -89,6 +90,9 @@ export interface OpenPeerOptions {
   /** Data channels that the protocol defines. Messages use the first. */
   readonly channels?: readonly string[] | null;
   readonly envelope?: DataEnvelope;
+  /** For a connection without descriptions. The first that connects joins a participant that publishes. */
+  readonly publishers?: PublisherSet;
+  readonly onConnected?: () => void;
 }
 
 /** The view of a visit that its signaling session gets. */
@@ -101,6 +105,8 @@ export interface SignalingHost {
   /** Null if the participant talks continuously. */
   readonly turns: SpeakerTurns | null;
   openPeer(options: OpenPeerOptions): Peer;
+  /** Leaves the signaling to the script or plug-in that controls the participant. */
+  handOver(): void;
   /** Notes that the server has promised media. A visit that then receives none fails. */
   expectMedia(): void;
   /** Notes that the server offers a data channel only once there is something to receive, and returns the function to call then. */

@@ -3,6 +3,7 @@
 // first failure ends it, and the participant decides whether to reconnect.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
+import { assert } from '../../base/assert.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
@@ -15,7 +16,7 @@ import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
-import type { Peer, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { Peer, PeerInit, RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
@@ -123,6 +124,26 @@ export class Visit implements SignalingHost {
     this.#end(CONNECTION_CUT);
   }
 
+  handOver(): void {
+    const { context, expectations, controls } = this.#init;
+    const { clock, series, timeoutMs } = this.#group;
+    assert(controls?.ortc != null, 'only a client has the signaling ortc');
+    const microphone = controls.microphoneOf(controls.ortc);
+    this.turns?.begin(microphone);
+    controls.ortc.begin({
+      name: this.name,
+      client: this.client,
+      context,
+      clock,
+      series,
+      expectations,
+      timeoutMs,
+      openPeer: (options) => this.openPeer(options),
+      expectMedia: () => this.expectMedia(),
+      isActive: () => this.#state === 'active',
+    });
+  }
+
   expectMedia(): void {
     this.#mediaExpectedSinceMs = Math.min(this.#mediaExpectedSinceMs, this.#group.clock.nowMs());
   }
@@ -168,7 +189,7 @@ export class Visit implements SignalingHost {
     // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
     const { channels = options.data === undefined ? null : [options.data.label] } = peerOptions;
     const isRelayOnly = options.ice.relayOnly || (peerOptions.isRelayForced === true && this.#transport === undefined);
-    const peer = peers.open({
+    const init: PeerInit = {
       name: this.name,
       rng: this.rng,
       impairedLink: this.#init.context.impairedLink,
@@ -189,6 +210,8 @@ export class Visit implements SignalingHost {
       ...(onCandidate && { onCandidate }),
       onConnected: (transport) => {
         if (!this.#hasJoined) this.#transportTag = transport;
+        peerOptions.onConnected?.();
+        if (peerOptions.publishers !== undefined) this.#onMilestone('connection');
         if (!isSending) return;
         const microphone = this.#init.controls?.microphoneOf(peer) ?? peer;
         this.turns?.begin(microphone);
@@ -217,7 +240,8 @@ export class Visit implements SignalingHost {
         // Servers close the connection of a participant that is leaving.
         if (this.#state === 'active') this.#fail({ side, cause, example: detail });
       },
-    });
+    };
+    const peer = peers.open(init, peerOptions.publishers);
     this.#peers.push(peer);
     this.#init.controls?.peerOpened(peer);
     series.connections.add(1);

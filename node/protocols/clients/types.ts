@@ -3,6 +3,7 @@
 // type imports the other.
 
 import type { Endpoint, EndpointContext, EndpointFactory, GroupContext } from '../../api/endpoint.ts';
+import type { OrtcCall } from '../../api/ortc.ts';
 import type { CookieJar } from '../http/cookies.ts';
 
 /** What a call has received so far, in audio and video together. A value that has not been measured yet is null. */
@@ -45,6 +46,20 @@ export interface PhoneControls extends CallControls {
 export interface WebrtcControls extends CallControls {
   /** Null if the behavior has no `data`. */
   readonly data: DataControls | null;
+  /** Null unless the signaling is `ortc`. */
+  readonly ortc: OrtcControls | null;
+}
+
+/** Runs an operation that resolves to false if the session ends first, and then rejects as the user's type requires. */
+export type ClientGuard = <Result>(operation: () => Promise<Result | false>) => Promise<Result>;
+
+export interface OrtcControls {
+  callFor(guard: ClientGuard): OrtcCall;
+}
+
+export function ortcOf({ ortc }: WebrtcControls, client: string): OrtcControls {
+  if (ortc === null) throw new TypeError(`client ${client} does its own signaling: replace that with ortc: { server: ... }`);
+  return ortc;
 }
 
 export interface DataControls {

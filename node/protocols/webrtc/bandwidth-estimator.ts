@@ -14,7 +14,7 @@ const NONE = Number.POSITIVE_INFINITY;
 
 export class GccEstimator {
   rateBps: number;
-  readonly #rateBpsMax: number;
+  #rateBpsMax: number;
   // Times are on the receiver's clock.
   #spanStartMs = Number.NaN;
   #spanBytes = 0;
@@ -30,6 +30,12 @@ export class GccEstimator {
 
   constructor(rateBpsMax: number) {
     this.rateBps = rateBpsMax;
+    this.#rateBpsMax = rateBpsMax;
+  }
+
+  /** A sender has added or removed media. Added media starts at its full rate, as it does on a new connection. */
+  setMax(rateBpsMax: number): void {
+    this.rateBps = Math.min(rateBpsMax, this.rateBps + Math.max(0, rateBpsMax - this.#rateBpsMax));
     this.#rateBpsMax = rateBpsMax;
   }
 

@@ -10,6 +10,7 @@ import type { SendStamps } from '../media/send-stamp.ts';
 import { NACK_DELAY_MS } from './nack-tracker.ts';
 import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
+import type { PublisherSet, SendingSide } from './publisher-set.ts';
 import { RtcpSender } from './rtcp-sender.ts';
 import { alignToGrid, type ScheduledPeer } from './scheduler.ts';
 import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
@@ -27,13 +28,14 @@ const DEFAULT_ROUND_TRIP_MS = 100;
 
 export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscriberInit, 'publishers' | 'onPair'> {
   readonly clock: Clock;
+  readonly sent?: PublisherSet | undefined;
 }
 
 export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
   readonly stamps: SendStamps | undefined;
   readonly #init: MediaSessionInit;
-  readonly #publisher: MediaPublisher;
+  readonly #publisher: SendingSide;
   readonly #rtcp: RtcpSender;
   readonly #rtcpSession = new RtcpSession();
   readonly #id: number;
@@ -54,16 +56,17 @@ export class MediaSession implements ScheduledPeer {
     this.#init = init;
     this.stamps = peer.stamps;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
-    this.#publisher = new MediaPublisher(init, nowMs);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
     this.#id = init.schedule.join(this);
     this.#tickDueMs = alignToGrid(nowMs + TICK_MS);
     this.#dropsBaseline = link.drops();
+    const wake = (): void => this.#scheduleBy(alignToGrid(init.clock.nowMs()));
+    this.#publisher = init.sent?.start(init, init.clock.nowMs, wake) ?? new MediaPublisher(init, nowMs);
   }
 
   setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
     this.#rtcp.isReduced = hasReducedRtcp;
-    this.#publisher.setSending(sending, this.#init.clock.nowMs());
+    if (this.#publisher instanceof MediaPublisher) this.#publisher.setSending(sending, this.#init.clock.nowMs());
     this.subscriber.setLines(receiving, sinceMs);
     this.#scheduleBy(sinceMs);
   }

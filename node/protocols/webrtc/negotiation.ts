@@ -6,19 +6,12 @@ import { type ExtensionIds, NO_EXTENSIONS } from '../media/codec/rtp-extensions.
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { RtcCodec, RtcSection, RtcSource } from '../media/sdp/sdp-webrtc.ts';
-import type { PublishProfile, RtcMediaKind } from './types.ts';
+import type { LocalParty, PublishProfile, ReceiveParameters, RtcMediaKind } from './types.ts';
+
+export type { LocalParty, ReceiveParameters };
 
 export const RTC_MEDIA_KINDS = ['audio', 'video'] as const;
 export const RIDS: readonly string[] = ['q', 'h', 'f'];
-
-export interface LocalParty {
-  /** Must be a valid SDP token. */
-  readonly name: string;
-  readonly sends: PublishProfile;
-  /** The first of its SSRCs. */
-  readonly ssrc: number;
-  readonly hasChannels: boolean;
-}
 
 /** Audio uses the party's first SSRC, and each video layer the next two. */
 export const videoSource = ({ ssrc }: LocalParty, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
@@ -136,6 +129,12 @@ const EMPTY_SECTION: RtcSection = {
   rateBpsMax: null,
 };
 
+/** Returns the formats that a profile can send, or with null those that can be received. */
+export const localFormats = (kind: RtcMediaKind, sends: PublishProfile | null): Pick<RtcSection, 'codecs' | 'extensions'> => ({
+  codecs: sends === null ? CODECS[kind] : offeredCodecs(sends, kind),
+  extensions: kind === 'audio' ? AUDIO_IDS : VIDEO_IDS,
+});
+
 export function offerSections(party: LocalParty, receives: Readonly<Record<RtcMediaKind, number>>): RtcSection[] {
   const sections: RtcSection[] = [];
   for (const kind of RTC_MEDIA_KINDS) {
@@ -195,11 +194,6 @@ export interface SendParameters {
   /** RIDs by layer, null for one that the peer declined or paused. Empty without simulcast. */
   readonly rids: readonly (string | null)[];
   readonly rateBpsMax: number | null;
-}
-
-/** The negotiated parameters for receiving on one m-line. */
-export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
-  readonly kind: RtcMediaKind;
 }
 
 export interface NegotiatedMedia {

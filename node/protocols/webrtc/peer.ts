@@ -7,14 +7,31 @@ import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import type { IceTransport } from './link/candidate.ts';
-import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
+import type {
+  DataChannel,
+  LinkFailure,
+  LinkListener,
+  LinkParameters,
+  NegotiatedChannel,
+  NegotiatedChannelInit,
+  WebrtcLink,
+  WebrtcLinks,
+} from './link/types.ts';
 import { MediaSession } from './media-session.ts';
-import { answerSections, type LocalParty, type NegotiatedMedia, negotiateMedia, offerSections } from './negotiation.ts';
+import {
+  answerSections,
+  type LocalParty,
+  type NegotiatedMedia,
+  negotiateMedia,
+  offerSections,
+  type ReceiveParameters,
+} from './negotiation.ts';
 import type { PublishPreferences } from './publisher.ts';
+import type { PublisherSet } from './publisher-set.ts';
 import { refusalsOf } from './refusals.ts';
 import type { PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
-import type { PairQuality, Peer, PeerInit } from './types.ts';
+import type { PairQuality, Peer, PeerInit, PeerTransport } from './types.ts';
 
 const EARLY_CANDIDATES_MAX = 100;
 const REFUSALS_MAX = 4;
@@ -31,12 +48,15 @@ export interface PeerComponents {
   readonly trace?: Trace | undefined;
 }
 
+const NOTHING_NEGOTIATED: NegotiatedMedia = { sending: { audio: null, video: null }, receiving: [] };
+
 const stateEvent = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
 
 export class PeerConnection implements Peer, LinkListener {
+  readonly party: LocalParty;
   readonly #init: PeerInit;
   readonly #components: PeerComponents;
-  readonly #party: LocalParty;
+  readonly #sent: PublisherSet | undefined;
   readonly #preferences: PublishPreferences = { isTalking: true, unwantedLayers: 0 };
   readonly #publishers = new Map<string, string | null>();
   /** The transport that the connection's series are tagged with: the required one, or else that of its first path. */
@@ -61,24 +81,61 @@ export class PeerConnection implements Peer, LinkListener {
   #finalTotals = NOTHING_RECEIVED;
   #isClosed = false;
 
-  constructor(init: PeerInit, components: PeerComponents) {
+  constructor(init: PeerInit, components: PeerComponents, sent?: PublisherSet) {
+    this.#sent = sent;
     this.#init = init;
     this.#components = components;
     this.#transport = init.transport;
     const name = init.name.replace(/[^\w-]/g, '-').slice(-58);
-    this.#party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
+    this.party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
   }
 
   offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
     return this.#enqueue(async () => {
-      if (restartsIce && this.#link !== null) {
-        this.#resetCandidates();
-        this.#link.restart();
-      }
-      const link = this.#link ?? (await this.#open(null));
-      this.#sections ??= offerSections(this.#party, this.#init.receives);
+      const link = await this.#offeringLink(restartsIce);
+      this.#sections ??= offerSections(this.party, this.#init.receives);
       return link && this.#describe({ ...link.local, setup: 'actpass' }, this.#sections);
     });
+  }
+
+  async #offeringLink(restartsIce: boolean): Promise<WebrtcLink | null> {
+    if (restartsIce && this.#link !== null) {
+      this.#resetCandidates();
+      this.#link.restart();
+    }
+    return this.#link ?? this.#open(null);
+  }
+
+  localTransport(restartsIce: boolean): Promise<PeerTransport | null> {
+    return this.#enqueue(async () => {
+      const link = await this.#offeringLink(restartsIce);
+      await this.#gathered();
+      if (link === null || this.#isClosed) return null;
+      return { parameters: link.local, candidates: this.#candidates.filter((line) => line !== null) };
+    });
+  }
+
+  async setRemoteTransport({ parameters, candidates }: PeerTransport): Promise<boolean> {
+    const link = await this.#enqueue(() => this.#offeringLink(false));
+    if (link === null || this.#isClosed) return false;
+    const { ufrag } = link.local;
+    this.#negotiated ??= NOTHING_NEGOTIATED;
+    this.#components.trace?.(stateEvent(`remote parameters applied, ICE candidates in them: ${candidates.length}`));
+    link.setRemote(parameters);
+    if (link.local.ufrag !== ufrag) this.#resetCandidates();
+    for (const line of [...candidates, null]) link.addCandidate(line);
+    this.#markSignaled();
+    return true;
+  }
+
+  setReceiving(receiving: readonly ReceiveParameters[]): void {
+    this.#negotiated = { ...NOTHING_NEGOTIATED, receiving };
+    this.#session?.setNegotiated(this.#negotiated, this.#hasReducedRtcp, this.#components.clock.nowMs());
+    for (const mid of this.#publishers.keys()) if (!receiving.some((line) => line.mid === mid)) this.#publishers.delete(mid);
+  }
+
+  createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null {
+    return this.#link?.createChannel?.(init) ?? null;
   }
 
   applyAnswer(sdp: string): void {
@@ -97,7 +154,7 @@ export class PeerConnection implements Peer, LinkListener {
       const link = this.#link ?? (await this.#open(offer.transport));
       if (link === null) return null;
       if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#resetCandidates();
-      const sections = answerSections(this.#party, offer.sections);
+      const sections = answerSections(this.party, offer.sections);
       // The DTLS roles never change, whichever side offers later.
       const localSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
       this.#sections = sections;
@@ -136,16 +193,18 @@ export class PeerConnection implements Peer, LinkListener {
     else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
-  totals(): ReceivedTotals {
+  totals(mid?: string): ReceivedTotals {
+    if (mid !== undefined) return this.#session?.subscriber.totalsOf(mid) ?? NOTHING_RECEIVED;
     return this.#session?.totals() ?? this.#finalTotals;
   }
 
-  close(): void {
+  close({ endsTracks } = { endsTracks: false }): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#components.trace?.(stateEvent('peer connection closed'));
     this.#finalTotals = this.totals();
     this.#session?.close(this.#components.clock.nowMs());
+    if (endsTracks) this.setReceiving([]);
     this.#link?.close();
     this.#session = null;
     this.#link = null;
@@ -157,7 +216,7 @@ export class PeerConnection implements Peer, LinkListener {
     return this.#components.seriesOf(this.#transport);
   }
 
-  #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
+  #enqueue<Result>(describe: () => Promise<Result | null>): Promise<Result | null> {
     const text = this.#descriptionQueue.then(() => (this.#isClosed ? null : describe()));
     // The result is dropped, because it would otherwise be retained for the lifetime of the connection.
     this.#descriptionQueue = text.then(() => {});
@@ -201,7 +260,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
-    const negotiated = negotiateMedia(this.#party, ours, theirs.sections);
+    const negotiated = negotiateMedia(this.party, ours, theirs.sections);
     if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;
     this.#negotiated = negotiated;
@@ -216,7 +275,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   /** Reports any planned media that will not flow, so that missing load is never silent. */
   #checkNegotiated(negotiated: NegotiatedMedia, theirs: readonly RtcSection[]): void {
-    const { sends } = this.#party;
+    const { sends } = this.party;
     const { sending, receiving } = negotiated;
     const refusals = refusalsOf(sends, negotiated, theirs);
     for (const { promised } of refusals) if (promised !== undefined) this.#init.expectations?.open(`${promised}-in`, 0);
@@ -232,10 +291,7 @@ export class PeerConnection implements Peer, LinkListener {
   async #describe(transport: LinkParameters, sections: readonly RtcSection[]): Promise<string | null> {
     const { clock } = this.#components;
     const isTrickling = this.#init.onCandidate !== undefined;
-    if (!isTrickling && !this.#isClosed && !this.#candidates.includes(null))
-      await new Promise<void>((resolve) => {
-        this.#onGathered = resolve;
-      });
+    if (!isTrickling) await this.#gathered();
     if (this.#isClosed) return null;
     const included = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
     if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
@@ -247,7 +303,14 @@ export class PeerConnection implements Peer, LinkListener {
       hasAllCandidates: included.includes(null),
       hasReducedRtcp: this.#hasReducedRtcp,
     };
-    return writeRtcDescription(description, this.#party.ssrc, ++this.#version);
+    return writeRtcDescription(description, this.party.ssrc, ++this.#version);
+  }
+
+  async #gathered(): Promise<void> {
+    if (this.#isClosed || this.#candidates.includes(null)) return;
+    await new Promise<void>((resolve) => {
+      this.#onGathered = resolve;
+    });
   }
 
   #trickle(): void {
@@ -298,9 +361,10 @@ export class PeerConnection implements Peer, LinkListener {
     series.joinMs.record(Math.max(0, atMs - peer.dueMs));
     this.#session = new MediaSession(
       {
-        party: this.#party,
+        party: this.party,
         preferences: this.#preferences,
         publishers: this.#publishers,
+        sent: this.#sent,
         rng: peer.rng,
         out: links.out,
         peer,

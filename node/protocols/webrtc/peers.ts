@@ -7,9 +7,21 @@ import type { Clock } from '../../base/clock.ts';
 import { createUdpNetwork } from '../media/udp/network.ts';
 import { createLinks } from './link/links.ts';
 import { type PeerComponents, PeerConnection } from './peer.ts';
+import type { PublisherSet } from './publisher-set.ts';
 import { PeerScheduler } from './scheduler.ts';
 import { createPeerSeries, seriesByTransport } from './series.ts';
-import type { PairQuality, Peer, Peers } from './types.ts';
+import type { PairQuality, Peer, PeerInit } from './types.ts';
+
+/** The peer connections of one group in one worker. */
+export interface Peers {
+  /** See `WebrtcLinks.fallback`. */
+  readonly fallback: string | null;
+  /** `sent` holds the tracks of a connection without descriptions, in place of `init.sends`. */
+  open(init: PeerInit, sent?: PublisherSet): Peer;
+  /** Updates the recorder. Called before every metrics delta. */
+  flush(): void;
+  close(): void;
+}
 
 export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget' | 'trace'> {
   readonly onPair?: (quality: PairQuality) => void;
@@ -68,8 +80,8 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
   };
   return {
     fallback: links.fallback,
-    open(init) {
-      const peer = new PeerConnection(init, components);
+    open(init, sent) {
+      const peer = new PeerConnection(init, components, sent);
       peers.add(peer);
       return peer;
     },

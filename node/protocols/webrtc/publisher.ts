@@ -26,6 +26,8 @@ export interface PublishPreferences {
   isTalking: boolean;
   /** A bit mask, one bit per layer. */
   unwantedLayers: number;
+  /** Limits by layer, where 0 pauses it. */
+  readonly layerBpsMax?: readonly number[];
 }
 
 export interface MediaPublisherInit {
@@ -37,6 +39,8 @@ export interface MediaPublisherInit {
   readonly out: Uint8Array;
   readonly schedule: PeerScheduler;
   readonly series: PeerSeries;
+  /** Present if the connection has several publishers. */
+  readonly shared?: { readonly sender: RtpSender; readonly estimator: GccEstimator };
 }
 
 export class MediaPublisher implements FeedbackListener {
@@ -70,8 +74,9 @@ export class MediaPublisher implements FeedbackListener {
     this.#init = init;
     this.#profile = party.sends;
     this.#reportMs = nowMs;
-    this.#estimator = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
-    const sender = new RtpSender(init.link, init.out, this.#estimator, peer.stamps);
+    this.#estimator =
+      video && (init.shared?.estimator ?? new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0)));
+    const sender = init.shared?.sender ?? new RtpSender(init.link, init.out, this.#estimator, peer.stamps);
     this.#sender = sender;
     this.#startFraction = (audio?.loop ?? video?.layers[0]?.clip) === undefined ? 0 : rng.uint32() / 2 ** 32;
     this.#microphone =
@@ -104,6 +109,12 @@ export class MediaPublisher implements FeedbackListener {
       if (rid !== null && !encoding.isNegotiated) this.#estimator?.probe();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '', this.#startFraction);
     }
+  }
+
+  /** The tracks have ended as intended. */
+  close(): void {
+    this.#audioTrack?.close();
+    this.#videoTrack?.close();
   }
 
   /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
@@ -143,7 +154,8 @@ export class MediaPublisher implements FeedbackListener {
 
   #targetBps(index: number): number {
     const { isNegotiated, layer } = this.#encodings[index] as VideoEncoding;
-    return isNegotiated && ((this.#init.preferences.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
+    const { unwantedLayers, layerBpsMax } = this.#init.preferences;
+    return isNegotiated && ((unwantedLayers >> index) & 1) === 0 ? Math.min(layer.rateBps, layerBpsMax?.[index] ?? NEVER) : 0;
   }
 
   /** Returns when the next frame of any layer is due, or NEVER if all are paused. */

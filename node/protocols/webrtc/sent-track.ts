@@ -147,6 +147,11 @@ export class SentTrack {
     return layer?.source;
   }
 
+  /** The track has ended as intended. */
+  close(): void {
+    if (this.#expectation !== undefined) this.#peer.expectations?.close(this.#expectation);
+  }
+
   onNack(ssrc: number, sequence: number): void {
     this.#layers.find(({ source }) => source.ssrc === ssrc)?.onNack(sequence);
   }

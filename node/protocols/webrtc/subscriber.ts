@@ -120,10 +120,11 @@ export class MediaSubscriber {
     const type = (bytes[start + 1] as number) & 0x7f;
     if (ssrc === PROBE.ssrc && type === PROBE.type) return undefined;
     if (atMs - (this.#endedMs.get(ssrc) ?? Number.NEGATIVE_INFINITY) < LATE_PACKET_MS) return undefined;
-    const candidates = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
+    const isSignaled = ({ line: { source } }: RemoteTrack): boolean => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0;
+    const candidates = this.#tracks.filter((each) => each.codecOf(type) !== undefined && (!each.line.isSourceFixed || isSignaled(each)));
     const mid = extensionText(bytes, start, payloadAt, candidates[0]?.line.extensions.mid ?? 0);
     const track =
-      candidates.find(({ line: { source } }) => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0) ??
+      candidates.find(isSignaled) ??
       candidates.find(({ line }) => line.mid === mid) ??
       (candidates.length === 1 ? candidates[0] : candidates.find((each) => each.ssrc === null && each.line.source === null));
     const isRepair = track?.codecOf(type)?.repairType === type;
@@ -143,6 +144,10 @@ export class MediaSubscriber {
 
   totals(): ReceivedTotals {
     return mergeTotals([this.#retiredTotals, ...this.#tracks.map((track) => track.totals())]);
+  }
+
+  totalsOf(mid: string): ReceivedTotals {
+    return this.#tracks.find(({ line }) => line.mid === mid)?.totals() ?? NOTHING_RECEIVED;
   }
 
   onSenderReport(report: SenderReport, atMs: number): void {
@@ -207,8 +212,8 @@ export class MediaSubscriber {
   }
 
   /** Some servers accept an m-line and then leave it unused if the stream has no track in an offered codec. */
-  #absenceHint({ line: { kind } }: RemoteTrack): string {
-    if (this.#tracks.some(({ line, ssrc }) => line.kind === kind && ssrc !== null) || !this.#hasMedia) return '';
+  #absenceHint({ line: { kind, isSourceFixed } }: RemoteTrack): string {
+    if (isSourceFixed || this.#tracks.some(({ line, ssrc }) => line.kind === kind && ssrc !== null) || !this.#hasMedia) return '';
     const other = kind === 'audio' ? 'video' : 'audio';
     return `; if the stream has no ${kind} in ${receivedCodecs(kind).join(', ')}, set subscribe: { only: ${other} }`;
   }

@@ -4,11 +4,12 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
 import type { TrackExpectations } from './expectations.ts';
 import type { IceTransport } from './link/candidate.ts';
-import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
+import type { DataChannel, LinkFailure, LinkInit, LinkParameters, NegotiatedChannel, NegotiatedChannelInit } from './link/types.ts';
 
 export type RtcMediaKind = 'audio' | 'video';
 
@@ -58,6 +59,22 @@ export interface PublishProfile {
   readonly video: VideoProfile | null;
 }
 
+export interface LocalParty {
+  /** Must be a valid SDP token. */
+  readonly name: string;
+  readonly sends: PublishProfile;
+  /** The first of its SSRCs. */
+  readonly ssrc: number;
+  readonly hasChannels: boolean;
+}
+
+/** The negotiated parameters for receiving on one m-line. */
+export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
+  readonly kind: RtcMediaKind;
+  /** Only packets with the signaled SSRCs belong to it. */
+  readonly isSourceFixed?: boolean;
+}
+
 export interface PeerInit
   extends Pick<
     LinkInit,
@@ -95,8 +112,15 @@ export interface PeerInit
   readonly onFailed: (failure: LinkFailure) => void;
 }
 
+/** One side's transport, for signaling without descriptions. */
+export interface PeerTransport {
+  readonly parameters: LinkParameters;
+  readonly candidates: readonly string[];
+}
+
 /** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
 export interface Peer {
+  readonly party: LocalParty;
   /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
   offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
   applyAnswer(sdp: string): void;
@@ -104,6 +128,14 @@ export interface Peer {
   answer(sdp: string): Promise<string | null>;
   /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
   applyIceCredentials(ufrag: string, password: string): void;
+  /** In place of an offer. Resolves when the candidates have been gathered. */
+  localTransport(restartsIce: boolean): Promise<PeerTransport | null>;
+  /** In place of an answer. Resolves to false if the connection is closed. */
+  setRemoteTransport(remote: PeerTransport): Promise<boolean>;
+  /** Sets the received tracks of a connection without descriptions. */
+  setReceiving(lines: readonly ReceiveParameters[]): void;
+  /** Returns null before `localTransport` has resolved, or without `channels`. */
+  createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null;
   /** May be called at any time. Null marks the end of candidates. */
   addCandidate(line: string | null): void;
   /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
@@ -112,9 +144,10 @@ export interface Peer {
   setTalking(isTalking: boolean): void;
   /** Sets whether the server wants a video layer, where 0 is the smallest. */
   setLayerWanted(layer: number, isWanted: boolean): void;
-  /** After `close`, returns the final values. */
-  totals(): ReceivedTotals;
-  close(): void;
+  /** Of all received tracks, or of one. After `close`, returns the final values of all. */
+  totals(mid?: string): ReceivedTotals;
+  /** With `endsTracks`, the received tracks are no longer expected, although the participant stays. */
+  close(options?: { readonly endsTracks: boolean }): void;
 }
 
 /** The quality that one subscriber received from one publisher in an interval. */
@@ -124,14 +157,4 @@ export interface PairQuality {
   readonly kind: RtcMediaKind;
   /** MOS, or the video score. */
   readonly score: number;
-}
-
-/** The peer connections of one group in one worker. */
-export interface Peers {
-  /** See `WebrtcLinks.fallback`. */
-  readonly fallback: string | null;
-  open(init: PeerInit): Peer;
-  /** Updates the recorder. Called before every metrics delta. */
-  flush(): void;
-  close(): void;
 }

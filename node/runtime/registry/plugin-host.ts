@@ -3,12 +3,14 @@
 
 import { z } from 'zod';
 import type { Endpoint, EndpointContext, EndpointType } from '../../api/endpoint.ts';
+import * as mediasoup from '../../api/mediasoup.ts';
 import * as pluginApi from '../../api/plugin.ts';
 import { pluginOf } from '../../api/plugin-exports.ts';
 import { importCompiled, locateError, mayComeFrom } from '../../api/user-code.ts';
 import { PLUGIN_TYPE, type PluginBehavior } from '../../plan/scenario-types.ts';
 import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
 import { PLUGIN_ERROR } from '../../stats/metrics/journey-metrics.ts';
+import { CallEnded, startPluginCall } from './plugin-call.ts';
 import { checkedRecorder } from './plugin-recorder.ts';
 
 function errorText(error: unknown): string {
@@ -17,8 +19,15 @@ function errorText(error: unknown): string {
 }
 
 /** Runs one endpoint with only the members of the public context. Its exceptions are generator errors with their position. */
-function createEndpoint(factory: pluginApi.EndpointFactory, context: EndpointContext, clock: pluginApi.Clock): Endpoint {
-  const report = (error: unknown): void => context.reportGeneratorError(PLUGIN_ERROR, errorText(error));
+function createEndpoint(
+  factory: pluginApi.EndpointFactory,
+  context: EndpointContext,
+  clock: pluginApi.Clock,
+  clients: readonly string[],
+): Endpoint {
+  const report = (error: unknown): void => {
+    if (!(error instanceof CallEnded)) context.reportGeneratorError(PLUGIN_ERROR, errorText(error));
+  };
   const startMs = clock.nowMs();
   let [hasExpected, hasJoined, hasFailed] = [false, false, false];
   const reporter = (method: 'fail' | 'reportGeneratorError') => (cause: string, example: string) => {
@@ -46,6 +55,11 @@ function createEndpoint(factory: pluginApi.EndpointFactory, context: EndpointCon
     expect(stream) {
       hasExpected = true;
       return context.expect(stream);
+    },
+    webrtc(client) {
+      if (!clients.includes(client)) throw new TypeError(`there is no client named ${client}: return it from clients()`);
+      hasExpected = true;
+      return startPluginCall(context, client, clock.nowMs());
     },
     fail: reporter('fail'),
     reportGeneratorError: reporter('reportGeneratorError'),
@@ -96,11 +110,12 @@ export const endpointTypeOfPlugin = (plugin: pluginApi.EndpointPlugin): Endpoint
     const factory = await plugin.prepare({ group, options, recorder, clock, admitTarget });
     if (typeof factory?.create !== 'function' || typeof factory.close !== 'function')
       throw new Error('prepare() must return an object with the functions create and close');
+    const clients = Object.keys(plugin.clients?.(options) ?? {});
     return {
       close: async () => factory.close(),
       create(context) {
         latest = context;
-        return createEndpoint(factory, context, clock);
+        return createEndpoint(factory, context, clock, clients);
       },
     };
   },
@@ -117,12 +132,16 @@ export const pluginHost: EndpointType<PluginBehavior> = {
   async prepare(group) {
     try {
       const { module, input } = group.options;
-      const plugin = pluginOf(await importCompiled(group.scenarioFolder, module, { 'quilt-swarm/plugin': pluginApi }), 'endpointType');
+      const plugin = pluginOf(
+        await importCompiled(group.scenarioFolder, module, { 'quilt-swarm/plugin': pluginApi, 'quilt-swarm/mediasoup': mediasoup }),
+        'endpointType',
+      );
       if (!plugin.ok) throw new Error(plugin.problems[0]?.message);
       const factory = await endpointTypeOfPlugin(plugin.value).prepare({ ...group, options: plugin.value.options.parse(input) });
       return {
         ...factory,
         claimError(error, report) {
+          if (error instanceof CallEnded) return true;
           const isOwn = mayComeFrom(module, error);
           if (isOwn) report(PLUGIN_ERROR, errorText(error));
           return isOwn;

@@ -57,6 +57,7 @@ export const pluginKindOf = (specifier: string): EndpointKind => ({
   resolve: (options, environment) => askPlugin(environment, specifier, 'endpointType', options),
   metrics: [],
   metricsOf: ({ metrics }: PluginBehavior) => metrics,
+  clients: ({ clients }: PluginBehavior) => clients,
   targets: ({ targets }: PluginBehavior) => targets,
   costMillicores: ({ costMillicores }: PluginBehavior) => costMillicores,
 });

@@ -10,7 +10,7 @@ import { readWholeFile } from '../../../node/adapters/whole-file.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
-import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { loadEndpointTypes, loadWorkerTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
@@ -77,7 +77,7 @@ export async function startWorkerHarness({
       sent.push(structuredClone(message));
       for (const listener of listeners) listener();
     },
-    loadTypes: loadEndpointTypes,
+    loadTypes: loadWorkerTypes,
     onExit: () => {},
   });
   const waitForMessage: WorkerHarness['waitForMessage'] = (type, predicate = () => true) =>

@@ -1,6 +1,12 @@
 // The call and player objects that a script gets. Each checks its arguments and delegates to the controls of its session.
 
-import type { CallControls, PhoneControls, PlayerControls, WebrtcControls } from '../../../protocols/clients/types.ts';
+import {
+  type CallControls,
+  ortcOf,
+  type PhoneControls,
+  type PlayerControls,
+  type WebrtcControls,
+} from '../../../protocols/clients/types.ts';
 import { parseUri } from '../../../protocols/sip/codec/uri.ts';
 import { durationMs, type ScriptSession } from '../session.ts';
 import { DataChannel } from './data-channel.ts';
@@ -55,7 +61,15 @@ export function startSipCall(session: ScriptSession, name: string, params?: Clie
 export function startWebrtcCall(session: ScriptSession, name: string, params?: ClientParams): WebrtcCall {
   const handle = new ClientHandle<WebrtcControls>(session, 'webrtc', name, params);
   const channel = new DataChannel(handle);
-  return { ...callOf(handle), send: (text) => channel.send(text), next: (match, options) => channel.next(match, options) };
+  const ortc = () => ortcOf(handle.controls, name).callFor((operation) => handle.expect('its signaling was complete', operation));
+  return {
+    ...callOf(handle),
+    send: (text) => channel.send(text),
+    next: (match, options) => channel.next(match, options),
+    getCapabilities: (direction) => ortc().getCapabilities(direction),
+    createTrack: (source) => ortc().createTrack(source),
+    createTransport: (options) => ortc().createTransport(options),
+  };
 }
 
 export function startPlayer(session: ScriptSession, name: string, params?: ClientParams): Player {

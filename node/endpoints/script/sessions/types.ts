@@ -1,6 +1,10 @@
 // The public types of a script's calls and players. A wait rejects with a `TargetError` if the target fails it, and that
 // failure has already been counted.
 
+import type { OrtcCall } from '../../../api/ortc.ts';
+
+export type * from '../../../api/ortc.ts';
+
 /** A call or player that the script can start: its `type`, and the keys of that type's `behavior`. */
 export interface ClientOptions {
   readonly type: 'sip' | 'h323' | 'webrtc' | 'hls';
@@ -52,7 +56,7 @@ export interface SipCall extends PhoneCall {
   transfer(to: string, options?: { readonly consult?: number | string }): Promise<void>;
 }
 
-export interface WebrtcCall extends Call {
+export interface WebrtcCall extends Call, OrtcCall {
   /** Sends a message on the data channel, once that is open. The client needs the option `data`. */
   send(text: string): Promise<void>;
   /** Takes the oldest message that has arrived and matches, or waits for one. A string matches if the message contains it. */

@@ -23,7 +23,7 @@ import {
   type LinkSecurityInit,
 } from './security.ts';
 import { ATTRIBUTE, CLASS, encodeStun, isAuthentic, METHOD } from './stun.ts';
-import type { DataChannel, LinkInit, LinkParameters } from './types.ts';
+import type { DataChannel, LinkInit, LinkParameters, NegotiatedChannel, NegotiatedChannelInit } from './types.ts';
 
 type Library = typeof NodeDataChannel;
 
@@ -77,6 +77,11 @@ function tryCall(call: () => void): boolean {
     return false;
   }
 }
+
+const sendOn = (channel: NodeDataChannel.DataChannel, message: string | Uint8Array): boolean =>
+  channel.isOpen() &&
+  channel.bufferedAmount() < MESSAGE_BYTES_MAX &&
+  tryCall(() => (typeof message === 'string' ? channel.sendMessage(message) : channel.sendMessageBinary(message)));
 
 interface Components {
   readonly ports: LinkSockets;
@@ -165,6 +170,30 @@ class LibrarySecurity implements LinkSecurity {
       this.#offer();
       this.#components.connection.setRemoteDescription(this.#buildAnswer(remote), 'answer');
     });
+  }
+
+  createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null {
+    const { id, label, protocol, ordered, maxPacketLifeTime, maxRetransmits } = init;
+    const reliability = { ...(maxPacketLifeTime != null && { maxPacketLifeTime }), ...(maxRetransmits != null && { maxRetransmits }) };
+    let created: NegotiatedChannel | null = null;
+    tryCall(() => {
+      const channel = this.#components.connection.createDataChannel(label, {
+        negotiated: true,
+        id,
+        protocol,
+        unordered: !ordered,
+        ...reliability,
+      });
+      this.#retainChannel(channel, init.onClosed);
+      channel.onOpen(() => this.#maybeSecure() && init.onOpen());
+      // The library's buffers may be slices of a pool, and the listener passes the whole buffer on.
+      channel.onMessage(
+        (message) => this.#maybeSecure() && init.onMessage(typeof message === 'string' ? message : new Uint8Array(message as ArrayBuffer)),
+      );
+      if (channel.isOpen()) init.onOpen();
+      created = { send: (message) => sendOn(channel, message), close: () => channel.close() };
+    });
+    return created;
   }
 
   sendRtp(length: number): void {
@@ -263,9 +292,12 @@ class LibrarySecurity implements LinkSecurity {
     return this.#state === 'secured';
   }
 
-  #retainChannel(librarySide: NodeDataChannel.DataChannel): void {
+  #retainChannel(librarySide: NodeDataChannel.DataChannel, onClosed?: () => void): void {
     this.#channels.add(librarySide);
-    librarySide.onClosed(() => this.#channels.delete(librarySide));
+    librarySide.onClosed(() => {
+      this.#channels.delete(librarySide);
+      onClosed?.();
+    });
   }
 
   #adopt(librarySide: NodeDataChannel.DataChannel): void {
@@ -274,10 +306,7 @@ class LibrarySecurity implements LinkSecurity {
     const channel: DataChannel = {
       label: librarySide.getLabel(),
       onMessage: null,
-      send: (message) =>
-        librarySide.isOpen() &&
-        librarySide.bufferedAmount() < MESSAGE_BYTES_MAX &&
-        tryCall(() => (typeof message === 'string' ? librarySide.sendMessage(message) : librarySide.sendMessageBinary(message))),
+      send: (message) => sendOn(librarySide, message),
     };
     let isAnnounced = false;
     const announceOnce = (): boolean => {

@@ -16,7 +16,7 @@ import { type DatagramCarrier, isDtls, isMediaPacket, type LinkSecurity } from '
 import { randomBytes } from './small-crypto.ts';
 import { ATTRIBUTE, decodeStun, isResponse, stunNumberOf } from './stun.ts';
 import { DISCARD_PORT } from './tcp-base.ts';
-import type { LinkFailure, LinkInit, LinkListener, LinkParameters, WebrtcLink } from './types.ts';
+import type { LinkFailure, LinkInit, LinkListener, LinkParameters, NegotiatedChannel, NegotiatedChannelInit, WebrtcLink } from './types.ts';
 
 export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | 'impairedLink' | 'owner' | 'tcp'> {
   readonly streams: FramedStreams;
@@ -138,6 +138,10 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
 
   sendRtcp(length: number): void {
     this.#security.sendRtcp(length);
+  }
+
+  createChannel(init: NegotiatedChannelInit): NegotiatedChannel | null {
+    return this.#security.createChannel?.(init) ?? null;
   }
 
   drops(): number {

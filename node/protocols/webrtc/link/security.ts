@@ -20,7 +20,7 @@ export interface DatagramCarrier {
 }
 
 /** Receives DTLS and SRTP packets, even before `start`. */
-export interface LinkSecurity extends DatagramReceiver, Pick<WebrtcLink, 'sendRtp' | 'sendRtcp'> {
+export interface LinkSecurity extends DatagramReceiver, Pick<WebrtcLink, 'sendRtp' | 'sendRtcp' | 'createChannel'> {
   readonly fingerprints: LinkParameters['fingerprints'];
   /** Called once, when a path is selected. */
   start(remote: LinkParameters, carrier: DatagramCarrier): void;

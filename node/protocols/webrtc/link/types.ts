@@ -37,6 +37,23 @@ export interface DataChannel {
   onMessage: ((message: string | Uint8Array) => void) | null;
 }
 
+/** A data channel that the application has negotiated, so that it opens without an in-band message (RFC 8831, 6.5). */
+export interface NegotiatedChannelInit {
+  readonly id: number;
+  readonly label: string;
+  readonly protocol: string;
+  readonly ordered: boolean;
+  readonly maxPacketLifeTime?: number | null | undefined;
+  readonly maxRetransmits?: number | null | undefined;
+  readonly onOpen: () => void;
+  readonly onMessage: (message: string | Uint8Array) => void;
+  readonly onClosed: () => void;
+}
+
+export interface NegotiatedChannel extends Pick<DataChannel, 'send'> {
+  close(): void;
+}
+
 /**
  * Never called synchronously from `WebrtcLinks.open`, or after `close`. Times are on the worker's clock, and packet times
  * come from the kernel.
@@ -101,6 +118,8 @@ export interface WebrtcLink {
   /** Encrypts and sends the first `length` bytes of `WebrtcLinks.out`, and may overwrite them. Has no effect until the link is secured. */
   sendRtp(length: number): void;
   sendRtcp(length: number): void;
+  /** Returns null if the link has no data channels, or cannot open this one. */
+  createChannel?(init: NegotiatedChannelInit): NegotiatedChannel | null;
   /** Total packets that the kernel dropped at this link's sockets. */
   drops(): number;
   close(): void;
