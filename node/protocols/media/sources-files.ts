@@ -32,10 +32,22 @@ export interface FramesInit {
   readonly packetBytes: number;
 }
 
+/** Any bytes are valid raw frames, so these files would be sent as noise. A shorter signature could occur in real frames. */
+const CONTAINERS: readonly (readonly [RegExp, string])[] = [
+  [/^RIFF/, 'a WAV'],
+  [/^ID3[^ -\xff]/, 'an MP3'],
+  [/^fLaC/, 'a FLAC'],
+  [/^OggS/, 'an Ogg'],
+  [/^.{4}ftyp/s, 'an MP4'],
+  [/^.E\xdf\xa3/s, 'a Matroska'],
+];
+
 /** Packetizes raw frames of a constant-rate codec, without a container. A partial packet at the end is dropped. */
 export function framesScript({ bytes, codec, ptimeMs, packetBytes }: FramesInit): ScriptResult {
-  if (Buffer.from(bytes.subarray(0, 4)).toString('latin1') === 'RIFF')
-    return fail('codec', `this is a WAV file, but ${codec} needs raw frames: ffmpeg -i talk.wav -ar 16000 -f g722 talk.g722`);
+  const start = Buffer.from(bytes.subarray(0, 8)).toString('latin1');
+  const format = CONTAINERS.find(([pattern]) => pattern.test(start))?.[1];
+  if (format !== undefined)
+    return fail('codec', `this is ${format} file, but ${codec} needs raw frames: ffmpeg -i talk.wav -ar 16000 -f g722 talk.g722`);
   if (bytes.length < packetBytes) return fail('too-short', `the file has ${bytes.length} bytes, but one packet needs ${packetBytes}`);
   return { ok: true, script: speechScript(codec, bytes, packetBytes, ptimeMs) };
 }

@@ -109,9 +109,9 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
   it('gives both tracks, and keeps a variable frame rate', () => {
     const file = make(
       'both.mp4',
-      `${PICTURE} ${TONE} -vf select=lt(n\\,3)+gt(n\\,26) -fps_mode vfr ${BASELINE} -c:a libopus -frame_duration 40`,
+      `${PICTURE} ${TONE} -vf select=lt(n\\,3)+not(mod(n\\,3))+gt(n\\,26) -fps_mode vfr ${BASELINE} -c:a libopus -frame_duration 40`,
     );
-    expect(load(file).frames.map(({ ticks }) => ticks / 3000)).toEqual([0, 1, 2, 27, 28, 29]);
+    expect(load(file).frames.map(({ ticks }) => ticks / 3000)).toEqual([0, 1, 2, 3, 6, 9, 12, 15, 18, 21, 24, 27, 28, 29]);
     expect(load(file, AUDIO).frames.map(({ ticks }) => ticks)).toEqual(Array.from({ length: 26 }, (_, index) => 1920 * index));
   });
 

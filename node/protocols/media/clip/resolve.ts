@@ -12,6 +12,8 @@ import { type ClipCodec, type ClipRequest, type ClipSummary, kindOfCodec } from 
 
 /** Encoders for calls and live streams stay below this. The defaults of those for files are 8 to 10 seconds. */
 const KEY_INTERVAL_MS_MAX = 5000;
+/** Servers that record, such as MediaMTX, request a key frame this often. */
+const KEY_REQUEST_SECONDS = 2;
 
 const sha256 = (data: string | Uint8Array): string => createHash('sha256').update(data).digest('hex');
 
@@ -48,9 +50,20 @@ export function resolveClip(request: ClipRequest, { derive }: Pick<DerivedFiles,
 }
 
 /** For `EndpointType.warnings`. */
-export function clipWarnings({ file, codec, keyIntervalMsMax }: ClipSummary, key: string): Problem[] {
-  if (codec === 'opus' || keyIntervalMsMax <= KEY_INTERVAL_MS_MAX) return [];
-  const effect = 'a key-frame request skips up to that much of it, and endpoints have few places to start from';
-  const message = `${file} has up to ${(keyIntervalMsMax / 1000).toFixed(1)} s between key frames: ${effect}`;
-  return [{ code: 'QUILT_ODD_VALUE', message, hint: conversionHint(file, codec), key }];
+export function clipWarnings({ file, codec, keyIntervalMsMax, frameBytesMax, rateBps }: ClipSummary, key: string): Problem[] {
+  if (codec === 'opus') return [];
+  const findings: string[] = [];
+  if (keyIntervalMsMax > KEY_INTERVAL_MS_MAX) {
+    const effect = 'a key-frame request skips up to that much of it, and endpoints have few places to start from';
+    findings.push(`up to ${(keyIntervalMsMax / 1000).toFixed(1)} s between key frames: ${effect}`);
+  }
+  const requestedBps = (8 * frameBytesMax) / KEY_REQUEST_SECONDS;
+  if (requestedBps > rateBps) {
+    const rates = `${Math.round(requestedBps / 1000)} kbit/s, but the plan and the offer assume its mean of ${Math.round(rateBps / 1000)} kbit/s`;
+    findings.push(
+      `a frame of ${Math.round(frameBytesMax / 1000)} kB: a key-frame request every ${KEY_REQUEST_SECONDS} s can make it send ${rates}`,
+    );
+  }
+  if (findings.length === 0) return [];
+  return [{ code: 'QUILT_ODD_VALUE', message: `${file} has ${findings.join('. It also has ')}`, hint: conversionHint(file, codec), key }];
 }

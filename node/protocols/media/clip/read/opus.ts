@@ -8,6 +8,8 @@ import { CLIP_CLOCK_HZ, type Clip, type ClipFrame } from '../types.ts';
 import { damaged, FRAME_COUNT_MAX, missing, TOO_LONG, type Track, unsupported } from './track.ts';
 
 const OPUS_PACKET_TICKS_MAX = 5760;
+/** The 400 ms between the packets of DTX. Receivers take a longer gap for an outage. */
+const GAP_TICKS_MAX = 19_200;
 /** The offset of the channel count in OpusHead (RFC 7845, 5.1). */
 const OPUS_CHANNELS_AT = 9;
 
@@ -68,7 +70,7 @@ export function opusClip({ codec, configuration, packets }: Track): Result<Clip>
     if (frames.length > FRAME_COUNT_MAX) return TOO_LONG;
     // Container times are rounded, and count only where whole packets are absent, as in a recording with DTX.
     const step = ((packets[index + 1]?.seconds ?? seconds) - seconds) * CLIP_CLOCK_HZ.audio;
-    ticks += duration * Math.max(1, Math.floor(step / duration + 0.1));
+    ticks += duration * Math.max(1, Math.floor(Math.min(step, GAP_TICKS_MAX) / duration + 0.1));
   }
   return frames.length === 0 ? missing('has no audio packets') : ok(clipOf({ codec, width: 0, height: 0, frames, cycleTicks: ticks }));
 }

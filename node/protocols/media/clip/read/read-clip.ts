@@ -38,6 +38,16 @@ function medianStep(frames: readonly ClipFrame[]): number {
   return steps.sort((a, b) => a - b)[steps.length >> 1] ?? 0;
 }
 
+/** Receivers count a freeze when a frame is 150 ms later than they expect. This leaves a third of that to the network. */
+const STEP_SPREAD_TICKS_MAX = CLIP_CLOCK_HZ.video / 10;
+
+/** Spaces the frames evenly if they have pauses, for which receivers would blame the target. The mean rates stay the same. */
+function withoutPauses(frames: readonly ClipFrame[], cycleTicks: number): readonly ClipFrame[] {
+  const steps = frames.map(({ ticks }, index) => (frames[index + 1]?.ticks ?? cycleTicks) - ticks).sort((a, b) => a - b);
+  if ((steps.at(-1) as number) - (steps[0] as number) <= STEP_SPREAD_TICKS_MAX) return frames;
+  return frames.map((frame, index) => ({ ...frame, ticks: Math.round((index * cycleTicks) / frames.length) }));
+}
+
 function videoClip({ codec: name, configuration, packets, endSeconds }: Track): Result<Clip> {
   const codec = CLIP_VIDEO_CODECS.find((each) => each === name);
   if (codec === undefined) return unsupported(`has ${name} video, and not H.264, VP8, VP9 or AV1`);
@@ -68,9 +78,12 @@ function videoClip({ codec: name, configuration, packets, endSeconds }: Track): 
   const lastTicks = (frames.at(-1) as ClipFrame).ticks;
   const endTicks = Math.round(((endSeconds ?? first.seconds) - first.seconds) * CLIP_CLOCK_HZ.video);
   if (frames.length === 1) return missing('has only one frame that can be decoded');
-  const clip = clipOf({ codec, ...first.format, frames, cycleTicks: endTicks > lastTicks ? endTicks : lastTicks + medianStep(frames) });
-  const isTooFast = clip.framesPerSecond > FRAMES_PER_SECOND_MAX * LIMIT_TOLERANCE;
-  return isTooFast ? unsupported(`has ${clip.framesPerSecond} frames per second, and the limit is ${FRAMES_PER_SECOND_MAX}`) : ok(clip);
+  const cycleTicks = endTicks > lastTicks ? endTicks : lastTicks + medianStep(frames);
+  const clip = clipOf({ codec, ...first.format, frames: withoutPauses(frames, cycleTicks), cycleTicks });
+  const rate = `has ${clip.framesPerSecond} frames per second`;
+  if (clip.framesPerSecond > FRAMES_PER_SECOND_MAX * LIMIT_TOLERANCE)
+    return unsupported(`${rate}, and the limit is ${FRAMES_PER_SECOND_MAX}`);
+  return clip.framesPerSecond * LIMIT_TOLERANCE < 1 ? unsupported(`${rate}, and receivers take fewer than 1 for an outage`) : ok(clip);
 }
 
 /** The message of a problem continues a sentence whose subject is the file. */
