@@ -112,27 +112,27 @@ const script = (client: object = {}) => ({
   },
 });
 
-it.concurrent('mediasoup-client accepts the parameters of its handler', async (context) => {
+it('mediasoup-client accepts the parameters of its handler', async (context) => {
   const run = await start(context, script(), { case: 'device' });
   await run.ended();
   expect(run.saw()).toEqual(expect.arrayContaining(['connecting', 'role client', 'usedtx 0', 'video/VP9 video/rtx', 'r0//L1T3 r1//L1T3']));
 });
 
-it.concurrent('a transport sends a microphone, a camera and a screen', async (context) => {
+it('a transport sends a microphone, a camera and a screen', async (context) => {
   const run = await start(context, script(), { case: 'tracks' });
   await run.ended();
   expect([run.causes(), run.saw()]).toEqual([[], ['sent without a track: 0']]);
   expect(rateOf(run.metric('webrtc_join_failed'))).toMatchObject({ pass: 0, total: 1 });
 });
 
-it.concurrent('a receiver without media is an error of the target, unless it is paused', async (context) => {
+it('a receiver without media is an error of the target, unless it is paused', async (context) => {
   const run = await start(context, script({ timeout: '2s' }), { case: 'silent' });
   await until('an error is reported', () => run.errors().length > 0);
   expect(run.causes()).toEqual(['target no-media']);
   expect(run.errors().map(({ example }) => example.replace(/ within.*/, ''))).toEqual(['connected, but no audio from absent']);
 });
 
-it.concurrent('wrong arguments are named', async (context) => {
+it('wrong arguments are named', async (context) => {
   const run = await start(context, script(), { case: 'mistakes' });
   await run.ended();
   expect(run.saw()).toEqual([
@@ -143,13 +143,13 @@ it.concurrent('wrong arguments are named', async (context) => {
   ]);
 });
 
-it.concurrent('a candidate outside the targets is refused', async (context) => {
+it('a candidate outside the targets is refused', async (context) => {
   const run = await start(context, script({ timeout: '300ms' }), { case: 'unlisted' });
   await run.ended();
   expect(run.errors()).toMatchObject([{ side: 'generator', example: expect.stringContaining('add "127.0.0.2:*" to `targets`') }]);
 });
 
-it.concurrent('a plug-in sends media and data, and may be interrupted by the end of its call', async (context) => {
+it('a plug-in sends media and data, and may be interrupted by the end of its call', async (context) => {
   const run = await start(context, { type: './loop.js', behavior: { server: SERVER } });
   await run.ended();
   expect([run.errors(), counterOf(run.metric('webrtc_data_received'))]).toEqual([[], 1]);
