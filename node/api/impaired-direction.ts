@@ -51,8 +51,8 @@ export class ImpairedDirection {
     this.#nextJitterSampleMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Returns how many copies of a datagram sent at `atMs` arrive: 0, 1 or 2. */
-  pass(atMs: number, bytes: number): number {
+  /** Returns how many copies of a datagram sent at `atMs` arrive: 0, 1 or 2. A TCP sender waits for a full link instead of overrunning it. */
+  pass(atMs: number, bytes: number, isTcp = false): number {
     const { loss, bursts, delayMs, jitterMs, reorder, duplicate, rateBps, queueMs } = this.#conditions;
     if (loss > 0 && this.#occursWithProbability(loss)) return 0;
     if (bursts !== null) {
@@ -61,7 +61,7 @@ export class ImpairedDirection {
     }
     let dueMs = atMs;
     if (rateBps !== null) {
-      if (this.#idleAtMs - atMs > queueMs) return 0;
+      if (this.#idleAtMs - atMs > queueMs && !isTcp) return 0;
       dueMs = Math.max(atMs, this.#idleAtMs) + ((bytes + IP_UDP_BYTES) * 8000) / rateBps;
       this.#idleAtMs = dueMs;
     }

@@ -6,7 +6,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
-import type { IceTransport } from './link/candidate.ts';
+import { type IceTransport, isTcpTransport } from './link/candidate.ts';
 import type {
   DataChannel,
   LinkFailure,
@@ -369,6 +369,7 @@ export class PeerConnection implements Peer, LinkListener {
         out: links.out,
         peer,
         link,
+        isOverTcp: isTcpTransport(this.#transport),
         clock,
         schedule,
         series,

@@ -36,6 +36,7 @@ export interface MediaPublisherInit {
   readonly preferences: Readonly<PublishPreferences>;
   readonly rng: Rng;
   readonly link: WebrtcLink;
+  readonly isOverTcp: boolean;
   readonly out: Uint8Array;
   readonly schedule: PeerScheduler;
   readonly series: PeerSeries;
@@ -198,7 +199,9 @@ export class MediaPublisher implements FeedbackListener {
 
   /** Returns false if the block is not about a local stream. */
   onReportBlock(block: ReportBlock, atMs: number): boolean {
-    const source = this.#audioTrack?.onReportBlock(block, atMs) ?? this.#videoTrack?.onReportBlock(block, atMs);
+    const source =
+      this.#audioTrack?.onReportBlock(block, atMs, this.#init.isOverTcp) ??
+      this.#videoTrack?.onReportBlock(block, atMs, this.#init.isOverTcp);
     if (source === undefined) return false;
     source.isKnown = true;
     if (!this.#hasTransportFeedback && source === this.#encodings.find((_, index) => this.#targetBps(index) > 0)?.source) {

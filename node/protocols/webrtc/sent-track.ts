@@ -1,6 +1,7 @@
 // Determines from the peer's receiver reports how much of a published track arrives. A report's fraction lost is 0 when
 // nothing arrives at all, so each SSRC also has the two circuit breakers of RFC 8083: reports that stop (4.1), and a
-// highest sequence number that stalls while packets are sent (4.2).
+// highest sequence number that stalls while packets are sent (4.2). TCP loses nothing, so there a peer that reads too
+// slowly shows as a growing backlog of packets that it has not reported.
 
 import { unwrap16 } from '../../base/binary/big-endian.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
@@ -21,12 +22,19 @@ const REPORT_TIMEOUT = { intervals: 3, msMin: 3_000, msMax: 15_000 };
 const FIRST_REPORTS_MS = 8_000;
 /** A shorter outage shows only in the metrics. */
 const PROBLEM_MS = 5_000;
+/** A backlog counts once it holds a packet of this age, which a keyframe or a retransmission does not cause. */
+const BACKLOG_MS = 1_500;
+/** The growth of a backlog is measured over this time, because a slow peer reads in bursts. */
+const BACKLOG_WINDOW_MS = 5_000;
+const BACKLOGS_MAX = 100;
 
 /** What the peer has reported about one SSRC. */
 class ReportedSource {
   readonly source: LocalSource;
   reports = 0;
   lossRatio = 0;
+  /** The fraction of the recently sent packets by which the backlog has grown. */
+  backlogRatio = 0;
   /** When the highest sequence number last advanced, or when the source started or resumed. */
   progressMs = 0;
   #reportMs = 0;
@@ -44,6 +52,8 @@ class ReportedSource {
   #packets = 0;
   #isSending = false;
   #sentMs = Number.NEGATIVE_INFINITY;
+  /** The source's next sequence number and the backlog at the reports of the last window, oldest first. */
+  readonly #backlogs: { readonly atMs: number; readonly sequence: number; readonly packets: number }[] = [];
 
   constructor(source: LocalSource) {
     this.source = source;
@@ -84,6 +94,18 @@ class ReportedSource {
     this.#stalledReports = 0;
     this.progressMs = atMs;
     this.#presumedLost = 0;
+  }
+
+  /** Called after `onReport`. A constant backlog is a long route, and does not count. */
+  measureBacklog(atMs: number): void {
+    const backlogs = this.#backlogs;
+    const latest = { atMs, sequence: this.source.sequence, packets: this.#unacknowledged };
+    backlogs.push(latest);
+    while (backlogs.length > BACKLOGS_MAX || atMs - (backlogs[1]?.atMs ?? atMs) >= BACKLOG_WINDOW_MS) backlogs.shift();
+    const [oldest = latest] = backlogs;
+    const isLate = backlogs.some((each) => atMs - each.atMs >= BACKLOG_MS && latest.packets > latest.sequence - each.sequence);
+    const growth = (latest.packets - oldest.packets) / Math.max(1, latest.sequence - oldest.sequence);
+    this.backlogRatio = isLate ? Math.max(0, Math.min(1, growth)) : 0;
   }
 
   onNack(low16: number): void {
@@ -141,9 +163,10 @@ export class SentTrack {
   }
 
   /** Returns the source that the block is about, if it belongs to this track. */
-  onReportBlock(block: ReportBlock, atMs: number): LocalSource | undefined {
+  onReportBlock(block: ReportBlock, atMs: number, isOverTcp: boolean): LocalSource | undefined {
     const layer = this.#layers.find(({ source }) => source.ssrc === block.ssrc);
     layer?.onReport(block, atMs);
+    if (isOverTcp) layer?.measureBacklog(atMs);
     return layer?.source;
   }
 
@@ -178,7 +201,8 @@ export class SentTrack {
     }
     const judged = reported.length > 0 ? reported : sending.slice(0, 1);
     const hasTimedOut = judged.filter((layer) => layer.checkTimeout(nowMs)).length > 0;
-    this.#expectation?.measure(reported.length === 0 ? 0 : 1 - Math.max(...judged.map(({ lossRatio }) => lossRatio)));
+    const arrivedRatios = judged.map(({ lossRatio, backlogRatio }) => (1 - lossRatio) * (1 - backlogRatio));
+    this.#expectation?.measure(reported.length === 0 ? 0 : Math.min(...arrivedRatios));
     this.isLost = judged.every(({ lossRatio }) => lossRatio === 1);
     const hadProblem = this.#hasProblem;
     this.#hasProblem = judged.some(({ lossRatio, progressMs }) => lossRatio === 1 && nowMs - progressMs >= PROBLEM_MS);

@@ -55,7 +55,10 @@ function tlsDetail(error: Error): string {
   const { code = '', tlsError } = tlsFields(error);
   if (code === TLS_CODES.notTls) return 'the server does not use TLS on this port';
   if (code === TLS_CODES.wrongName) return `${code} (set \`serverName\` of this ICE server to a name in its certificate)`;
-  return /CERT|SIGNATURE/.test(code) && !code.startsWith('ERR_') ? `${code} (set \`tls.ca\` to trust a private CA)` : (tlsError ?? code);
+  if (/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test(code)) return `${code} (check the dates of its certificate, and this machine's clock)`;
+  return /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/.test(code)
+    ? `${code} (set \`tls.ca\` to trust a private CA)`
+    : (tlsError ?? code);
 }
 
 /** Converts a system error that occurred while contacting `address`. */

@@ -27,6 +27,8 @@ export const ICE_TRANSPORTS = ['udp', 'tcp', 'turn-udp', 'turn-tcp', 'turn-tls']
 export type IceTransport = (typeof ICE_TRANSPORTS)[number];
 
 export const isRelayTransport = (transport: IceTransport | undefined): boolean => transport?.startsWith('turn-') === true;
+/** Whether the participant's own leg of the path is a TCP connection. */
+export const isTcpTransport = (transport: IceTransport | undefined): boolean => transport?.endsWith('udp') === false;
 /** Returns the transport that a server provides candidates for. */
 export const transportOfServer = ({ isRelay, transport }: IceServerAddress): IceTransport => (isRelay ? `turn-${transport}` : 'udp');
 

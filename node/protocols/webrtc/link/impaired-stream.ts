@@ -1,6 +1,6 @@
 // Carries packets over one direction of an impaired link as TCP would. A lost packet is retransmitted, and the packets
-// behind it wait, so loss becomes delay. Nothing is duplicated or reordered. Packets are lost only when so many wait
-// that the sender's queue would be full. TCP's congestion window is not modeled.
+// behind it wait, so loss becomes delay, and so does a bandwidth limit. Nothing is duplicated or reordered. Packets are
+// lost only when so many wait that the sender's queue would be full. TCP's congestion window is not modeled.
 
 import type { ImpairedDirection } from '../../../api/impaired-direction.ts';
 import type { Clock } from '../../../base/clock.ts';
@@ -61,7 +61,7 @@ export class ImpairedStream {
     if (this.#isClosed) return;
     const { clock } = this.#init;
     const direction = this.#init.direction();
-    if (direction?.pass(atMs, segment.bytes.length) === 0) {
+    if (direction?.pass(atMs, segment.bytes.length, true) === 0) {
       const againMs =
         atMs + 2 * this.#delayMs + (losses === 0 ? DETECTION_MS : Math.min(TIMEOUT_MS_MAX, TIMEOUT_MS_MIN * 2 ** (losses - 1)));
       return void clock.at(againMs, () => this.#transmit(segment, againMs, losses + 1));

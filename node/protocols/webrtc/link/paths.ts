@@ -12,7 +12,7 @@ import { ImpairedPath } from '../../media/impaired-path.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { type AddressGate, linkFailureOfError } from './address-gate.ts';
-import { formatIceAddress, type IceCandidate } from './candidate.ts';
+import { formatIceAddress, type IceCandidate, isTcpTransport } from './candidate.ts';
 import type { IcePath } from './ice.ts';
 import { ImpairedStream } from './impaired-stream.ts';
 import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
@@ -64,7 +64,7 @@ export class LinkPath implements IcePath, DatagramReceiver {
     this.#owner = owner;
     this.#impairedLink = impairedLink;
     this.#line = line;
-    if (impairedLink === undefined || base.transport.endsWith('udp')) return;
+    if (impairedLink === undefined || !isTcpTransport(base.transport)) return;
     this.#streams = {
       up: new ImpairedStream({
         clock,

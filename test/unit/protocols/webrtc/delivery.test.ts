@@ -20,8 +20,9 @@ const mean = (values: number[]): number => values.reduce((sum, value) => sum + v
 const about = (value: number, tolerance = 0.05) =>
   expect.toSatisfy((actual: number) => Math.abs(actual - value) <= tolerance, `about ${value}`);
 
-async function connected(profile = camera(), edit?: (sdp: string) => string, expectsReports?: boolean) {
+async function connected(profile = camera(), edit?: (sdp: string) => string, expectsReports?: boolean, transport?: 'tcp') {
   const link = createSimulatedLink(profile, expectsReports);
+  if (transport !== undefined) link.publisher.peer.reached(link.nowMs(), 'host', transport);
   await link.connect(edit);
   /** Ends both sessions, and returns the outcome and the delivered fraction of each stream. */
   const end = () => {
@@ -111,6 +112,19 @@ it('media at half speed is half delivered', async () => {
   play(20_000);
   expect(end()).toMatchObject({ 'audio-in': ['stopped', about(0.54)], 'video-in': ['stopped', about(0.54)] });
   expect(Math.max(...viewer.of('mos'))).toBeLessThan(2);
+});
+
+it.each([
+  ['reads at half speed', (elapsedMs: number) => elapsedMs, ['stopped', about(0.58)]],
+  ['is two seconds away', () => 2_000, COMPLETE],
+  ['keeps up', () => 0, COMPLETE],
+])('a publisher over TCP, which loses nothing, measures a server that %s', async (_, extraMsOf, expected) => {
+  const { play, shape, publisher, nowMs, end } = await connected(camera({ isAdaptive: false }), undefined, undefined, 'tcp');
+  const startMs = nowMs();
+  shape.extraMs = () => extraMsOf(nowMs() - startMs);
+  play(20_000);
+  expect(end()).toMatchObject({ 'audio-out': [expected[0], expect.any(Number)], 'video-out': expected });
+  expect(publisher.troubles).toEqual([]);
 });
 
 it('promised tracks that never start have the worst values', async () => {

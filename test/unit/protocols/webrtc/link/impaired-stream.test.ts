@@ -1,6 +1,7 @@
 // Tests how an impaired link carries TCP, on a manual clock.
 
 import { expect, it } from 'vitest';
+import { IP_UDP_BYTES } from '../../../../../node/api/impaired-direction.ts';
 import { ImpairedLink } from '../../../../../node/api/impaired-link.ts';
 import { impairmentOf } from '../../../../../node/plan/impairment.ts';
 import { QUEUED_BYTES_MAX } from '../../../../../node/protocols/webrtc/link/framed-stream.ts';
@@ -21,7 +22,7 @@ function createStream() {
     link.set([impairmentOf({ loss, delay: 50 })]);
     stream.carry(new Uint8Array(1_024).fill(id), 0, 1_024, clock.nowMs());
   };
-  return { clock, link, seen, send };
+  return { clock, link, seen, send, stream };
 }
 
 it('delivers a lost packet one round trip and 20 ms late, and holds back the next', async () => {
@@ -35,6 +36,14 @@ it('delivers a lost packet one round trip and 20 ms late, and holds back the nex
     [2, 170],
     [3, 170],
   ]);
+});
+
+it('sends at the rate of a limited link, without retransmission timeouts', async () => {
+  const { clock, link, seen, stream } = createStream();
+  link.set([impairmentOf({ bandwidth: 80_000 })]);
+  for (let id = 0; id < 20; id++) stream.carry(new Uint8Array(1_000 - IP_UDP_BYTES).fill(id), 0, 1_000 - IP_UDP_BYTES, 0);
+  await clock.advance(2_000);
+  expect(seen.arrivals).toEqual(Array.from({ length: 20 }, (_, id) => [id, (id + 1) * 100]));
 });
 
 it('keeps a bounded queue during an outage, and delivers it at the next retransmission', async () => {
