@@ -77,7 +77,7 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
   /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
-  /\ba=ice-pwd:(?<value>[\w+/]+)/dg,
+  /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
   /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
 ];
 

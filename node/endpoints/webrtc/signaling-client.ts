@@ -4,6 +4,7 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
+import type { TraceDirection, TraceEvent } from '../../base/trace.ts';
 import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { HttpClient } from '../../protocols/http/client.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
@@ -46,6 +47,8 @@ export interface SignalingSocketOptions {
   readonly subprotocols?: readonly string[];
   /** May throw a `VisitError`. `data` is valid only during the call. */
   readonly onMessage: (data: Buffer) => void;
+  /** Converts a binary message to text for the trace, in which credentials are found by their names. Must not throw. */
+  readonly decode?: (data: Uint8Array, direction: TraceDirection) => string;
 }
 
 /** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
@@ -234,7 +237,7 @@ export class SignalingClient {
   }
 
   /** Opens the visit's single WebSocket. Its closing is reported as an error. */
-  connect({ url, headers = [], subprotocols = [], onMessage }: SignalingSocketOptions): Promise<void> {
+  connect({ url, headers = [], subprotocols = [], onMessage, decode }: SignalingSocketOptions): Promise<void> {
     const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
     const opening = this.expectResponse('connect');
@@ -246,7 +249,12 @@ export class SignalingClient {
       onClosed: ({ code, example, fields }) => onError(visitTargetError(`closed-${code}`, `signaling connection ${example}`, fields)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
-    const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
+    const decoded = (event: TraceEvent): TraceEvent =>
+      decode !== undefined && event.kind === 'message' && event.summary === 'message' && event.body instanceof Uint8Array
+        ? { ...event, body: decode(event.body, event.direction), bodyBytes: event.body.length }
+        : event;
+    const trace = transport.trace && ((event: TraceEvent) => transport.trace?.(decoded(event)));
+    const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace });
     try {
       admitTarget(url);
       const urlParts = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };

@@ -3,6 +3,9 @@
 import { DisconnectReason, ParticipantInfo_State, VideoQuality } from '@livekit/protocol';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
+import { credentialsIn } from '../../../node/base/secrets.ts';
+import { livekitTraceText } from '../../../node/endpoints/webrtc/signalling/livekit/messages.ts';
+import * as protocol from '../../../node/endpoints/webrtc/signalling/livekit/protocol.ts';
 import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
@@ -45,6 +48,23 @@ it('follows a publisher that rejoins with a refreshed token, although its old se
   await viewer.waitForSamples('req_duration:keep alive', viewer.values('req_duration:keep alive').length + 1);
   await viewer.leaveCleanly();
   expect(subscriptions()).toBe(before);
+});
+
+it('returns to the original token if the refreshed one has expired during an outage', async () => {
+  const { room, sessionOf } = await openRoom();
+  const token = createAccessToken({ ...API, identity: 'camera', room: 'room', canSubscribe: true }, wallNowMs() - 60_000);
+  const camera = await startParticipants({ livekit: { url: room.url, token }, publish: 'audio', reconnect: { attempts: 2, wait: '10ms' } });
+  await camera.waitUntilJoined();
+  room.expiredTokens.add(sessionOf('camera').refreshedToken);
+  camera.running[0]?.cut();
+  await until('it has joined again or failed twice', () => room.sessions === 2 || camera.failures.length === 3);
+  expect([room.sessions, camera.causes()]).toEqual([2, ['cut', expect.stringMatching(/-401$/)]]);
+});
+
+it('traces messages as JSON, so that the credentials in them are masked', () => {
+  const iceServers = [{ urls: ['turns:turn.example.com:443'], username: 'a'.repeat(60), credential: 'b'.repeat(43) }];
+  const join = new protocol.SignalResponse({ message: { case: 'join', value: { iceServers } } }).toBinary();
+  expect(credentialsIn(livekitTraceText(protocol, join, 'received'))).toEqual(['b'.repeat(43)]);
 });
 
 it('returns over TCP when the server offers nothing else after an outage', async () => {

@@ -121,6 +121,7 @@ export class LivekitRoom {
 
 class MockParticipant {
   readonly info: ParticipantInfo;
+  readonly refreshedToken: string;
   /** All requests received from this participant. */
   readonly requests: SignalRequest['message'][] = [];
   readonly packetsByLayer: Record<number | 'audio', number> = { audio: 0, 0: 0, 1: 0, 2: 0 };
@@ -160,7 +161,8 @@ class MockParticipant {
         pingTimeout: 30,
       },
     });
-    this.send({ case: 'refreshToken', value: createAccessToken({ ...API, identity, room: 'room', canSubscribe: true }, wallNowMs()) });
+    this.refreshedToken = createAccessToken({ ...API, identity, room: 'room', canSubscribe: true }, wallNowMs());
+    this.send({ case: 'refreshToken', value: this.refreshedToken });
     let queue = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
     socket.on('message', (data: Buffer) => {
       queue = queue.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));

@@ -33,6 +33,7 @@ describe('masking', () => {
     ['<input name="csrf_token" type="hidden" value="abc">', '<input name="csrf_token" type="hidden" value="***">'],
     ['<Password>abc</Password>', '<Password>***</Password>'],
     ['a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:abc+/DEF|2^20', 'a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:***|2^20'],
+    ['{"sdp":"v=0\\r\\na=ice-pwd:abc"}', '{"sdp":"v=0\\r\\na=ice-pwd:***"}'],
     ['{"sdp":"a=ice-pwd:abc\\r\\na=mid:0"}', '{"sdp":"a=ice-pwd:***\\r\\na=mid:0"}'],
     ['INVITE sip:ann:pw@host:5060 SIP/2.0', 'INVITE sip:ann:***@host:5060 SIP/2.0'],
     ['Signal=4\r\nDuration=160', 'Signal=***\r\nDuration=160'],

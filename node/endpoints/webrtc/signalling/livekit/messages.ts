@@ -1,6 +1,7 @@
 // Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
+import type { TraceDirection } from '../../../../base/trace.ts';
 import type { PublishProfile } from '../../../../protocols/webrtc/types.ts';
 import type { DataEnvelope } from '../../data-messages.ts';
 import { sdpAttributeValues } from '../../http-fields.ts';
@@ -16,6 +17,15 @@ export function parseLivekitResponse({ SignalResponse }: LivekitProtocol, data: 
     return SignalResponse.fromBinary(data).message;
   } catch (error) {
     throw visitTargetError('garbage', `invalid LiveKit message: ${(error as Error).message}`);
+  }
+}
+
+/** Returns a message as JSON for the trace. A join response contains TURN credentials, which are masked only in this form. */
+export function livekitTraceText({ SignalRequest, SignalResponse }: LivekitProtocol, data: Uint8Array, direction: TraceDirection): string {
+  try {
+    return (direction === 'sent' ? SignalRequest : SignalResponse).fromBinary(data).toJsonString();
+  } catch {
+    return 'not a LiveKit message';
   }
 }
 

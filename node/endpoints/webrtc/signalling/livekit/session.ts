@@ -27,6 +27,7 @@ import {
   type LivekitRequest,
   type LivekitResponse,
   livekitEnvelopeOf,
+  livekitTraceText,
   parseLivekitResponse,
   parseOfferParticipants,
 } from './messages.ts';
@@ -46,7 +47,10 @@ interface PeerState {
 /** Later versions require following the server to other regions and rooms, which this client does not do. */
 const PROTOCOL_VERSION = 12;
 const CHANNELS = ['_reliable', '_lossy'];
-/** The server renews the token of a connected participant, so that it can join again after the original has expired. */
+/**
+ * The server renews the token of a connected participant, so that it can join again after the original has expired.
+ * A renewed token is valid for ten minutes, which may be less than the original, so a rejected one is discarded.
+ */
 export const REFRESHED_TOKEN = 'livekit token';
 
 export class LivekitSession implements SignalingSession {
@@ -84,10 +88,16 @@ export class LivekitSession implements SignalingSession {
     url.searchParams.set('protocol', String(PROTOCOL_VERSION));
     url.searchParams.set('auto_subscribe', '0');
     const headers = ['authorization', `Bearer ${tokenOf(this.#host)}`];
-    await Promise.all([
-      client.connect({ url: url.href, headers, onMessage: (bytes) => this.#receive(parseLivekitResponse(protocol, bytes)) }),
-      this.#request('join', 'join'),
-    ]);
+    const connecting = client.connect({
+      url: url.href,
+      headers,
+      onMessage: (bytes) => this.#receive(parseLivekitResponse(protocol, bytes)),
+      decode: (bytes, direction) => livekitTraceText(protocol, bytes, direction),
+    });
+    connecting.catch((error) => {
+      if (error instanceof VisitError && error.failure?.cause.endsWith('-401')) this.#host.kept.delete(REFRESHED_TOKEN);
+    });
+    await Promise.all([connecting, this.#request('join', 'join')]);
     if (publishedKindsOf(sends).length === 0 && data !== 'sends') return;
     const { peer, trickle } = this.#peerState(protocol.SignalTarget.PUBLISHER);
     const sdp = await requireDescription(peer.offer());
@@ -131,7 +141,6 @@ export class LivekitSession implements SignalingSession {
       case 'subscribedQualityUpdate':
         return this.#pauseLayers(message.value);
       case 'refreshToken':
-        this.#host.client.noteValue(REFRESHED_TOKEN, message.value);
         this.#host.kept.set(REFRESHED_TOKEN, message.value);
         return;
       case 'speakersChanged':
