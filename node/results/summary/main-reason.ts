@@ -16,6 +16,7 @@ export interface MainReason {
 const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
   'not-in',
   'request-lost',
+  'transport-lost',
   'stream-lost',
   'threshold-failed',
   'aborted-by-threshold',
@@ -122,7 +123,7 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   }
   if (reason.code === 'stopped-answering')
     return { text: `${reason.message}: ${formatDiagnoses(diagnoses, total)}`, hint: unresponsiveHint };
-  if (reason.code === 'request-lost' || reason.code === 'stream-lost')
+  if (['request-lost', 'transport-lost', 'stream-lost'].includes(reason.code))
     return { text: `${reason.message}; most frequent errors: ${formatDiagnoses(diagnoses, total)}`, hint };
   if (reason.code === 'not-in') {
     const cause = likelyJoinError(errors.causes.filter(({ side }) => side === 'target'));

@@ -1,10 +1,11 @@
 // The WebRTC part of a summary: the worst pairs, the quality by transport, and whether protocol-level participants measured the same as real
 // browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
-// verdict.
+// verdict, but a transport on which a group never joined does.
 
 import { createHistogram, mergeHistograms, valueAtPercentile } from '../../stats/histogram.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
+import { formatCount } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
@@ -21,7 +22,7 @@ const TOLERANCES: readonly { metric: string; unit: MetricUnit; absolute: number;
   { metric: 'webrtc_rtt', unit: 'ms', absolute: 20, relative: 0.5 },
   { metric: 'webrtc_first_key_frame', unit: 'ms', absolute: 500, relative: 0.5 },
 ];
-/** The median of fewer samples is mostly noise. */
+/** Fewer samples are mostly noise. */
 const SAMPLES_MIN = 3;
 
 /** Returns the median of a trend, or the value of a rate. */
@@ -79,6 +80,18 @@ function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefin
   return rows
     .filter(({ joined, failed, joinP95Ms }) => joined + failed > 0 || joinP95Ms !== null)
     .sort((one, other) => other.joined + other.failed - one.joined - one.failed || (one.transport < other.transport ? -1 : 1));
+}
+
+/** Describes the transports on which a group never joined. Their share of the group may be too small to fail it otherwise. */
+export function lostTransportTexts(aggregate: Aggregate): { group: string; text: string }[] {
+  const joins = [...aggregate.series.values()].filter(({ metric, tags }) => metric === 'webrtc_join_failed' && ICE_TRANSPORT_TAG in tags);
+  return [...Map.groupBy(joins, ({ tags }) => `over ${tags[ICE_TRANSPORT_TAG]} in group ${tags.group}`)].flatMap(([where, series]) => {
+    const merged = mergeSeriesTotals(aggregate, series);
+    const isLost = merged?.kind === 'rate' && merged.total >= SAMPLES_MIN && merged.pass === merged.total;
+    return isLost
+      ? [{ group: series[0]?.tags.group ?? '', text: `all ${formatCount(merged.total)} attempts to join ${where} failed` }]
+      : [];
+  });
 }
 
 /** Returns null if there is nothing to report. */

@@ -36,7 +36,7 @@ import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
-import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
+import { browserNotes, lostTransportTexts, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import type { VerdictFacts } from './verdict.ts';
 import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
@@ -357,6 +357,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
       }),
     ),
     ...(delivery.length === 0 ? {} : { delivery, requests, wrongResponses: wrongResponseTexts(aggregate) }),
+    lostTransports: lostTransportTexts(aggregate),
     onNodeLoss: facts.onNodeLoss,
     nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
     nodesLost: lostLoadNodes.length,

@@ -73,6 +73,8 @@ export interface VerdictFacts {
   readonly requests?: RequestsSummary | null;
   /** Descriptions of the requests that never had the expected content. */
   readonly wrongResponses?: readonly string[];
+  /** Descriptions of the WebRTC transports on which a group never joined. */
+  readonly lostTransports?: readonly { readonly group: string; readonly text: string }[];
   readonly onNodeLoss: NodeLossPolicy;
   /** The number of load nodes in the roster, and the number of them that were lost. */
   readonly nodesLoad: number;
@@ -449,6 +451,11 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   textRow('request-lost', 'thresholdFailed', (facts) =>
     streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null, facts.wrongResponses) : '',
   ),
+  textRow('transport-lost', 'thresholdFailed', (facts) => {
+    const explained = new Set(rejectedGroups(facts).map(({ group }) => group));
+    const lost = facts.end === 'completed' ? (facts.lostTransports ?? []) : [];
+    return lost.flatMap(({ group, text }) => (explained.has(group) ? [] : text)).join('; ');
+  }),
   textRow('stream-lost', 'thresholdFailed', (facts) => lostStreamsText(streamsToExplain(facts))),
   faultRow('steady-not-back', 'thresholdFailed'),
   faultRow('not-steady', 'thresholdFailed'),

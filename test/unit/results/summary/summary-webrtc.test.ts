@@ -122,3 +122,17 @@ it('lists the quality of each transport, including one on which nobody joined', 
   ]);
   expect(text).toMatch(/QUALITY BY TRANSPORT.*\n.*\n.*udp +8 .*\n.*tcp +0 +2 +0( +-){6}/);
 });
+
+it.each([
+  [0, 3, ['all 3 attempts to join over turn-tls in group webrtc failed']],
+  [0, 2, []],
+  [1, 3, []],
+])('with %i joins and %i failures on a small share of a group, the run fails for %j', (joined, failed, messages) => {
+  const statistics = createStatistics();
+  statistics.rate('webrtc_join_failed', { group: 'webrtc', ice_transport: 'udp' }).add(false, 95);
+  const relayed = statistics.rate('webrtc_join_failed', { group: 'webrtc', ice_transport: 'turn-tls' });
+  relayed.add(true, failed);
+  if (joined > 0) relayed.add(false, joined);
+  const { reasons } = reportOf([statistics.snapshot().series]).summary.verdict;
+  expect(reasons.filter(({ code }) => code === 'transport-lost')).toMatchObject(messages.map((message) => ({ level: 'fail', message })));
+});
