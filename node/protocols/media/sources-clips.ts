@@ -11,6 +11,9 @@ import type { ReceiverLimits } from './codec/video/types.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { framePackets } from './sources.ts';
 
+/** The packets of a frame share a timestamp, so the time between them counts as jitter, which is meant to measure the target. */
+const MS_PER_PACKET_MAX = 2;
+
 /** Returns null if single NAL unit mode is requested and a unit does not fit a packet. */
 export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | null {
   const { codec, frames, clockRateHz, cycleTicks, width, height } = clip;
@@ -28,7 +31,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | 
     if (payloads.some(({ length }) => length > PAYLOAD_BYTES_MAX)) return null;
     if (frame.isKey) keyIndexes.push(packets.length);
     const intervalMs = msOf((frames[index + 1]?.ticks ?? cycleTicks) - frame.ticks);
-    packets.push(...framePackets(payloads, frame.ticks, msOf(frame.ticks), intervalMs));
+    packets.push(...framePackets(payloads, frame.ticks, msOf(frame.ticks), Math.min(intervalMs, MS_PER_PACKET_MAX * payloads.length)));
   }
   return { kind: 'video', packets, keyIndexes, ...common };
 }

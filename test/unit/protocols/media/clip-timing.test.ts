@@ -7,6 +7,7 @@ import { readClip } from '../../../../node/protocols/media/clip/read/read-clip.t
 import { clipWarnings } from '../../../../node/protocols/media/clip/resolve.ts';
 import type { Clip } from '../../../../node/protocols/media/clip/types.ts';
 import { OPUS_SILENCE } from '../../../../node/protocols/media/codec/opus.ts';
+import { clipScript } from '../../../../node/protocols/media/sources-clips.ts';
 import { framesScript } from '../../../../node/protocols/media/sources-files.ts';
 import { clipFolder } from '../../../support/media/clip-files.ts';
 
@@ -32,6 +33,19 @@ it('refuses less than one frame per second', () => {
   expect(videoAt([0, 2], 4)).toMatchObject({
     problems: [{ code: 'QUILT_MEDIA_UNSUPPORTED', message: expect.stringContaining('has 0.5 frames per second') }],
   });
+});
+
+it.each([5, 30])('adds little jitter of its own at %i frames per second', (framesPerSecond) => {
+  const frames = builtin.frames.map((frame, index) => ({
+    ...frame,
+    data: builtin.frames[0]!.data,
+    ticks: (index * 90_000) / framesPerSecond,
+  }));
+  const { packets } = clipScript({ ...builtin, frames, cycleTicks: (frames.length * 90_000) / framesPerSecond })!;
+  const transitsMs = packets.map(({ dueMs, timestamp }) => dueMs - timestamp / 90);
+  const jitterMs = transitsMs.reduce((jitter, ms, at) => jitter + (Math.abs(ms - (transitsMs[at - 1] ?? ms)) - jitter) / 16, 0);
+  expect(jitterMs).toBeGreaterThan(0);
+  expect(jitterMs).toBeLessThan(4);
 });
 
 it('shortens a gap in Opus to that of DTX', () => {
