@@ -78,7 +78,7 @@ export const endpointType: EndpointType<SipOptions> = {
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   // The single call of `run --once` has to be answered.
-  once: (options, stayMs) => callOnce({ ...options, reject: undefined }, stayMs, 'sip'),
+  once: (options, stayMs) => callOnce({ ...options, reject: undefined, expectRejections: undefined }, stayMs, 'sip'),
   resolve: resolveCallMedia,
   check,
   warnings: ({ media }) => callMediaWarnings(media),

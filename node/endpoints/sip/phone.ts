@@ -9,6 +9,7 @@ import { type RegistrationBinder, RegistrationManager } from '../../protocols/ca
 import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import { parseUri } from '../../protocols/sip/codec/uri.ts';
 import type { HeaderPair, ReferTarget, SipAgent, SipIncomingCall, SipKeepAlive, SipRegistration } from '../../protocols/sip/types.ts';
+import type { Expectation } from '../../stats/delivery-account.ts';
 import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
@@ -32,6 +33,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
   #aor = '';
+  #keepAliveResponses: Expectation | null = null;
 
   /** `contactSuffix` tells the phones of one user apart. */
   constructor(group: SipGroup, context: EndpointContext, contactSuffix = '') {
@@ -97,13 +99,17 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     const { options, series } = this.group;
     if (options.register?.keepAlive === undefined) return undefined;
     const { method, every } = options.register.keepAlive;
+    const onRequest = (): void => {
+      this.#keepAliveResponses ??= this.context.expect('keep-alive', { isStartCounted: true });
+    };
     const onResult = (responseMs: number | null): void => {
+      this.#keepAliveResponses?.attempt(responseMs !== null);
       series.requestFailed('keep-alive').add(responseMs === null);
       if (responseMs !== null) return series.requestDuration('keep-alive').record(responseMs);
       const detail = `no response to the ${method.toUpperCase()} keep-alive`;
       reportCallError({ cause: 'keep-alive-timeout', detail, side: 'target' }, series, this.context);
     };
-    return { method, intervalMs: every, onResult };
+    return { method, intervalMs: every, onRequest, onResult };
   }
 
   dial(dueMs: number): SipCallAdapter | null {
@@ -198,6 +204,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   }
 
   close(): void {
+    this.#keepAliveResponses?.close();
     this.#agent?.close();
     this.#ports?.close();
   }

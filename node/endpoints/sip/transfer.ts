@@ -36,8 +36,14 @@ export interface TransferHost {
 /** After a successful transfer, the transferor normally hangs up. The transferee does so if that takes longer than this. */
 const TRANSFEROR_BYE_MS = 2000;
 
+/** A call that is referred on sooner than this after its own REFER is a hop, and too many hops in a row are a loop. */
+const HOP_MS = 2000;
+const HOPS_MAX = 5;
+const referrals = new WeakMap<TransferCall, { readonly atMs: number; readonly hops: number }>();
+
 const ignore = (): void => {};
 const targetError = (cause: string, detail: string): CallError => ({ cause, detail, side: 'target' });
+const UNCONFIRMED = targetError('transfer-unconfirmed', 'the call ended, and no NOTIFY reported the outcome');
 
 /** A transfer in progress on a call. It is measured once, and is an entry of its own in the delivery account. */
 export abstract class Transfer {
@@ -47,6 +53,8 @@ export abstract class Transfer {
   protected other: TransferCall | null = null;
   protected startedMs: number;
   protected isOver = false;
+  /** The reason with which the peer has hung up `call`. Its listener learns that when the transfer is over. */
+  protected byeReason: string | null = null;
   readonly #role: TransferRole;
   readonly #expectation: Expectation;
   #timer: TimerEntry | null = null;
@@ -96,8 +104,15 @@ export abstract class Transfer {
     });
   }
 
-  /** `failed` stands for an error that has been reported already. An `undecided` transfer has no sample. */
-  protected settle(result: CallError | 'failed' | 'completed' | 'undecided'): void {
+  protected reportBye(by: 'local' | 'remote'): void {
+    if (this.byeReason !== null) this.call.listener?.ended(by, this.byeReason);
+  }
+
+  /**
+   * `failed` stands for an error that has been reported already. An `undecided` or `unfinished` transfer has no sample, but
+   * the latter stays `waiting` in the delivery account, which fails a group in which no transfer completes.
+   */
+  protected settle(result: CallError | 'failed' | 'completed' | 'undecided' | 'unfinished'): void {
     const { group, context } = this.host;
     this.isOver = true;
     this.call.activeTransfer = null;
@@ -105,7 +120,7 @@ export abstract class Transfer {
     this.other?.release();
     if (typeof result === 'object') reportCallError(result, group.series, context);
     if (result === 'undecided' || (typeof result === 'object' && result.side === 'generator')) this.#expectation.suspend();
-    else {
+    else if (result !== 'unfinished') {
       const { duration, failed } = group.series.transfer(this.#role);
       failed.add(result !== 'completed');
       if (result === 'completed') duration.record(group.clock.nowMs() - this.startedMs);
@@ -163,7 +178,9 @@ export class Transferor extends Transfer {
     if (this.isOver) return;
     this.#stage = 'referred';
     this.startedMs = this.host.group.clock.nowMs();
-    this.failAfterTimeout('transfer-timeout', 'no NOTIFY with the outcome', this.#fail);
+    this.failAfterTimeout('transfer-timeout', 'no NOTIFY with the outcome', (error) =>
+      this.#fail(this.byeReason === null ? error : UNCONFIRMED),
+    );
     this.call.refer(this.#target, this.other);
   }
 
@@ -172,7 +189,7 @@ export class Transferor extends Transfer {
   }
 
   intercept(event: SipCallEvent): boolean {
-    if (event.kind === 'ended') this.settle(targetError('transfer-unconfirmed', 'the call ended before a NOTIFY reported the outcome'));
+    if (event.kind === 'ended') return this.#onEnded(event);
     if (event.kind !== 'refer-progress' || this.#stage !== 'referred') return false;
     const status = event.status ?? 100;
     this.#isTargetRinging ||= status >= 180;
@@ -180,23 +197,36 @@ export class Transferor extends Transfer {
     else if (status >= 200) {
       this.settle('completed');
       this.#done(true);
+      this.reportBye('remote');
     } else if (event.isTerminated) this.#fail(targetError('transfer-unconfirmed', 'the last NOTIFY had no final status'));
     return true;
+  }
+
+  /** The outcome can follow the peer's BYE. Before the REFER, the conversation judges the end of the call. */
+  #onEnded({ by, reason }: Extract<SipCallEvent, { kind: 'ended' }>): boolean {
+    if (by === 'cut') this.settle('undecided');
+    else if (this.#stage !== 'referred') this.settle('unfinished');
+    else if (by !== 'remote') this.settle(UNCONFIRMED);
+    else this.byeReason = reason;
+    return !this.isOver;
   }
 
   /** Like a call, a transfer that is left while its target rings or talks is neither a success nor a failure. */
   abort(): void {
     const waitedMs = this.host.group.clock.nowMs() - this.startedMs;
     const isProgressing = this.#isTargetRinging || this.#stage === 'ringing' || this.#stage === 'consulting';
-    if (isProgressing || waitedMs <= UNANSWERED_MS) this.settle('undecided');
+    if (isProgressing || waitedMs <= UNANSWERED_MS) this.settle('unfinished');
+    else if (this.byeReason !== null) this.settle(UNCONFIRMED);
     else this.settle(targetError('transfer-timeout', `no progress within ${Math.round(waitedMs)} ms, when the endpoint left`));
+    this.reportBye('local');
   }
 
   /** Takes the call back. */
   readonly #fail = (result: CallError | 'failed' | 'undecided'): void => {
     if (this.isOver) return;
     this.settle(result);
-    if (this.#wasHeld) this.#done(false);
+    if (this.byeReason !== null) this.reportBye('remote');
+    else if (this.#wasHeld) this.#done(false);
     else this.call.hold(false, () => this.#done(false));
   };
 }
@@ -205,8 +235,6 @@ export class Transferor extends Transfer {
 class Replacement extends Transfer {
   /** Null for the transfer target. */
   readonly #notify: ((status: number) => void) | null;
-  /** The reason with which the peer has hung up the current call. */
-  #byeReason: string | null = null;
 
   constructor(host: TransferHost, call: TransferCall, notify: ((status: number) => void) | null) {
     super(host, call, notify === null ? 'target' : 'transferee');
@@ -229,7 +257,7 @@ class Replacement extends Transfer {
     this.#notify?.(200);
     call.handOver(other, atMs);
     if (this.#notify === null) call.hangUp();
-    else if (this.#byeReason === null) clock.at(clock.nowMs() + TRANSFEROR_BYE_MS, () => call.hangUp());
+    else if (this.byeReason === null) clock.at(clock.nowMs() + TRANSFEROR_BYE_MS, () => call.hangUp());
   }
 
   fail(error: CallError, status: number): void {
@@ -240,10 +268,10 @@ class Replacement extends Transfer {
     this.#giveUp('undecided', 487, 'local');
   }
 
-  #giveUp(result: CallError | 'undecided', status: number, by: string): void {
+  #giveUp(result: CallError | 'undecided', status: number, by: 'local' | 'remote'): void {
     this.settle(result);
     this.#notify?.(status);
-    if (this.#byeReason !== null) this.call.listener?.ended(by, this.#byeReason);
+    this.reportBye(by);
   }
 
   intercept(event: SipCallEvent): boolean {
@@ -252,7 +280,7 @@ class Replacement extends Transfer {
       this.abort();
       return false;
     }
-    this.#byeReason = event.reason;
+    this.byeReason = event.reason;
     this.call.media.setHeld(true);
     return true;
   }
@@ -261,12 +289,16 @@ class Replacement extends Transfer {
 /** Acts as the transferee. */
 export function followRefer(host: TransferHost, call: TransferCall, event: Extract<SipCallEvent, { kind: 'refer' }>): void {
   const { target, atMs } = event;
-  if (!host.allows(target)) {
-    const detail = `REFER to ${target.uri}, which is neither in the phone's domain nor among the targets of the run`;
-    return new Replacement(host, call, ignore).fail(targetError('target-refused', detail), 403);
-  }
+  const refuse = (cause: string, why: string): void =>
+    new Replacement(host, call, ignore).fail(targetError(cause, `REFER to ${target.uri}, ${why}`), 603);
+  if (!host.allows(target)) return refuse('target-refused', "which is neither in the phone's domain nor among the targets of the run");
+  const last = referrals.get(call);
+  const hops = last !== undefined && atMs - last.atMs < HOP_MS ? last.hops + 1 : 1;
+  if (hops > HOPS_MAX) return refuse('loop', `after ${HOPS_MAX} transfers in quick succession`);
   const other = host.place(target.uri, atMs, target.headers);
-  if (other !== null) new Replacement(host, call, event.accept()).awaitOpening(other);
+  if (other === null) return;
+  referrals.set(other, { atMs, hops });
+  new Replacement(host, call, event.accept()).awaitOpening(other);
 }
 
 /** Acts as the target of an attended transfer. */

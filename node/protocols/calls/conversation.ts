@@ -188,6 +188,7 @@ export class Conversation<C extends Call> implements CallListener {
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
     this.#isOpened = true;
+    this.#accountConversation(true);
     this.onOpened?.();
     this.#expectations.endOutage();
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
@@ -423,6 +424,7 @@ export class Conversation<C extends Call> implements CallListener {
     const isRefusal = this.#direction === 'out' && Number.isNaN(this.#answeredMs) && (cause !== 'no-answer' || this.#hasRung);
     if (isRefusal && this.#group.expectedRejections?.causes.has(cause) === true) {
       this.#isRejected = true;
+      this.#accountConversation(false);
       this.#outcome = this.#outcomeOf(this.#group.behavior.steps.find(({ kind }) => kind === 'rejoin'));
       return;
     }
@@ -430,6 +432,14 @@ export class Conversation<C extends Call> implements CallListener {
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
     if (side === 'generator') this.#expectations.close();
     reportCallError({ cause, detail, fields, side }, this.#group.series, this.#context);
+  }
+
+  /** A rejected call stays `waiting` in the delivery account, which fails a group only if none of its calls was answered. */
+  #accountConversation(hasBegun: boolean): void {
+    if (this.#group.expectedRejections === undefined) return;
+    const expectation = this.#context.expect('conversation', { withinMs: Number.POSITIVE_INFINITY });
+    if (hasBegun) expectation.attempt(true);
+    expectation.close();
   }
 
   #finish(): void {

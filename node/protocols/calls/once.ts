@@ -16,8 +16,11 @@ const REGISTRATION_MS_MAX = 32_000;
 
 const isThink = (value: unknown): value is ThinkTime => typeof value === 'object' && value !== null && 'distribution' in value;
 
-const shortenStep = (step: object): object =>
-  Object.fromEntries(Object.entries(step).map(([action, value]) => [action, isThink(value) ? shortWait(value) : value]));
+function shortenWaits(value: unknown): unknown {
+  if (isThink(value)) return shortWait(value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, shortenWaits(each)]));
+}
 
 /**
  * A caller makes one call: it performs its steps up to the first hang-up, talks for `stayMs` and hangs up. A callee keeps
@@ -33,12 +36,16 @@ export function callOnce<Options extends CallerOptions>(options: Options, stayMs
     };
   }
   const hangUpIndex = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);
-  const steps = options.do.slice(0, hangUpIndex < 0 ? undefined : hangUpIndex).map(shortenStep);
+  const talk = { talk: fixedWait(stayMs) };
+  // A transfer ends the call, so the media must have its time before that.
+  const steps = options.do
+    .slice(0, hangUpIndex < 0 ? undefined : hangUpIndex)
+    .flatMap((step) => [...('transfer' in step ? [talk] : []), shortenWaits(step)]);
   return {
     // The call can end before `firstPacketWithin` has passed, so a call without media must not count as joined.
     options: {
       ...options,
-      do: [...steps, { talk: fixedWait(stayMs) }, { leave: true }],
+      do: [...steps, talk, { leave: true }],
       repeat: false,
       redial: undefined,
       joinedWhen: 'media',

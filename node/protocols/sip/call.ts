@@ -13,7 +13,7 @@ import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
-import { ReferNotifier, referLines, referProgressOf, referTargetOf } from './refer.ts';
+import { ReferNotifier, ReferSubscription, referLines, referTargetOf } from './refer.ts';
 import { headerLine, requestText } from './request-text.ts';
 import {
   createSipSessionTimer,
@@ -84,6 +84,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   #unacked2xx: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Retransmission } | null = null;
   /** The ACK for the last 2xx, resent if that response is retransmitted. */
   #ack: { readonly cseq: number; readonly text: string; readonly path: SipPath } | null = null;
+  /** The subscription of the last local REFER. */
+  #subscription: ReferSubscription | null = null;
   /** Why the local side hung up. */
   #endReason: { readonly by: EndedBy; readonly reason: string } | null = null;
 
@@ -125,7 +127,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   refer(target: string, replaces?: SipCall): void {
     const dialog = replaces instanceof BaseSipCall ? replaces.dialog : null;
-    if (this.phase === 'established') this.sendRequest('REFER', referLines(this.identity, target, dialog));
+    if (this.phase !== 'established') return;
+    const { listener } = this;
+    this.#subscription = new ReferSubscription(this.core, this.dialog as SipDialog, (event) => listener?.(event, this));
+    this.sendRequest('REFER', referLines(this.identity, target, dialog));
   }
 
   /** Passes on an incoming call whose Replaces header names this one. */
@@ -447,11 +452,9 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
         return respond(200);
       case 'REFER':
         return this.#serveRefer(dialog, request, respond, atMs);
-      case 'NOTIFY': {
-        const progress = referProgressOf(request);
-        respond(progress === null ? 489 : 200);
-        return progress === null ? undefined : this.emit({ kind: 'refer-progress', ...progress });
-      }
+      case 'NOTIFY':
+        // A 481 would make some peers end the call (RFC 3261, 12.2.1.2).
+        return this.#subscription === null ? respond(489) : this.#subscription.serve(dialog, request, transaction);
       default:
         return respond(501, this.identity.allowHeaders);
     }
@@ -564,7 +567,9 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   /** Handles the peer's BYE, which already has its response. */
   protected onPeerBye(reason: string, atMs: number): void {
     // If a local BYE is also pending, its response ends the call.
-    if (this.phase === 'established') this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
+    if (this.phase !== 'established') return;
+    this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
+    this.#subscription?.outliveCall();
   }
 
   protected onPrack(_request: SipRequest, transaction: ServerTransaction): void {

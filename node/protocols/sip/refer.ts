@@ -7,13 +7,16 @@ import { asBuffer } from './codec/parse.ts';
 import { reasonPhrase } from './codec/reasons.ts';
 import { parametersFrom } from './codec/text.ts';
 import { formatUri, parseUri, unescaped } from './codec/uri.ts';
+import type { SipCore, SipStackCall } from './core.ts';
 import type { SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLine } from './request-text.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { NEVER } from './transaction/machine.ts';
+import type { ServerTransaction } from './transaction/server-transactions.ts';
 import { transmit } from './transmit.ts';
-import type { HeaderPair, ReferTarget } from './types.ts';
+import type { HeaderPair, ReferTarget, SipCallEvent } from './types.ts';
 
 export const SIPFRAG_TYPE = 'message/sipfrag';
 /** Must outlast the ringing of the new call. */
@@ -42,12 +45,61 @@ export function referTargetOf(refer: SipRequest): ReferTarget | null {
   return { uri: formatUri({ ...uri, parameters, headers: [] }), address: { host: uri.host, port }, headers };
 }
 
-/** Returns null for a NOTIFY of another event package. `status` is null if the body has no status line. */
-export function referProgressOf(notify: SipRequest): { readonly status: number | null; readonly isTerminated: boolean } | null {
-  if (!/^refer\s*(;|$)/i.test(headerOf(notify, 'event') ?? '')) return null;
-  const status = /^\s*SIP\/2\.0 +([1-6]\d\d)\b/i.exec(asBuffer(notify.body).toString())?.[1];
-  const isTerminated = /^terminated\b/i.test(headerOf(notify, 'subscription-state') ?? '');
-  return { status: status === undefined ? null : Number(status), isTerminated };
+/** Takes the NOTIFY requests for a local REFER. A BYE does not end the subscription (RFC 5057), so it can outlive its call. */
+export class ReferSubscription implements SipStackCall {
+  // Fields of the timer wheel item.
+  dueMs = NEVER;
+  tick = 0;
+
+  readonly callId: string;
+  readonly #core: SipCore;
+  readonly #dialog: SipDialog;
+  readonly #emit: (event: SipCallEvent) => void;
+  #isTerminated = false;
+
+  constructor(core: SipCore, dialog: SipDialog, emit: (event: SipCallEvent) => void) {
+    this.callId = dialog.callId;
+    this.#core = core;
+    this.#dialog = dialog;
+    this.#emit = emit;
+  }
+
+  /** Takes the place of the call, which the peer has hung up, for as long as a transaction can last. */
+  outliveCall(): void {
+    if (this.#isTerminated) return;
+    const { calls, wheel, clock, timers } = this.#core;
+    calls.set(this.#dialog.localTag, this);
+    wheel.schedule(this, clock.nowMs() + 64 * timers.t1Ms);
+  }
+
+  dialogWith(remoteTag: string): SipDialog | null {
+    return this.#dialog.remoteTag === remoteTag ? this.#dialog : null;
+  }
+
+  /** The CSeq is not checked, because a proxy can let the BYE overtake the last NOTIFY. */
+  serve(_dialog: SipDialog, request: SipRequest, transaction: ServerTransaction): void {
+    const { servers } = this.#core;
+    if (request.method !== 'NOTIFY') return servers.respond(transaction, { status: 481 });
+    if (!/^refer\s*(;|$)/i.test(headerOf(request, 'event') ?? '')) return servers.respond(transaction, { status: 489 });
+    servers.respond(transaction, { status: 200 });
+    const status = /^\s*SIP\/2\.0 +([1-6]\d\d)\b/i.exec(asBuffer(request.body).toString())?.[1];
+    const isTerminated = /^terminated\b/i.test(headerOf(request, 'subscription-state') ?? '');
+    this.#isTerminated ||= isTerminated;
+    if (isTerminated) this.onWake();
+    this.#emit({ kind: 'refer-progress', status: status === undefined ? null : Number(status), isTerminated });
+  }
+
+  onWake(): void {
+    const { calls, wheel } = this.#core;
+    if (calls.get(this.#dialog.localTag) === this) calls.delete(this.#dialog.localTag);
+    wheel.schedule(this, NEVER);
+  }
+
+  onAck(): boolean {
+    return false;
+  }
+
+  onOfferCanceled(): void {}
 }
 
 /** The tags are those of the recipient's view of the dialog. Returns null for a malformed value. */

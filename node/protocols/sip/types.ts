@@ -215,6 +215,8 @@ export interface SipRegisterInit {
 export interface SipKeepAlive {
   readonly method: 'crlf' | 'options' | 'stun';
   readonly intervalMs: number;
+  /** Called when an OPTIONS or STUN request is sent. */
+  readonly onRequest?: () => void;
   /** Called for OPTIONS and STUN, with null if there was no response. The agent then registers again. */
   readonly onResult: (responseMs: number | null) => void;
 }
@@ -298,7 +300,7 @@ export type SipCallEvent =
    * the status of the new call, until a final one.
    */
   | { readonly kind: 'refer'; readonly target: ReferTarget; readonly atMs: number; readonly accept: () => (status: number) => void }
-  /** A NOTIFY for a local REFER. `status` is that of the transferee's call to the target. */
+  /** A NOTIFY for a local REFER, which can follow the peer's BYE. `status` is that of the transferee's call to the target, if stated. */
   | { readonly kind: 'refer-progress'; readonly status: number | null; readonly isTerminated: boolean }
   /** An incoming call is to replace this one (RFC 3891). The listener must answer or reject it. */
   | { readonly kind: 'replace'; readonly call: SipIncomingCall }

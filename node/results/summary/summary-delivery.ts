@@ -55,7 +55,7 @@ function streamText(row: StreamDelivery): string {
     ...(stopped > 0 ? [`stopped and did not recover in ${formatCount(stopped)} of ${total} streams`] : []),
   ];
   if (losses.length > 0) return `group ${group}: ${stream} ${losses.join(' and ')}`;
-  if (ratio === null && waiting > 0) return `group ${group}: ${stream} had not begun when its sessions ended`;
+  if (ratio === null && waiting > 0) return `group ${group}: ${stream} had not been delivered when its sessions ended`;
   return `group ${group}: ${stream} was delivered for only ${formatPercent(ratio ?? 0)} of the expected time`;
 }
 

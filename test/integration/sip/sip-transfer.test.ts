@@ -2,18 +2,21 @@
 // Kamailio, and against baresip and SIPp. The tests wait for metrics, and run concurrently.
 
 import { createSocket } from 'node:dgram';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { startBaresip } from '../../support/peers/baresip.ts';
 import { type Kamailio, startKamailio } from '../../support/peers/kamailio.ts';
 import { startSippUas } from '../../support/peers/sipp.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { SIPP_PBX } from '../../support/sip/sipp-pbx.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 
 const WAIT_MS = 25_000;
+// The tests mostly wait for timers.
+vi.setConfig({ maxConcurrency: 12 });
 const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-sip-transfer-'));
 afterAll(() => rmSync(scenarioFolder, { recursive: true }));
 
@@ -78,7 +81,7 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     const run = await startPhones(test, {
       bob: callee('bob'),
       carol: callee('carol'),
-      ann: caller('ann', { call: uri('bob'), do: [{ transfer: { to: uri('carol'), consult } }] }),
+      ann: caller('ann', { call: uri('bob'), expectRejections: [486], do: [{ transfer: { to: uri('carol'), consult } }] }),
     });
     await run.samples('sip_call_failed', 1);
     const received = (): number => counterOf(run.metric('sip_rtp_packets_received'));
@@ -86,7 +89,7 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     await until('the new call carries audio', () => received() > before + 20, WAIT_MS);
     expect([run.causes(), run.transfers(), run.rate('sip_call_failed')]).toEqual([[], ['0/1', '0/1', asTarget], '0/1']);
     expect(trendOf(run.metric('sip_transfer_duration', { role: 'transferor' })).count).toBe(1);
-    expect(run.streams('transfer', 'never')).toBe(0);
+    expect([run.streams('transfer', 'never'), run.streams('conversation', 'delivered')]).toEqual([0, 1]);
   });
 
   it.for([
@@ -147,6 +150,7 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     await run.samples('sip_call_rejected', 2);
     expect([run.causes(), run.rate('sip_call_failed', { direction: 'out' })]).toEqual([causes, failed]);
     expect(run.rate('sip_call_rejected')).toBe(causes.length === 0 ? '2/2' : '1/2');
+    expect([run.streams('conversation', 'waiting'), run.streams('conversation', 'delivered')]).toEqual([causes.length === 0 ? 1 : 0, 0]);
   });
 
   it('a phone that has placed a call is busy', async (test) => {
@@ -160,6 +164,7 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     const run = await startPhones(test, { ann: users().callee('ann', { register: { keepAlive: { method, every: '100ms' } } }) });
     await run.samples('sip_request_failed', 3);
     expect([run.causes(), rateOf(run.metric('sip_request_failed', { method: 'keep-alive' })).pass]).toEqual([[], 0]);
+    expect(rateOf(run.metric('ep_delivered', { stream: 'keep-alive' })).pass).toBeGreaterThan(0);
   });
 
   it('muted phones that negotiated comfort noise keep their call', async (test) => {
@@ -195,20 +200,36 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     expect([run.causes(), run.transfers()[1], run.rate('sip_call_failed')]).toEqual([[], '0/1', '0/0']);
   });
 
-  it('a transfer that SIPp accepts and never reports fails', async (test) => {
-    const uas = await startSippUas(readFileSync(new URL('../../support/sip/sipp/uas-silent-refer.xml', import.meta.url), 'utf8'), {
-      calls: 1,
-    });
+  it.for([
+    ['never reports it', 'silent', ['transfer-timeout'], '1/1', '0/1', 'never'],
+    ['hangs up instead of reporting it', 'byeOnly', ['dropped', 'transfer-unconfirmed'], '1/1', '1/1', 'never'],
+    ['lets its BYE overtake the success', 'byeThenSuccess', [], '0/1', '0/1', 'delivered'],
+    ['lets its BYE overtake the failure', 'byeThenBusy', ['dropped', 'transfer-status-486'], '1/1', '1/1', 'never'],
+  ] as const)('SIPp accepts a transfer and %s', async ([, name, causes, transfers, calls, outcome], test) => {
+    const uas = await startSippUas(SIPP_PBX[name], { calls: 1 });
     test.onTestFinished(uas.stop);
+    const answerTimeout = name.startsWith('byeThen') ? '30s' : '2s';
     const run = await startPhones(test, {
-      ann: direct(uas.port, { answerTimeout: '2s', do: [{ transfer: { to: 'tel:+15550100' } }, { leave: true }] }),
+      ann: direct(uas.port, { answerTimeout, do: [{ transfer: { to: 'tel:+15550100' } }, { leave: true }] }),
     });
     await run.samples('sip_call_failed', 1);
-    expect([run.causes(), run.transfers()[0], run.streams('transfer', 'never'), await uas.ended]).toEqual([
-      ['transfer-timeout'],
-      '1/1',
-      1,
-      0,
-    ]);
+    expect([run.causes(), run.transfers()[0], run.rate('sip_call_failed')]).toEqual([causes, transfers, calls]);
+    expect([run.streams('transfer', outcome), await uas.ended]).toEqual([1, 0]);
+  });
+
+  it('a transfer whose call ends before the REFER has not failed, and is still awaited', async (test) => {
+    const uas = await startSippUas(SIPP_PBX.byeOnHold, { calls: 1 });
+    test.onTestFinished(uas.stop);
+    const run = await startPhones(test, { ann: direct(uas.port, { peerHangUp: 'normal', do: [{ transfer: { to: 'tel:+15550100' } }] }) });
+    await run.samples('sip_call_failed', 1);
+    expect([run.causes(), run.transfers()[0], run.streams('transfer', 'waiting')]).toEqual([[], '0/0', 1]);
+  });
+
+  it('a phone declines the sixth REFER of a loop', async (test) => {
+    const uas = await startSippUas(SIPP_PBX.loop);
+    test.onTestFinished(uas.stop);
+    const run = await startPhones(test, { ann: direct(uas.port, {}) });
+    await run.samples('sip_transfer_failed', 6);
+    expect([run.causes(), run.transfers()[1]]).toEqual([['referred-loop'], '1/6']);
   });
 });

@@ -73,11 +73,12 @@ export class AgentKeepAlive {
 
   #send(): void {
     const { method } = this.#options;
-    if (method === 'stun') return this.#sendStun();
     if (method === 'crlf') {
       this.#path.send('\r\n\r\n');
       return this.#schedule(JITTER_FRACTION);
     }
+    this.#options.onRequest?.();
+    if (method === 'stun') return this.#sendStun();
     sendOutOfDialogRequest(this.#identity, {
       method: 'OPTIONS',
       target: this.#registrar,
