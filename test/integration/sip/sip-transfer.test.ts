@@ -11,6 +11,7 @@ import { type Kamailio, startKamailio } from '../../support/peers/kamailio.ts';
 import { startSippUas } from '../../support/peers/sipp.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { SIPP_PBX } from '../../support/sip/sipp-pbx.ts';
+import { replyText } from '../../support/sip/sipstack-wire.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -28,7 +29,7 @@ async function startPhones({ onTestFinished }: TestContext, behaviors: Record<st
     { type: 'file' in behavior ? 'script' : 'sip', load, behavior },
   ]);
   const scenario = JSON.stringify({ name: 'transfers', groups: Object.fromEntries(groups) });
-  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'] });
+  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'], typeNames: ['sip', 'script'] });
   onTestFinished(() => harness.close());
   const rate = (name: string, tags?: Record<string, string>): string => {
     const { pass, total } = rateOf(harness.metric(name, tags));
@@ -223,6 +224,34 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     const run = await startPhones(test, { ann: direct(uas.port, { peerHangUp: 'normal', do: [{ transfer: { to: 'tel:+15550100' } }] }) });
     await run.samples('sip_call_failed', 1);
     expect([run.causes(), run.transfers()[0], run.streams('transfer', 'waiting')]).toEqual([[], '0/0', 1]);
+  });
+
+  it("SIPp's INVITE with Replaces takes over a call", async (test) => {
+    const uas = await startSippUas(SIPP_PBX.replaces, { calls: 1 });
+    test.onTestFinished(uas.stop);
+    const run = await startPhones(test, { ann: direct(uas.port, {}) });
+    await run.samples('sip_transfer_failed', 1);
+    expect([run.causes(), run.transfers()[2], await uas.ended]).toEqual([[], '0/1', 0]);
+  });
+
+  it('a keep-alive without a response is not delivered, even before it times out', async (test) => {
+    const registrar = createSocket('udp4');
+    test.onTestFinished(() => void registrar.close());
+    await new Promise<void>((resolve) => registrar.bind(0, '127.0.0.1', resolve));
+    let hasKeepAlive = false;
+    registrar.on('message', (bytes, from) => {
+      const text = String(bytes);
+      hasKeepAlive ||= bytes[0] === 0;
+      if (text.startsWith('REGISTER')) registrar.send(replyText(text, 200), from.port, from.address);
+      // A retransmission of the INVITE ends the session once a keep-alive has been sent.
+      if (text.startsWith('INVITE') && hasKeepAlive) registrar.send(replyText(text, 404), from.port, from.address);
+    });
+    const register = { keepAlive: { method: 'stun', every: '100ms' } };
+    const server = `sip:127.0.0.1:${registrar.address().port}`;
+    const run = await startPhones(test, { ann: { server, register, call: 'sip:x@127.0.0.1' } });
+    const undelivered = (): number => run.streams('keep-alive', 'waiting') + run.streams('keep-alive', 'never');
+    await until('the session has ended', () => undelivered() > 0, WAIT_MS);
+    expect([undelivered(), run.streams('keep-alive', 'delivered')]).toEqual([1, 0]);
   });
 
   it('a phone declines the sixth REFER of a loop', async (test) => {

@@ -36,11 +36,12 @@ const lastNotify = (status: string): string =>
   );
 
 const capture = (header: string): string => `<ereg regexp=".*" search_in="hdr" header="${header}:" assign_to="${header.toLowerCase()}"/>`;
+const CAPTURE_TAG = '<ereg regexp="tag=([^;]+)" search_in="hdr" header="From:" assign_to="match,tag"/>';
 const scenario = (...steps: string[]): string => `<?xml version="1.0"?>
 <scenario name="pbx">
-<recv request="INVITE" rrs="true"><action>${capture('From')}${capture('To')}</action></recv>
+<recv request="INVITE" rrs="true"><action>${capture('From')}${capture('To')}${CAPTURE_TAG}</action></recv>
 ${[respond('200 OK', SDP, ';tag=pbx'), receive('ACK'), ...steps].join('\n')}
-<Reference variables="from,to"/>
+<Reference variables="from,to,match,tag"/>
 </scenario>`;
 
 const reinvite = [receive('INVITE'), respond('200 OK', SDP), receive('ACK')];
@@ -50,6 +51,19 @@ const DECLINED_OR_ACCEPTED = '<recv response="603" optional="true" next="decline
 const refer = request('REFER', 1, `Refer-To: <sip:bob@[local_ip]:[local_port]>\n${NO_BODY}`, DECLINED_OR_ACCEPTED);
 const bye = request('BYE', 2);
 
+/** SIPp ignores the part of a Call-ID before `///`, so the second call belongs to the same scenario. */
+const inNewCall = (method: string, to: string, ...rest: string[]): string =>
+  send(
+    `${method} [next_url] SIP/2.0`,
+    'Via: SIP/2.0/UDP [local_ip]:[local_port];branch=[branch]',
+    'From: <sip:carol@[local_ip]>;tag=new',
+    to,
+    'Call-ID: new///[call_id]',
+    `CSeq: 1 ${method}`,
+    CONTACT,
+    ...rest,
+  );
+
 export const SIPP_PBX = {
   /** Expects the call to be resumed. */
   silent: scenario(...referred, ...reinvite, receive('BYE'), respond('200 OK')),
@@ -58,5 +72,13 @@ export const SIPP_PBX = {
   byeThenBusy: scenario(...referred, bye, lastNotify('486 Busy Here')),
   /** Refers each call back to itself. */
   loop: scenario(refer, ...notified, ...notified, bye, '<label id="declined"/>'),
+  /** Expects a BYE for the replaced call. */
+  replaces: scenario(
+    inNewCall('INVITE', 'To: <[next_url]>', 'Replaces: [call_id];from-tag=pbx;to-tag=[$tag]', 'Require: replaces', SDP),
+    '<recv response="100" optional="true"/><recv response="200"/>',
+    inNewCall('ACK', '[last_To:]', NO_BODY),
+    receive('BYE'),
+    respond('200 OK'),
+  ),
   byeOnHold: scenario(receive('INVITE'), respond('100 Trying'), bye),
 };

@@ -10,7 +10,7 @@ import { readWholeFile } from '../../../node/adapters/whole-file.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
-import { loadEndpointTypes, loadWorkerTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { loadEndpointTypes, loadNamedEndpointTypes, loadWorkerTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
@@ -45,6 +45,8 @@ export interface WorkerHarnessInit {
   readonly targets: readonly string[];
   readonly scenarioFolder?: string;
   readonly variables?: Record<string, string>;
+  /** Loading only the types that the scenario uses saves seconds. */
+  readonly typeNames?: readonly string[];
 }
 
 export async function startWorkerHarness({
@@ -52,8 +54,9 @@ export async function startWorkerHarness({
   targets,
   scenarioFolder = tmpdir(),
   variables = {},
+  typeNames,
 }: WorkerHarnessInit): Promise<WorkerHarness> {
-  const types = await loadEndpointTypes();
+  const types = await (typeNames === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(typeNames));
   const files = {
     read: (path: string) => readWholeFile(join(scenarioFolder, path), path, Number.POSITIVE_INFINITY),
     fileExists: () => true,
