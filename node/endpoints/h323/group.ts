@@ -53,7 +53,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<C
   const series = { ...createCallSeries(recorder, 'h323'), ...createRequestSeries(recorder, 'h323') };
   const media = await prepareMedia(
     { ...context, admitTarget: admit },
-    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports: portModeOf(options) } },
+    { prefix: 'h323', server, isMuxed: false, media: { ...options.media, ...streams, ports: portModeOf(options) } },
   );
   const stack = createH323Stack({
     clock,
