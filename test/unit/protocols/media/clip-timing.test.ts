@@ -50,7 +50,7 @@ it.each([5, 30])('adds little jitter of its own at %i frames per second', (frame
 
 it('shortens a gap in Opus to that of DTX', () => {
   const packets = [0, 0.2, 9].map((seconds) => ({ data: OPUS_SILENCE, seconds }));
-  expect(opusClip({ codec: 'opus', packets })).toMatchObject({ value: { frames: [0, 200, 600].map((ms) => ({ ticks: 48 * ms })) } });
+  expect(opusClip({ codec: 'opus', packets })).toMatchObject({ value: { frames: [0, 200, 620].map((ms) => ({ ticks: 48 * ms })) } });
 });
 
 it('warns about a frame that key-frame requests would turn into a multiple of the planned bitrate', () => {

@@ -8,8 +8,8 @@ import { CLIP_CLOCK_HZ, type Clip, type ClipFrame } from '../types.ts';
 import { damaged, FRAME_COUNT_MAX, missing, TOO_LONG, type Track, unsupported } from './track.ts';
 
 const OPUS_PACKET_TICKS_MAX = 5760;
-/** The 400 ms between the packets of DTX. Receivers take a longer gap for an outage. */
-const GAP_TICKS_MAX = 19_200;
+/** A packet of 20 ms and the 400 ms pause of DTX. Receivers take a longer gap for an outage. */
+const GAP_TICKS_MAX = 20_160;
 /** The offset of the channel count in OpusHead (RFC 7845, 5.1). */
 const OPUS_CHANNELS_AT = 9;
 
