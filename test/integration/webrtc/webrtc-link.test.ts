@@ -290,6 +290,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
       { offerer: shortTimeout, candidates: (line) => [line.replace('udp', 'tcp')] },
     ],
     ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: shortTimeout, candidates: () => [candidateLine('peer.local', 9)] }],
+    ['ice-no-candidate', 'it advertises 0.0.0.0', { offerer: shortTimeout, candidates: () => [candidateLine('0.0.0.0', 9)] }],
     ['turn-no-server', 'no turn: server', { offerer: { isRelayOnly: true } }],
   ])('with %s: %s', async (cause, expectedDetail, options) => {
     const [end] = await signal(localHarness, remoteHarness, options);

@@ -130,6 +130,8 @@ export class AddressGate {
   /** Resolves to the candidate with an allowed IP address, or to null. Never rejects. */
   async candidate(line: string): Promise<IceCandidate | null> {
     this.#lineCount++;
+    const unspecified = / (0\.0\.0\.0|::) \d+ typ host\b/.exec(line)?.[1];
+    if (unspecified !== undefined) return this.#noteUnusable(`it advertises ${unspecified}: configure the address that it announces`);
     const candidate = this.#candidateCount < CANDIDATES_MAX ? parseCandidate(line) : null;
     if (candidate === null || !this.#protocols().includes(candidate.isTcp ? 'passive TCP' : 'UDP')) return null;
     if (++this.#candidateCount === CANDIDATES_MAX) this.#noteUnusable(`only its first ${CANDIDATES_MAX} candidates were considered`);
