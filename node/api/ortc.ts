@@ -82,6 +82,11 @@ export interface MediaTrack extends EventTarget {
   /** A disabled audio track sends silence, and a disabled video track sends nothing. */
   enabled: boolean;
   readonly readyState: 'live' | 'ended';
+  readonly label: string;
+  readonly muted: boolean;
+  clone(): MediaTrack;
+  /** Empty except for video from `createTrack`. */
+  getSettings(): { readonly width?: number; readonly height?: number; readonly frameRate?: number };
   stop(): void;
 }
 

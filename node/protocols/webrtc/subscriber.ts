@@ -211,9 +211,13 @@ export class MediaSubscriber {
     else peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${subject}`);
   }
 
-  /** Some servers accept an m-line and then leave it unused if the stream has no track in an offered codec. */
+  /**
+   * Some servers accept an m-line and then leave it unused if the stream has no track in an offered codec. With signaling
+   * in code, only that code knows about a pause.
+   */
   #absenceHint({ line: { kind, isSourceFixed } }: RemoteTrack): string {
-    if (isSourceFixed || this.#tracks.some(({ line, ssrc }) => line.kind === kind && ssrc !== null) || !this.#hasMedia) return '';
+    if (isSourceFixed) return '; if the server has paused it, as for a muted publisher, the script must pause its consumer too';
+    if (this.#tracks.some(({ line, ssrc }) => line.kind === kind && ssrc !== null) || !this.#hasMedia) return '';
     const other = kind === 'audio' ? 'video' : 'audio';
     return `; if the stream has no ${kind} in ${receivedCodecs(kind).join(', ')}, set subscribe: { only: ${other} }`;
   }

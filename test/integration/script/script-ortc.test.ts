@@ -44,6 +44,14 @@ const SCRIPT = `${SHARED}
       for (const source of ['video', 'screen']) senders.push(await one.send(call.createTrack(source), { codecs }));
       const receivers = await Promise.all(senders.map(({ parameters }, index) => two.receive(index === 0 ? 'audio' : 'video', parameters)));
       await Promise.all(receivers.map(flowing));
+      const [heard] = await count(receivers[0], 'packetsReceived');
+      receivers[0].pause();
+      receivers[0].resume();
+      saw(user, 'a pause keeps the count: ' + ((await count(receivers[0], 'packetsReceived'))[0] >= heard));
+      const camera = call.createTrack('video');
+      const clone = camera.clone();
+      camera.stop();
+      saw(user, [clone.readyState, ...Object.values(clone.getSettings())]);
       senders[1].replaceTrack(null);
       receivers[1].stop();
       const [before] = await count(senders[1], 'packetsSent');
@@ -121,7 +129,7 @@ it('mediasoup-client accepts the parameters of its handler', async (context) => 
 it('a transport sends a microphone, a camera and a screen', async (context) => {
   const run = await start(context, script(), { case: 'tracks' });
   await run.ended();
-  expect([run.causes(), run.saw()]).toEqual([[], ['sent without a track: 0']]);
+  expect([run.causes(), run.saw()]).toEqual([[], ['a pause keeps the count: true', 'live,640,360,30', 'sent without a track: 0']]);
   expect(rateOf(run.metric('webrtc_join_failed'))).toMatchObject({ pass: 0, total: 1 });
 });
 
@@ -129,7 +137,9 @@ it('a receiver without media is an error of the target, unless it is paused', as
   const run = await start(context, script({ timeout: '2s' }), { case: 'silent' });
   await until('an error is reported', () => run.errors().length > 0);
   expect(run.causes()).toEqual(['target no-media']);
-  expect(run.errors().map(({ example }) => example.replace(/ within.*/, ''))).toEqual(['connected, but no audio from absent']);
+  expect(run.errors().map(({ example }) => example.replace(/ within \d+ s/, ''))).toEqual([
+    'connected, but no audio from absent; if the server has paused it, as for a muted publisher, the script must pause its consumer too',
+  ]);
 });
 
 it('wrong arguments are named', async (context) => {

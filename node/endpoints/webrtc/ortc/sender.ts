@@ -11,11 +11,14 @@ import { checked, encodingChangesSchema, formatsOf } from './parameters.ts';
 export class Track extends EventTarget implements MediaTrack {
   readonly id: string;
   readonly kind: MediaKind;
+  readonly label = 'quilt-swarm';
+  readonly muted = false;
   /** Null for a received track. */
   readonly profile: PublishProfile | null;
   readonly onChange = new Set<() => void>();
   readyState: MediaTrack['readyState'] = 'live';
   #isEnabled = true;
+  #clones = 0;
 
   constructor(id: string, kind: MediaKind, profile: PublishProfile | null) {
     super();
@@ -31,6 +34,20 @@ export class Track extends EventTarget implements MediaTrack {
   set enabled(isEnabled: boolean) {
     this.#isEnabled = isEnabled;
     for (const listener of this.onChange) listener();
+  }
+
+  clone(): Track {
+    return Object.assign(new Track(`${this.id}-${++this.#clones}`, this.kind, this.profile), {
+      enabled: this.enabled,
+      readyState: this.readyState,
+    });
+  }
+
+  getSettings(): ReturnType<MediaTrack['getSettings']> {
+    const video = this.profile?.video;
+    if (!video) return {};
+    const { height, width = Math.round((height * 16) / 9), framesPerSecond } = video.layers.at(-1) as VideoLayer;
+    return { width, height, frameRate: framesPerSecond ?? video.framesPerSecond };
   }
 
   stop(): void {

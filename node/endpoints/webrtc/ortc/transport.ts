@@ -2,6 +2,7 @@
 // opens at the first use, because applications create transports that they may never need.
 
 import type * as Ortc from '../../../api/ortc.ts';
+import { mergeTotals, NOTHING_RECEIVED } from '../../../protocols/clients/call-stats.ts';
 import type { ClientGuard } from '../../../protocols/clients/types.ts';
 import { isRtcMediaKind, type ReceiveParameters, receivedCodecs } from '../../../protocols/webrtc/negotiation.ts';
 import { PublisherSet, SSRCS_PER_TRACK } from '../../../protocols/webrtc/publisher-set.ts';
@@ -111,8 +112,12 @@ export class Transport extends EventTarget implements Ortc.OrtcTransport {
       const source = ssrc === undefined ? null : { ssrc, repairSsrc: rtx?.ssrc ?? null };
       const publisher = parameters.rtcp?.cname ?? `mid ${mid}`;
       let isPaused = false;
+      // A pause restarts the track's measurement, but the counters of a statistics report never decrease.
+      let earlier = NOTHING_RECEIVED;
+      const totals = () => mergeTotals([earlier, peer.totals(mid)]);
       const isWaiting = (): boolean => this.#receivers.has(receiver) && !isPaused;
       const setPaused = (next: boolean): void => {
+        if (next && !isPaused) earlier = { ...totals(), jitterMs: 0 };
         isPaused = next;
         if (this.#receivers.has(receiver)) peer.setPublisher(mid, isPaused ? null : publisher);
         if (!isPaused) client.at(clock.nowMs() + PAUSE_WITHIN_MS, () => isWaiting() && expectMedia());
@@ -122,7 +127,7 @@ export class Transport extends EventTarget implements Ortc.OrtcTransport {
         pause: () => setPaused(true),
         resume: () => setPaused(false),
         getStats: () => {
-          const { packetsReceived, lost, jitterMs } = peer.totals(mid);
+          const { packetsReceived, lost, jitterMs } = totals();
           return statsReportOf([
             { type: 'inbound-rtp', kind, ssrc: ssrc ?? 0, packetsReceived, packetsLost: lost, jitter: jitterMs / 1000 },
           ]);
