@@ -1,0 +1,171 @@
+// A small client of the Kubernetes API: JSON requests and port forwarding. The official library reads the kubeconfig and
+// authenticates (certificates, tokens, exec plugins, OIDC). It is large, so this module is loaded only by dynamic import.
+
+import { existsSync } from 'node:fs';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest, type RequestOptions } from 'node:https';
+import { delimiter, join } from 'node:path';
+import { Duplex } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
+import { type ClientOptions, WebSocket } from 'ws';
+import { fail, ok, type Result } from '../base/errors.ts';
+
+/** A failure as Kubernetes reports it. Without a response, `code` is 0 and `reason` is 'Unreachable' or 'Unauthorized'. */
+export interface KubernetesStatus {
+  readonly code: number;
+  readonly reason: string;
+  readonly message: string;
+}
+
+export type KubernetesResponse<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly status: KubernetesStatus };
+
+export interface KubernetesClient {
+  /** The name of the kubeconfig context, or null for the service account of this pod. */
+  readonly context: string | null;
+  /** The default namespace of the context or service account. */
+  readonly namespace: string;
+  readonly server: string;
+  /** Makes one attempt and never rejects. PATCH sends a JSON merge patch. A response that is not JSON is returned as text. */
+  request<T>(method: 'GET' | 'POST' | 'PATCH' | 'DELETE', path: string, body?: unknown): Promise<KubernetesResponse<T>>;
+  /** Opens a TCP connection to a port of a pod. If the pod refuses it, the stream is destroyed with the kubelet's message. */
+  portForward(namespace: string, pod: string, port: number): Promise<KubernetesResponse<Duplex>>;
+}
+
+export interface KubernetesClientInit {
+  readonly environment: (name: string) => string | undefined;
+  /** Default: the current context, or this pod's service account if there is no kubeconfig. */
+  readonly context?: string | undefined;
+}
+
+const REQUEST_MS_MAX = 30_000;
+
+/** Merges the files as kubectl does: missing ones are skipped, and the first definition of a name wins. */
+function loadKubeconfig(paths: readonly string[]): KubeConfig {
+  const merged = new KubeConfig();
+  for (const path of paths.filter(existsSync)) {
+    const file = new KubeConfig();
+    file.loadFromFile(path);
+    merged.clusters.push(...file.clusters);
+    merged.users.push(...file.users);
+    merged.contexts.push(...file.contexts);
+    merged.currentContext ||= file.currentContext;
+  }
+  return merged;
+}
+
+/** Reads KUBECONFIG or ~/.kube/config, and contacts nothing. Fails with QUILT_K8S_CONFIG. */
+export function openKubernetesClient({ environment, context }: KubernetesClientInit): Result<KubernetesClient> {
+  const home = environment('HOME');
+  const paths = (environment('KUBECONFIG') || (home ? join(home, '.kube', 'config') : '')).split(delimiter).filter(Boolean);
+  const source = paths.join(', ') || 'the kubeconfig';
+  const invalid = (message: string, hint: string) => fail({ code: 'QUILT_K8S_CONFIG', message, hint });
+  let config: KubeConfig;
+  try {
+    config = loadKubeconfig(paths);
+  } catch (error) {
+    // A YAML error quotes the file after its first line, and the file holds credentials.
+    return invalid(`cannot read ${source}: ${(error as Error).message.split('\n')[0]}`, 'check the file with kubectl config view');
+  }
+  const names = config.contexts.map(({ name }) => name);
+  const isInPod = names.length === 0 && context === undefined && environment('KUBERNETES_SERVICE_HOST') !== undefined;
+  if (isInPod) config.loadFromCluster();
+  else if (names.length === 0)
+    return invalid(`no Kubernetes context was found in ${source}`, 'set KUBECONFIG to the file that kubectl uses');
+  const name = context ?? config.currentContext;
+  const selected = config.getContextObject(name);
+  if (!selected) return invalid(`${source} has no ${name ? `context '${name}'` : 'current context'}`, `name one of: ${names.join(', ')}`);
+  config.setCurrentContext(name);
+  const server = config.getCurrentCluster()?.server;
+  if (server === undefined || !URL.canParse(server))
+    return invalid(`the context '${name}' names no cluster with a valid server URL`, 'check it with kubectl config view');
+  return ok({
+    context: isInPod ? null : name,
+    namespace: selected.namespace?.trim() || 'default',
+    server,
+    request: (method, path, body) => authenticated(config, (options) => send(`${server}${path}`, { ...options, method }, body)),
+    portForward: (namespace, pod, port) =>
+      authenticated(config, (options) =>
+        forward(`${server}/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`, options),
+      ),
+  });
+}
+
+const noResponse = (reason: string, error: unknown): KubernetesResponse<never> => {
+  const { message, code = 'unknown error' } = error as NodeJS.ErrnoException;
+  return { ok: false, status: { code: 0, reason, message: message || code } };
+};
+
+/** Credentials are applied to each call, so that tokens are renewed when they expire. */
+async function authenticated<T>(
+  config: KubeConfig,
+  call: (options: RequestOptions) => Promise<KubernetesResponse<T>>,
+): Promise<KubernetesResponse<T>> {
+  const options: RequestOptions = { headers: {} };
+  try {
+    await config.applyToHTTPSOptions(options);
+  } catch (error) {
+    return noResponse('Unauthorized', error);
+  }
+  return call(options).catch((error) => noResponse('Unreachable', error));
+}
+
+async function readResponse<T>(response: IncomingMessage): Promise<KubernetesResponse<T>> {
+  const { statusCode: code = 0, statusMessage = '', headers } = response;
+  const body = await text(response);
+  const value = headers['content-type']?.includes('json') ? JSON.parse(body) : body;
+  if (code >= 200 && code < 300) return { ok: true, value };
+  return {
+    ok: false,
+    status: { code, reason: value?.reason ?? statusMessage, message: value?.message ?? (body.slice(0, 300) || statusMessage) },
+  };
+}
+
+function send<T>(url: string, options: RequestOptions, body: unknown): Promise<KubernetesResponse<T>> {
+  const payload = body === undefined ? '' : JSON.stringify(body);
+  const type = options.method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+  const headers = { ...options.headers, 'user-agent': 'quilt-swarm', 'content-type': type, 'content-length': Buffer.byteLength(payload) };
+  return new Promise((resolve, reject) => {
+    const request = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, { ...options, headers, timeout: REQUEST_MS_MAX });
+    request.on('timeout', () => request.destroy(new Error(`no response within ${REQUEST_MS_MAX / 1000} s`)));
+    request.on('response', (response) => resolve(readResponse(response)));
+    request.on('error', reject).end(payload);
+  });
+}
+
+/**
+ * Each message begins with its channel: 0 for data and 1 for errors. The first message of a channel holds only the port.
+ * The library's own forwarder has no backpressure, so it would hold a whole upload in memory.
+ */
+function forward(url: string, options: RequestOptions): Promise<KubernetesResponse<Duplex>> {
+  return new Promise((resolve, reject) => {
+    const settings = { ...(options as ClientOptions), handshakeTimeout: REQUEST_MS_MAX, perMessageDeflate: false };
+    const socket = new WebSocket(url, 'v4.channel.k8s.io', settings);
+    const stream = new Duplex({
+      read: () => socket.resume(),
+      write: (chunk: Buffer, _encoding, done) => socket.send(Buffer.concat([Buffer.of(0), chunk]), done),
+      final(done) {
+        socket.close();
+        done();
+      },
+      destroy(error, done) {
+        socket.terminate();
+        done(error);
+      },
+    });
+    const started = new Set<number | undefined>();
+    socket.on('message', (message: Buffer) => {
+      const data = message.subarray(started.has(message[0]) ? 1 : 3);
+      started.add(message[0]);
+      if (data.length === 0) return;
+      if (message[0] !== 0) stream.destroy(new Error(data.toString()));
+      else if (!stream.push(data)) socket.pause();
+    });
+    // An error may arrive before the caller has the stream. It then finds it in `errored`.
+    stream.on('error', () => {});
+    socket.on('open', () => resolve({ ok: true, value: stream }));
+    socket.on('unexpected-response', (_request, response) => resolve(readResponse<Duplex>(response).finally(() => socket.terminate())));
+    socket.on('error', reject);
+    socket.on('close', () => stream.push(null));
+  });
+}
