@@ -264,6 +264,16 @@ export const doctorChecks: readonly DoctorCheck[] = [
     probe: () => probeProgram('k6', '--version'),
   },
   {
+    name: 'kubernetes',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the long tests against a Kubernetes control plane are skipped',
+    // --install leaves it out, because it is several hundred megabytes large.
+    remedy: 'run micromamba create -p FOLDER -c conda-forge kubernetes-server etcd, and add FOLDER/bin to PATH',
+    probe: () =>
+      findExecutable('etcd') === undefined ? { isOk: false, detail: 'no etcd in PATH' } : probeProgram('kube-apiserver', '--version'),
+  },
+  {
     name: 'prometheus',
     isRequired: false,
     isForTests: true,

@@ -1,0 +1,11 @@
+// The prerequisites of tests against a real Kubernetes control plane (tools/lab/kubernetes). CI does not install its
+// programs, so these tests are skipped there.
+
+import { CONTROL_PLANE_PROGRAMS } from '../../../tools/lab/kubernetes/control-plane.ts';
+import { needFor, type Prerequisite } from '../prerequisites.ts';
+import { declarePrograms } from '../program-gate.ts';
+
+export function needsControlPlane(): Prerequisite {
+  const missing = declarePrograms(...CONTROL_PLANE_PROGRAMS);
+  return needFor(missing.length === 0 ? '' : `${missing.join(' and ')} not found; doctor --for-tests says how to install them`);
+}
