@@ -228,6 +228,8 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
     minifySyntax: true,
+    // The SDKs shorten their variables to keep the package small. Keeping the function names would cost a scout 8 MB.
+    ...(entries === onDemandEntries && { minifyIdentifiers: true, keepNames: true }),
     lineLimit: 160,
     legalComments: 'linked',
     logLevel: 'warning',
