@@ -52,9 +52,11 @@ export function connectApi(server: string, ca: string, token: string): Api {
 
 const POLL_MS = 100;
 
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
 /** Polls until `probe` returns something other than false or undefined. */
 export async function pollFor<Value>(what: string, probe: () => Promise<Value | false | undefined>, limitMs = 120_000): Promise<Value> {
-  for (const signal = AbortSignal.timeout(limitMs); !signal.aborted; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
+  for (const signal = AbortSignal.timeout(limitMs); !signal.aborted; await sleep(POLL_MS)) {
     const value = await probe();
     if (value !== false && value !== undefined) return value;
   }

@@ -128,7 +128,11 @@ export async function startControlPlane(): Promise<ControlPlane> {
       return succeeds(api.request('GET', path));
     });
   const plane: ControlPlane = {
-    ...{ folder, server, ca, api, kubeconfig },
+    folder,
+    server,
+    ca,
+    api,
+    kubeconfig,
     async createNamespace(name) {
       await api.request('POST', '/api/v1/namespaces', { metadata: { name } });
       await waitFor(`/api/v1/namespaces/${name}/serviceaccounts/default`);

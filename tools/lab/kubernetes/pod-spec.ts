@@ -1,4 +1,4 @@
-// The part of a Pod that the stand-in kubelet understands, and how its environment and volumes are derived from it.
+// The part of a Pod that the mock kubelet understands, and how its environment and volumes are derived from it.
 
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

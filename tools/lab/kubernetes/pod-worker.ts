@@ -1,12 +1,12 @@
-// The life of one pod on the stand-in kubelet: it prepares and runs the first container, reports its states in the words
+// The life of one pod on the mock kubelet: it prepares and runs the first container, reports its states in the words
 // of a real kubelet, and confirms the pod's deletion. An image in a registry under .invalid cannot be pulled.
 
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { LabHost } from '../network.ts';
+import { sleep } from './api.ts';
 import { type Container, startContainer } from './container.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { environmentOf, type Pod, prepareVolumes } from './pod-spec.ts';
