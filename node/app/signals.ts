@@ -3,6 +3,7 @@
 // closes, however `run` exited.
 
 import { err } from '../adapters/terminal.ts';
+import type { Departure } from '../core/events.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import type { ComposedNode } from './compose/compose-node.ts';
 import { finish } from './finish.ts';
@@ -47,9 +48,9 @@ export async function leaveEarly(
   finish('stoppedByOperator');
 }
 
-export function leaveOnSignals(node: NodeProcess): void {
+export function leaveOnSignals(node: NodeProcess, departure?: Departure): void {
   let count = 0;
-  onSignals(() => node.signal(count++ === 0 ? 'leave' : 'now'));
+  onSignals(() => (count++ === 0 ? node.signal('leave', departure) : node.signal('now')));
 }
 
 export function leaveWithParent(node: NodeProcess): void {

@@ -4,7 +4,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
@@ -31,6 +30,7 @@ import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-
 import { endpointTypeNames } from '../../runtime/registry/endpoint-registry.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
 import { startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
@@ -118,7 +118,7 @@ function nextIncarnation(folder: string): number {
 }
 
 async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise<Capabilities> {
-  const memoryMb = Math.round(totalmem() / BYTES_PER_MB);
+  const memoryMb = Math.round(machineMemoryBytes() / BYTES_PER_MB);
   if (role !== 'load') return { types: [], cores: 0, memoryMb, capacityMillicores: 0, labels };
   return { types: [...(await endpointTypeNames()), PLUGIN_TYPE], cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
 }

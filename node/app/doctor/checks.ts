@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { availableParallelism, freemem, tmpdir, totalmem } from 'node:os';
+import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -15,6 +15,7 @@ import { probeSetpriv } from '../../base/programs/setpriv.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
 import { linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
 import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
+import { machineCores, machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 
 export interface ProbeResult {
   isOk: boolean;
@@ -124,9 +125,10 @@ function probeOpenFiles(): ProbeResult {
 }
 
 function probeMachine(): ProbeResult {
-  const cores = availableParallelism();
-  const detail = `${cores} cores, ${(totalmem() / GIB_BYTES).toFixed(1)} GiB memory, ${(freemem() / GIB_BYTES).toFixed(1)} GiB free`;
-  return { isOk: cores >= 2 && freemem() >= GIB_BYTES / 2, detail };
+  const cores = machineCores();
+  const freeBytes = process.availableMemory();
+  const detail = `${cores} cores, ${(machineMemoryBytes() / GIB_BYTES).toFixed(1)} GiB memory, ${(freeBytes / GIB_BYTES).toFixed(1)} GiB free`;
+  return { isOk: cores >= 2 && freeBytes >= GIB_BYTES / 2, detail };
 }
 
 function probeLoopback(): Promise<ProbeResult> {

@@ -1,7 +1,6 @@
 // Flags shared by several commands that run nodes, their QUILT_* environment variables, and the default numbers of
 // nodes and workers. The flags of all commands that start a run are in run-flags.ts.
 
-import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
@@ -79,8 +78,5 @@ export const joinWithinOption = (): Option =>
     .argParser(durationArgument)
     .default(JOIN_WITHIN_MS_DEFAULT, '10m')
     .env('QUILT_JOIN_WITHIN');
-
-/** Returns the number of cores that this process may use. */
-export const machineCores = (): number => availableParallelism();
 
 export const workersFor = (cores: number): number => Math.max(1, Math.min(WORKERS_MAX, Math.floor(cores)));

@@ -1,7 +1,6 @@
 // Places a plan on nodes with the same assign() that a swarm uses: the shards of each node, whether the cores suffice,
 // and the cost on cloud instances. `quilt-swarm plan` and the console both show this result. No provider is contacted.
 
-import { availableParallelism } from 'node:os';
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
@@ -9,6 +8,7 @@ import type { RosterMember } from '../../core/messages.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { formatCores } from '../../stats/units.ts';
 import { minEqualNodesProblem } from '../launch/capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
@@ -41,7 +41,7 @@ export interface EqualNodes {
 /** Places the plan on identical nodes that can run every type of the scenario. */
 export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresPerNode, labels = {} }: EqualNodes): PlacedPlan {
   const { scenario, plan } = shardForNodes(planned, nodes);
-  const cores = coresPerNode ?? availableParallelism() / nodes;
+  const cores = coresPerNode ?? machineCores() / nodes;
   const capabilities = { types: typesOf(scenario), cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
   const members = Array.from({ length: nodes }, (_, index) => ({
     node: `node-${index + 1}`,
@@ -89,7 +89,7 @@ export async function placeOnInstances(
 ): Promise<Result<PlacedPlan>> {
   const requests = await selectInstances(planned, flags);
   if (!requests.ok) return requests;
-  const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? availableParallelism());
+  const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? machineCores());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);

@@ -17,16 +17,18 @@ import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/f
 import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
-import { labelOption, machineCores, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
+import { durationArgument, labelOption, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
 import type { Problem } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
+import type { Departure } from '../../core/events.ts';
 import type { MachinePrice } from '../../results/aggregate/spending.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 
 interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   data?: string;
@@ -39,6 +41,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   usdPerGb?: number;
   paidSince?: number;
   extras?: string;
+  gracePeriod?: number;
   watchNotice?: NoticeProvider;
   behindNat?: true;
   asSeed?: true;
@@ -46,8 +49,13 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   withParent?: true;
 }
 
-/** Part of the interruption notice period that is reserved for uploading the last windows and artifacts. */
+/** Part of a notice or grace period that is reserved for handing over, and for uploading the last windows and artifacts. */
 const NOTICE_RESERVE_MS = 15_000;
+
+const departureWithin = (periodMs: number, reason: string): Departure => ({
+  reason,
+  graceMsMax: Math.max(0, periodMs - NOTICE_RESERVE_MS),
+});
 
 function leaveOnNotice(node: NodeProcess, provider: NoticeProvider): () => void {
   return watchInterruptionNotices({
@@ -57,7 +65,7 @@ function leaveOnNotice(node: NodeProcess, provider: NoticeProvider): () => void 
     after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
     onNotice({ reason, remainingMs }) {
       err(`leaving: ${reason}`);
-      node.signal('leave', { reason, graceMsMax: Math.max(0, remainingMs - NOTICE_RESERVE_MS) });
+      node.signal('leave', departureWithin(remainingMs, reason));
     },
   });
 }
@@ -105,7 +113,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   if (!composed.ok) return finishWithProblems(composed.problems);
   const { node, exited } = composed.value;
   if (options.withParent === true) leaveWithParent(node);
-  else leaveOnSignals(node);
+  else leaveOnSignals(node, options.gracePeriod === undefined ? undefined : departureWithin(options.gracePeriod, 'it is being terminated'));
   err(`joining swarm ${swarmId} as ${node.self}; data in ${dataFolder}`);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   if (artifacts.ok) void storeProblems(artifacts.value).then(warnArtifactsNotStored);
@@ -134,7 +142,7 @@ export function command(): Command {
     .option('--data <folder>', 'data folder; reuse it to keep the identity of the node across restarts')
     .addOption(labelOption().default({}))
     .addOption(workersOption())
-    .option('--cores <count>', 'number of CPU cores that this node may use (default: all)', Number.parseFloat)
+    .option('--cores <count>', 'number of CPU cores that this node may use (default: all, or the container CPU limit)', Number.parseFloat)
     .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
     .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
     .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
@@ -145,6 +153,11 @@ export function command(): Command {
           'hand over the load and leave on a spot interruption notice from this cloud provider; implies --non-voter',
         ),
       ).choices(NOTICE_PROVIDERS),
+    )
+    .option(
+      '--grace-period <duration>',
+      'time between SIGTERM and SIGKILL, as in a pod; the node hands over its load within it',
+      durationArgument,
     )
     .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
     .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')

@@ -16,7 +16,7 @@ import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/fl
 import { artifactArgs, openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
-import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from '../../app/options/node-options.ts';
+import { nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
@@ -41,6 +41,7 @@ import { UPLOAD_MS_MAX } from '../../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
 export interface RawRunFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {

@@ -17,6 +17,10 @@ export const TAINT_CAUSES = {
     advice: 'check its log or its machine; if the loss was intended, declare it as a `lose-node` fault in the scenario',
   },
   'worker-died': { reason: LOST_PART.worker, advice: "the worker's output is in workers.log in the folder of its node" },
+  throttled: {
+    reason: "the container's CPU limit throttled the generator",
+    advice: 'raise the CPU limit (with launch, choose pods with more cores), or add nodes',
+  },
   'other-programs': {
     reason: 'other programs used the CPU',
     advice: 'stop them or run on an idle machine; if the target runs on the same machine, move it to another one',

@@ -17,6 +17,8 @@ export const HEALTH_LIMITS = {
   workerLoopDelayMsMax: 250,
   /** A worker can use only one core, and starts queuing at this utilization. */
   workerCpuCoresMax: 0.95,
+  /** Each throttled period pauses all workers for up to 100 ms. Kubernetes' usual alert, CPUThrottlingHigh, has this limit too. */
+  throttledFractionMax: 0.25,
 } as const;
 
 const NS_PER_MS = 1e6;
@@ -43,11 +45,13 @@ export interface HealthOptions {
   /** The cores that the node may use. If set, a tainted window also names the cause. */
   readonly cores?: number;
   readonly allowances?: AllowanceMonitor | null;
+  /** Returns the fraction of periods since its last call in which a CPU limit paused the node. */
+  readonly throttling?: (() => number) | null;
 }
 
 export function createHealthMonitor(
   startMs: number,
-  { watchesLoop = true, cores = 0, allowances = null }: HealthOptions = {},
+  { watchesLoop = true, cores = 0, allowances = null, throttling = null }: HealthOptions = {},
 ): HealthMonitor {
   const loopDelays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) loopDelays.enable();
@@ -90,7 +94,9 @@ export function createHealthMonitor(
       const cpuCores = processCpuCores(nowMs) + sum((report) => report.cpuCores);
       const tainted = taintReasonsOf(reports);
       const usage = { workers: reports, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
-      const cause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
+      const isThrottled = (throttling?.() ?? 0) > HEALTH_LIMITS.throttledFractionMax && reports.length > 0;
+      const usageCause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
+      const cause = isThrottled ? 'throttled' : usageCause;
       if (cause !== null) tainted.push(TAINT_CAUSES[cause].reason);
       const exceeded = allowances?.take() ?? [];
       if (exceeded.length > 0) tainted.push(...exceeded, TAINT_CAUSES['network-allowance'].reason);

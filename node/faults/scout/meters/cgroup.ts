@@ -16,8 +16,8 @@ const LIMIT_MAX = 2 ** 62;
 
 const readNumber = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
 
-/** Returns the scout's cgroup and its visible ancestors. */
-function enclosingCgroups(kernel: KernelReader, controller: string): Cgroup[] {
+/** Returns this process's cgroup and its visible ancestors. */
+export function enclosingCgroups(kernel: KernelReader, controller: string): Cgroup[] {
   const mounts = parseMounts(kernel.read('/proc/self/mountinfo'));
   const v1Mount = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
   const mount = v1Mount ?? mounts.findLast(({ type }) => type === 'cgroup2');
@@ -35,9 +35,9 @@ function enclosingCgroups(kernel: KernelReader, controller: string): Cgroup[] {
   return [...folders, mount.path].map((folder) => ({ isVersion2, read: (file) => kernel.read(`${folder}/${file}`) }));
 }
 
-const isLimit = (value: number): boolean => value > 0 && value < LIMIT_MAX;
+export const isLimit = (value: number): boolean => value > 0 && value < LIMIT_MAX;
 
-function coresMax(cgroup: Cgroup): number {
+export function coresMax(cgroup: Cgroup): number {
   if (!cgroup.isVersion2) return readNumber(cgroup, 'cpu.cfs_quota_us') / readNumber(cgroup, 'cpu.cfs_period_us');
   const [quota, period] = cgroup.read('cpu.max').split(' ');
   return Number(quota) / Number(period);
@@ -61,8 +61,9 @@ function cpuLimitMeter(kernel: KernelReader): Meter | null {
   };
 }
 
+export const bytesMax = (cgroup: Cgroup): number => readNumber(cgroup, cgroup.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
+
 function memoryLimitMeter(kernel: KernelReader): Meter | null {
-  const bytesMax = (each: Cgroup): number => readNumber(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
   const cgroup = enclosingCgroups(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
   if (cgroup === undefined) return null;
   // The working set, as reported by Docker and Kubernetes.
