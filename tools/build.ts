@@ -28,6 +28,7 @@ type Entry = readonly [source: string, bundle: string];
 /** Other rarely used modules are also separate: most runs use no S3 bucket. */
 const lazyEntries: readonly Entry[] = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
+  ['node/adapters/kubernetes-client.ts', 'kubernetes.mjs'],
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
 ];
 /** Each of these is one file. */
@@ -115,6 +116,11 @@ const cheaperPackages: Plugin = {
   setup({ onResolve, onLoad }) {
     // Half of zod is its messages in other languages.
     onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
+    // Only the generated API classes of the Kubernetes library use undici, and we use only its kubeconfig reader.
+    onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
+      importer.includes('@kubernetes') ? { path, namespace: 'unused' } : undefined,
+    );
+    onLoad({ filter: /./, namespace: 'unused' }, () => ({ contents: 'export let Agent, ProxyAgent, fetch;' }));
     // numfmt builds its locale tables when it is imported (50 ms), and only .xlsx data needs it. esbuild defers a require().
     const deferred = ['format', 'getFormatFromId', 'getFormatInfo'];
     onResolve({ filter: /^numfmt$/ }, ({ path, kind }) => (kind === 'import-statement' ? { path, namespace: 'deferred' } : undefined));
@@ -207,6 +213,7 @@ if (!options['no-page']) {
 }
 
 async function bundleEntries(entries: readonly Entry[], splitting: boolean): Promise<void> {
+  const isOnDemand = entries === onDemandEntries;
   const isScout = entries[0]?.[1] === 'scout.mjs';
   await build({
     absWorkingDir: rootPath,
@@ -223,13 +230,13 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lazyBundles, cheaperPackages, ...(isScout ? [scoutExclusions] : [])],
+    plugins: [generatedRegistry, ...(isOnDemand ? [] : [lazyBundles]), cheaperPackages, ...(isScout ? [scoutExclusions] : [])],
     // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
     minifySyntax: true,
     // The SDKs shorten their variables to keep the package small. Keeping the function names would cost a scout 8 MB.
-    ...(entries === onDemandEntries && { minifyIdentifiers: true, keepNames: true }),
+    ...(isOnDemand && { minifyIdentifiers: true, keepNames: true }),
     lineLimit: 160,
     legalComments: 'linked',
     logLevel: 'warning',
