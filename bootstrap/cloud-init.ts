@@ -97,12 +97,22 @@ if fetch ${shellQuote(url)} address; then
 fi
 `;
 
+const WGET = 'wget --quiet --timeout=30 --continue --output-document="$2" "$1"';
+/** Slim images have neither curl nor wget. This download does not resume. */
+const PYTHON_FETCH = `python3 -I -c 'import shutil, sys, urllib.request as r; sys.tracebacklimit = 0; shutil.copyfileobj(r.urlopen(sys.argv[1], timeout=30), open(sys.argv[2], "wb"))' "$1" "$2"`;
+
+/** What runs the script: a cloud instance, an existing host, or a container, which ends when the script does. */
+type Platform = 'instance' | 'host' | 'container';
+
 /** Returns shell commands that write the ticket and download bundle.tar.gz with the expected hash, or exit. */
-const downloadSteps = ({ ticket, bundleUrls, spread }: DownloadBoot): string => `printf '%s\\n' ${shellQuote(ticket)} >ticket
+const downloadSteps = (
+  { ticket, bundleUrls, spread }: DownloadBoot,
+  platform: Platform,
+): string => `printf '%s\\n' ${shellQuote(ticket)} >ticket
 
 fetch() {
   if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
-  else wget --quiet --timeout=30 --continue --output-document="$2" "$1"; fi
+  ${platform === 'container' ? `elif command -v python3 >/dev/null; then ${PYTHON_FETCH}\n  ` : ''}else ${WGET}; fi
 }
 size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
 isFetched=no${spread === undefined ? '' : peerDownloadSteps(spread)}
@@ -140,24 +150,35 @@ const LEAVE_TO_PROVIDER = 'log "exit code $code: the launcher or the provider de
 const WRITE_TO_CONSOLE = `[ ! -w /dev/console ] || printf '%s\\n' "$*" | timeout 5 sed 's/^/quilt-swarm: /' >/dev/console`;
 const LOG_TAIL_LINES = 8;
 
-/** Returns the script from after the kill timer until shutdown. Only cloud instances write to the console. */
-function bootSteps(init: BootInit, isCloudInstance: boolean): string {
-  const { bundleSha256, labels, joinFlags, folder, isDeletedByProvider } = init;
-  const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
-  return `umask 077
-folder=${shellQuote(folder)}
-mkdir -p "$folder" && cd "$folder" || { poweroff; exit 1; }
+/** A container logs to its standard output, from which Kubernetes takes the reason for a failure. */
+const CONTAINER_PROLOGUE = `mkdir -p "$folder" && cd "$folder" || exit 1
+folder=$PWD
+log() { echo "$*"; }`;
+
+/** Returns shell commands that enter the folder, define `log` and arrange the shutdown. Only cloud instances write to the console. */
+const machinePrologue = (
+  { isDeletedByProvider }: BootInit,
+  isCloudInstance: boolean,
+): string => `mkdir -p "$folder" && cd "$folder" || { poweroff; exit 1; }
 folder=$PWD
 exec >>"$folder/boot.log" 2>&1
 toConsole() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
 log() { line="$(date -u +%FT%TZ) $*"; echo "$line"; toConsole "$line"; }
 # Shuts the instance down however this script ends: success, failure or signal.
 leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LOG_TAIL_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
-trap leave EXIT
+trap leave EXIT`;
+
+/** Returns the script from after the kill timer until shutdown. */
+function bootSteps(init: BootInit, platform: Platform): string {
+  const { bundleSha256, labels, joinFlags, folder } = init;
+  const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
+  return `umask 077
+folder=${shellQuote(folder)}
+${platform === 'container' ? CONTAINER_PROLOGUE : machinePrologue(init, platform === 'instance')}
 trap 'exit 143' TERM INT HUP
 wanted=${shellQuote(bundleSha256)}
 hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
-${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init)}
+${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init, platform)}
 log 'bundle downloaded and verified'
 tar -xzf bundle.tar.gz || { log 'cannot extract the bundle'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
@@ -172,7 +193,10 @@ exit "$?"
 
 /** Returns the same steps as a single script, for hosts without cloud-init (the local and ssh providers). */
 export const bootScript = (init: BootInit): string =>
-  `#!/bin/sh\n${killTimer(String(killDelayS(init)), init.folder)}\n${bootSteps(init, false)}`;
+  `#!/bin/sh\n${killTimer(String(killDelayS(init)), init.folder)}\n${bootSteps(init, 'host')}`;
+
+/** Returns the steps as the command of a container, which needs no kill timer because its orchestrator enforces the deadline. */
+export const containerScript = (init: BootInit): string => `#!/bin/sh\n${bootSteps(init, 'container')}`;
 
 /**
  * Renders `#cloud-config` user data. The kill timer is in `bootcmd`, which cloud-init runs first, long before the boot
@@ -184,7 +208,7 @@ export function renderUserData(init: BootInit, userDataBytesMax: number): Result
   if (problem !== null) return fail({ code: 'QUILT_BOOT', message: problem });
   const { folder, isDeletedByProvider = false } = init;
   const scriptPath = `${folder}/boot.sh`;
-  const script = { path: scriptPath, owner: 'root:root', permissions: '0700', content: `#!/bin/sh\n${bootSteps(init, true)}` };
+  const script = { path: scriptPath, owner: 'root:root', permissions: '0700', content: `#!/bin/sh\n${bootSteps(init, 'instance')}` };
   const unit = { path: `/etc/systemd/system/${REBOOT_UNIT}`, content: rebootUnit(folder) };
   const config = {
     bootcmd: [['sh', '-c', bootCommand(killDelayS(init), folder)]],

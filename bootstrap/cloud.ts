@@ -65,6 +65,8 @@ export interface CloudLaunchRequest {
   readonly dataGB?: number;
   /** Maximum run duration. A provider that supports one terminates the instance after it, without the launcher. */
   readonly wallMsMax: number;
+  /** The time that instances have to join. A provider whose instances can wait for capacity gives up within it. */
+  readonly joinMsMax?: number | undefined;
 }
 
 /** Returns the TCP ports that the firewall opens for a launch request's instances. */
@@ -146,6 +148,13 @@ export interface CloudFinding {
   readonly remedy?: string;
 }
 
+/** A loopback port that leads to a port of an instance. */
+export interface Tunnel {
+  readonly port: number;
+  /** Why the latest connection failed, which its client sees only as a reset. */
+  lastError(): string | null;
+}
+
 export interface Cloud {
   /** True if `list` is strongly consistent, so a single empty list proves that no instance remains. */
   readonly hasConsistentList?: boolean;
@@ -174,6 +183,8 @@ export interface Cloud {
    * too or returns an error. Pending deletions may be awaited until `untilWallMs`, and are then reported as errors.
    */
   terminate(filter: InstanceFilter & { readonly runId: string }, ids: readonly string[], untilWallMs?: number): Promise<TerminateOutcome>;
+  /** Opens a tunnel through the provider's API. Absent, or resolves to null, if the launcher connects to the instance's address. */
+  readonly tunnel?: (instance: Instance, port: number) => Promise<Result<Tunnel | null>>;
   /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
   readonly account?: (region: string) => Promise<Result<string>>;
   /** Returns how far the local clock is ahead of the provider's, based on the last response, or null before the first. */
@@ -218,8 +229,8 @@ export interface CloudType {
   /** Maximum size of the user data before encoding. */
   readonly userDataBytesMax: number;
   readonly markets: readonly Market[];
-  /** What an instance runs at boot: cloud-init user data, or the same steps as a shell script (cloud-init.ts). */
-  readonly boot: 'cloud-init' | 'script';
+  /** What an instance runs at boot: cloud-init user data, or the same steps as a script for a host or a container (cloud-init.ts). */
+  readonly boot: 'cloud-init' | 'script' | 'container';
   /**
    * Returns the minimum permissions for a launch in the provider's policy format, derived from the table of API calls.
    * Absent if the provider has no permissions.
@@ -254,6 +265,8 @@ export interface CloudType {
   readonly accountVariables?: readonly string[];
   /** Environment variables that name the user's default region. `doctor` checks the first that is set. */
   readonly regionVariables?: readonly string[];
+  /** The region that `doctor` checks if neither the user nor a variable names one. */
+  readonly defaultRegion?: string;
   /** Fails if credentials or settings are missing. The Problem names them and states where they are read from. */
   create(components: CloudComponents): Promise<Result<Cloud>>;
 }

@@ -2,9 +2,11 @@
 // lists in order of preference, and fallback never goes beyond them. For example,
 // `aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+` means ten instances in these two zones, the second
 // type if the first has no capacity, and spot with fallback to on-demand. The provider module validates the names.
+// Kubernetes has its own form, `k8s:CONTEXT/NAMESPACE:SIZE=COUNT`, in which only the count is required.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Market } from './cloud.ts';
+import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from './pod-request.ts';
 
 export interface LaunchRequest {
   readonly cloud: string;
@@ -21,7 +23,7 @@ export type InstanceRequest = LaunchRequest & {
   readonly isSeed?: boolean;
   /** A seed that belongs to the committee. With a committee, the launcher is an observer and accepts no connections. */
   readonly isCommittee?: boolean;
-  /** A load instance that never votes, because its disk could not hold the run's history. */
+  /** A load instance that never votes, because it can be evicted or its disk could not hold the run's history. */
   readonly isSpare?: boolean;
   /** See CloudLaunchRequest. */
   readonly dataGB?: number;
@@ -42,6 +44,7 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
+  if (/^k8s[:=]/.test(text)) return parsePodRequest(text);
   const parts = REQUEST_PATTERN.exec(text);
   if (parts === null) return invalid(text, 'expected NAME:REGION:TYPE=COUNT');
   const [, cloud, location, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
@@ -52,12 +55,33 @@ export function parseLaunchRequest(text: string): Result<LaunchRequest> {
   if (more.length > 0 || invalidName !== undefined)
     return invalid(text, `'${more[0] ?? invalidName}' is not a valid region, zone or instance type`);
   const count = Number(countText);
-  if (count < 1 || count > INSTANCES_MAX)
-    return invalid(text, `cannot launch ${countText} instances: use a count from 1 to ${INSTANCES_MAX}`);
+  if (count < 1 || count > INSTANCES_MAX) return invalid(text, countError(countText));
   const markets = MARKETS[marketText ?? 'on-demand'];
   if (markets === undefined)
     return invalid(text, `'@${marketText}' is not a valid market: use @spot, @spot+ (falls back to on-demand) or @on-demand`);
   return ok({ cloud, region, zones, machineTypes, count, markets });
+}
+
+const countError = (count: string): string => `cannot launch ${count} instances: use a count from 1 to ${INSTANCES_MAX}`;
+
+/** A context may contain colons and slashes, so the size is what follows a colon after the last slash. */
+function parsePodRequest(text: string): Result<LaunchRequest> {
+  const [, location, machineType = POD_TYPE_DEFAULT, count] = /^k8s(?::((?:.*\/)?[^/:]*)(?::([^/:]*))?)?=(\d+)$/.exec(text) ?? [];
+  const region = location || CURRENT_NAMESPACE;
+  const invalidPods = (reason: string) =>
+    invalid(text, reason, 'for example k8s:my-context/load=20, or k8s:load:c4m8=20 for 4 cores and 8 GiB each');
+  if (count === undefined) return invalidPods('expected k8s:CONTEXT/NAMESPACE=COUNT or k8s:CONTEXT/NAMESPACE:SIZE=COUNT');
+  if (parsePodLocation(region) === null) return invalidPods(`'${region.split('/').at(-1)}' is not a valid namespace`);
+  if (parsePodType(machineType) === null) return invalidPods(`'${machineType}' is not a pod size`);
+  if (Number(count) < 1 || Number(count) > INSTANCES_MAX) return invalidPods(countError(count));
+  return ok({ cloud: KUBERNETES, region, zones: [], machineTypes: [machineType], count: Number(count), markets: ['on-demand'] });
+}
+
+/** Parses `NAME` or `NAME:REGION`, as `reap` and `doctor` take them. Returns null for any other text. */
+export function parseCloudRegion(text: string): { readonly cloud: string; readonly region: string | undefined } | null {
+  const [, cloud, region] = /^([a-z][a-z0-9-]*)(?::(.+))?$/.exec(text) ?? [];
+  const isValid = region === undefined || (cloud === KUBERNETES ? parsePodLocation(region) !== null : /^[\w.-]+$/.test(region));
+  return cloud !== undefined && isValid ? { cloud, region } : null;
 }
 
 /**
@@ -89,4 +113,5 @@ export function parseLaunchRequests(texts: readonly string[]): Result<readonly L
   return problems.length === 0 ? ok(requests) : fail(...problems);
 }
 
-const invalid = (text: string, reason: string) => fail({ code: 'QUILT_LAUNCH_REQUEST', message: `--on ${text}: ${reason}`, hint: EXAMPLE });
+const invalid = (text: string, reason: string, hint = EXAMPLE) =>
+  fail({ code: 'QUILT_LAUNCH_REQUEST', message: `--on ${text}: ${reason}`, hint });

@@ -13,6 +13,7 @@ import { BILLED_S_MIN, GB_BYTES } from '../node/results/aggregate/spending.ts';
 import { formatUsd, plural } from '../node/stats/units.ts';
 import type { CloudLaunchRequest, Market } from './cloud.ts';
 import { bootDiskGB } from './disk-size.ts';
+import { isPodRequest } from './pod-request.ts';
 import type { InstancePrice, PriceTable, RegionPrice } from './prices/table.ts';
 
 const HOUR_S = 3600;
@@ -137,7 +138,8 @@ function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: num
   const common = { cloud, region, count, ...(request.isCommittee ? { isCommittee: true as const } : {}) };
   if (table.isOwn) {
     const free = { machinesUsd: 0, disksUsd: 0, addressesUsd: 0, egressUsd: 0, worstUsd: 0 };
-    return { ...UNPRICED, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };
+    const excluded = isPodRequest(input) ? ["the cluster's machines and traffic, because pods have no price"] : [];
+    return { ...UNPRICED, excluded, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };
   }
   const regionPrice = table.regions.find((each) => each.region === region);
   const found = machineTypes.map((type) => findInstancePrice(table, region, type));
@@ -254,7 +256,7 @@ export function instanceRate(
  */
 export function vcpusOf(table: PriceTable | undefined, machineTypes: readonly string[]): number | null {
   const sizes = machineTypes.map((type) =>
-    Number(table?.isOwn ? /^c(\d+)$/.exec(type)?.[1] : table?.machines.find(({ machineType }) => machineType === type)?.vcpus),
+    Number(table?.isOwn ? /^c(\d+)(?:m\d+)?$/.exec(type)?.[1] : table?.machines.find(({ machineType }) => machineType === type)?.vcpus),
   );
   const vcpus = Math.min(...sizes);
   return Number.isFinite(vcpus) ? vcpus : null;

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import awsTable from './aws.json' with { type: 'json' };
 import gceTable from './gce.json' with { type: 'json' };
+import k8sTable from './k8s.json' with { type: 'json' };
 import localTable from './local.json' with { type: 'json' };
 import sshTable from './ssh.json' with { type: 'json' };
 
@@ -89,7 +90,7 @@ const invalidTable = (message: string, key: string): Problem => ({
 
 /** Returns the bundled tables by provider. Throws for an invalid table, which is a programming error. */
 export function bundledPriceTables(): ReadonlyMap<string, PriceTable> {
-  const tables = [awsTable, gceTable, localTable, sshTable].map((table) => {
+  const tables = [awsTable, gceTable, k8sTable, localTable, sshTable].map((table) => {
     const parsed = parsePriceTable(table);
     if (!parsed.ok) throw new Error(`price table ${table.provider}: ${parsed.problems.map(({ message }) => message).join('; ')}`);
     return [parsed.value.provider, parsed.value] as const;

@@ -256,11 +256,12 @@ async function dialPeer(context: MeshContext, peer: NodeId): Promise<Result<null
 }
 
 async function dialAddresses(
-  { limits, counters, host, monitor }: MeshContext,
+  { init, limits, counters, host, monitor }: MeshContext,
   peer: NodeId,
   addresses: readonly string[],
 ): Promise<Result<null>> {
-  const targets = parseAddresses(peer, addresses);
+  const tunnels = parseAddresses(peer, init.tunnels ?? []);
+  const targets = tunnels.length > 0 ? tunnels : parseAddresses(peer, addresses);
   if (targets.length === 0) return fail(NO_ADDRESS);
   counters.dials += 1;
   try {

@@ -76,6 +76,8 @@ export interface MeshInit {
   readonly announce?: readonly string[];
   /** Multiaddrs with /p2p/ID. Up to three of these seeds are kept connected. */
   readonly seeds: readonly string[];
+  /** Multiaddrs with /p2p/ID at which these peers are always dialed, because the addresses that they announce are out of reach. */
+  readonly tunnels?: readonly string[] | undefined;
   /** Whether to act as a circuit relay for nodes that cannot be dialed. Seeds do. */
   readonly relay?: boolean;
   /** Set if this node cannot be dialed. It then makes relay reservations on the seeds and announces the relayed address. */

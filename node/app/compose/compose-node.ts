@@ -65,6 +65,8 @@ export interface ComposeInit {
   readonly founder?: string | undefined;
   /** Multiaddrs of the nodes to dial first. Empty for the first seed. */
   readonly seeds: readonly string[];
+  /** See MeshInit. */
+  readonly tunnels?: readonly string[];
   readonly dataFolder: string;
   /** Receives the log entries, and the report if this node coordinates. */
   readonly runFolder: string;
@@ -173,6 +175,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     listen: init.listen,
     announce: init.announce,
     seeds: init.seeds,
+    tunnels: init.tunnels,
     relay: init.role === 'witness',
     relayed: init.isRelayed === true,
     handlers,

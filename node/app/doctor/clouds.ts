@@ -4,6 +4,8 @@
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { parseCloudRegion } from '../../../bootstrap/launch-request.ts';
+import { isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { bundledPriceTables } from '../../../bootstrap/prices/table.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, print } from '../../adapters/terminal.ts';
@@ -22,7 +24,7 @@ export async function checkClouds(specs: readonly string[]): Promise<Result<read
   const reports: CloudReport[] = [];
   const problems: Problem[] = [];
   for (const spec of specs) {
-    const [, cloud, specifiedRegion] = /^([a-z][a-z0-9-]*)(?::([A-Za-z0-9._-]+))?$/.exec(spec) ?? [];
+    const { cloud, region: specifiedRegion } = parseCloudRegion(spec) ?? {};
     if (cloud === undefined) {
       problems.push({
         code: 'QUILT_DOCTOR_PLACE',
@@ -37,7 +39,11 @@ export async function checkClouds(specs: readonly string[]): Promise<Result<read
       reports.push(
         await checkCloud(
           cloud,
-          specifiedRegion ?? defaultRegion(type.value) ?? bundledPriceTables().get(cloud)?.regions[0]?.region ?? 'default',
+          specifiedRegion ??
+            defaultRegion(type.value) ??
+            type.value.defaultRegion ??
+            bundledPriceTables().get(cloud)?.regions[0]?.region ??
+            'default',
         ),
       );
   }
@@ -51,8 +57,8 @@ async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
   const opened = await openClouds([cloud]);
   if (opened.ok) {
     const findings = await opened.value.cloudOf(cloud).check(region);
-    // Local instances run on this computer, so no ports need to be open.
-    return { cloud, region, findings: cloud === 'local' ? findings : [...findings, await portsFinding()] };
+    // Local instances run on this computer and pods are reached through the API server, so no ports need to be open.
+    return { cloud, region, findings: cloud === 'local' || isPodRequest({ cloud }) ? findings : [...findings, await portsFinding()] };
   }
   const findings = opened.problems.map(({ message, hint = '' }) => ({ name: 'credentials', isOk: false, detail: message, remedy: hint }));
   return { cloud, region, findings };

@@ -29,7 +29,7 @@ export async function missingRoles(
 ): Promise<MissingRoles> {
   if (artifacts === undefined || !artifacts.startsWith('s3:') || image !== undefined) return { problems: [], notes: [] };
   // Existing hosts may already have credentials.
-  const provisioned = regions.filter(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
+  const provisioned = regions.filter(({ cloud }) => clouds.typeOf(cloud).boot !== 'script');
   const unique = [...new Map(provisioned.map(({ cloud, region }) => [`${cloud}:${region}`, { cloud, region }])).values()];
   const found = await Promise.all(unique.map(async ({ cloud, region }) => (await clouds.cloudOf(cloud).checkRole?.(region)) ?? []));
   const cloudsWithoutRoles = unique.filter(({ cloud }) => clouds.cloudOf(cloud).checkRole === undefined).map(({ cloud }) => cloud);

@@ -4,12 +4,13 @@
 
 import { randomBytes } from 'node:crypto';
 import type { ProgramBundle } from '../../../bootstrap/bundle/program-bundle.ts';
-import type { Instance } from '../../../bootstrap/cloud.ts';
+import type { Cloud, Instance, Tunnel } from '../../../bootstrap/cloud.ts';
 import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { cloudOf, type FleetComponents, type FleetPart } from '../../../bootstrap/fleet-record.ts';
 import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type LaunchHost, parseHost } from './host.ts';
@@ -28,13 +29,22 @@ export interface CommitteeMember extends FleetPart {
 export interface ReadyMember extends CommitteeMember {
   readonly instance: Instance;
   readonly host: LaunchHost;
+  /** Set if this machine cannot connect to `host`. */
+  readonly tunnels: MemberTunnels | null;
+}
+
+interface MemberTunnels {
+  readonly bundle: Tunnel;
+  readonly mesh: Tunnel;
 }
 
 /** How long the launch waits for the other members once a majority has completed a step. */
 export const STRAGGLER_MS = 120_000;
 /** A member that has the program and the ticket joins within seconds unless its mesh port is blocked. */
 const JOIN_MS_MAX = 120_000;
-const RETRY_MS = { local: 100, remote: 3000 };
+const POLL_MS = 100;
+/** Pause between attempts, by provider. Processes and pods start much faster than virtual machines. */
+const retryMsOf = (cloud: string): number => ({ local: POLL_MS, k8s: 500 })[cloud] ?? 3000;
 
 /** `context.lifeMs` is the committee's lifetime. `waitMs` is the time limit for the instances to boot and receive the program. */
 export async function committeeRequests(
@@ -102,13 +112,13 @@ async function runStepForMajority<Each extends CommitteeMember, Value>(
       if ('value' in attempt) values.set(member, attempt.value);
       else reasons.set(member, attempt.reason);
       if ('value' in attempt || attempt.isFinal) return void pending.delete(member);
-      await fleet.sleep(RETRY_MS[member.cloud === 'local' ? 'local' : 'remote']);
+      await fleet.sleep(retryMsOf(member.cloud));
     }
   };
   for (const member of members) void retryUntilDone(member);
   while (pending.size > 0 && values.size + pending.size >= majorityOf(size) && !signal.aborted && fleet.wallNowMs() < untilMs) {
     if (values.size >= majorityOf(size)) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
-    await fleet.sleep(RETRY_MS.local);
+    await fleet.sleep(POLL_MS);
   }
   stepAbort.abort();
   if (signal.aborted)
@@ -125,14 +135,44 @@ async function runStepForMajority<Each extends CommitteeMember, Value>(
   return ok(members.flatMap((member) => values.get(member) ?? []));
 }
 
-const targetOf = ({ host, request, uploadKey }: Omit<ReadyMember, 'instance'>) => ({
-  host: host.urlHost.replace(/^\[|\]$/g, ''),
-  port: request.bundlePort ?? 0,
+const targetOf = ({ host, request, uploadKey, tunnels }: ReadyMember) => ({
+  host: tunnels !== null ? LOOPBACK : host.urlHost.replace(/^\[|\]$/g, ''),
+  port: tunnels?.bundle.port ?? request.bundlePort ?? 0,
   uploadKey,
 });
 
 const addressOf = ({ host, request }: ReadyMember): string => `${host.multiaddrPrefix}/tcp/${request.meshPort}`;
 export const seedAddressOf = (member: ReadyMember): string => `${addressOf(member)}/p2p/${member.identity.nodeId}`;
+
+/** The address at which this machine dials a member, if it differs from the one in the ticket. */
+export const tunnelAddressesOf = ({ tunnels, identity }: ReadyMember): string[] =>
+  tunnels === null ? [] : [`/ip4/${LOOPBACK}/tcp/${tunnels.mesh.port}/p2p/${identity.nodeId}`];
+
+async function openTunnels(cloud: Cloud, instance: Instance, { request }: CommitteeMember): Promise<Result<MemberTunnels | null>> {
+  if (cloud.tunnel === undefined) return ok(null);
+  const [bundle, mesh] = await Promise.all([cloud.tunnel(instance, request.bundlePort ?? 0), cloud.tunnel(instance, request.meshPort)]);
+  if (!bundle.ok) return bundle;
+  if (!mesh.ok) return mesh;
+  return ok(bundle.value && mesh.value && { bundle: bundle.value, mesh: mesh.value });
+}
+
+/** Returns the final failure of a member whose instance has ended, with the provider's reason, or null if it is alive. */
+async function terminationOf(cloud: Cloud, instance: Instance): Promise<Attempt<never> | null> {
+  if (isAlive(instance)) return null;
+  const reasons = await cloud.terminationReasons?.(instance.region, [instance.id]);
+  const reason = reasons?.ok ? reasons.value.get(instance.id) : undefined;
+  return { reason: `${instance.id} terminated while booting${reason === undefined ? '' : `: ${reason}`}`, isFinal: true };
+}
+
+async function currentInstance(cloud: Cloud, instance: Instance): Promise<Instance> {
+  const listed = await cloud.list({ region: instance.region, runId: instance.runId });
+  return (listed.ok ? listed.value.find(({ id }) => id === instance.id) : undefined) ?? instance;
+}
+
+const connectionHint = (members: readonly CommitteeMember[], port: 'meshPort' | 'bundlePort'): string =>
+  members.every(isPodRequest)
+    ? `this machine must be able to reach TCP port ${members[0]?.request[port]} of the pods: by port forwarding, or directly inside the cluster`
+    : `this machine must be able to connect to TCP port ${members[0]?.request[port]} of the instances`;
 
 /** Uploads the program to each member whose instance was created, as soon as it has booted. Fails with QUILT_LAUNCH_SHORT. */
 export function uploadToCommittee(
@@ -145,23 +185,29 @@ export function uploadToCommittee(
   );
   const consoles = consoleCommands(created.map(({ cloud, instance }) => ({ ...instance, cloud })));
   const hints = [
-    `this machine must be able to connect to TCP port ${members[0]?.request.bundlePort} of the instances`,
+    connectionHint(members, 'bundlePort'),
     'a slow upload needs a longer --join-within',
-    'on a private network, add --reserve-addresses, or use --committee 0 with --host',
+    ...(members.every(isPodRequest) ? [] : ['on a private network, add --reserve-addresses, or use --committee 0 with --host']),
     ...consoles.map((command) => `see ${command}`),
   ];
+  const opened = new Map<CommitteeMember, MemberTunnels | null>();
   return runStepForMajority<(typeof created)[number], ReadyMember>(run, created, {
     outcome: 'received the program',
     hint: hints.join('; '),
     limitMs: waitMs,
     async attempt(member, signal) {
-      const listed = await cloudOf(run.fleet, member.cloud).list({ region: member.request.region, runId: member.request.runId });
-      const instance = (listed.ok ? listed.value.find(({ id }) => id === member.instance.id) : undefined) ?? member.instance;
-      if (!isAlive(instance)) return { reason: `${instance.id} terminated while booting`, isFinal: true };
+      const cloud = cloudOf(run.fleet, member.cloud);
+      const instance = await currentInstance(cloud, member.instance);
+      const termination = await terminationOf(cloud, instance);
+      if (termination !== null) return termination;
       const host = parseHost(instance.publicAddress ?? instance.privateAddress ?? '');
       if (host === null) return { reason: `${instance.id} has no address` };
-      const reason = await uploadProgram(targetOf({ ...member, host }), bundle, signal);
-      return reason === null ? { value: { ...member, instance, host } } : { reason: `${host.urlHost}: ${reason}` };
+      const tunnels = opened.has(member) ? ok(opened.get(member) ?? null) : await openTunnels(cloud, instance, member);
+      if (!tunnels.ok) return { reason: tunnels.problems.map(({ message }) => message).join('; ') };
+      opened.set(member, tunnels.value);
+      const ready = { ...member, instance, host, tunnels: tunnels.value };
+      const reason = await uploadProgram(targetOf(ready), bundle, signal);
+      return reason === null ? { value: ready } : { reason: `${host.urlHost}: ${ready.tunnels?.bundle.lastError() ?? reason}` };
     },
   });
 }
@@ -192,7 +238,7 @@ export function joinCommittee(
   const started = new Set<ReadyMember>();
   return runStepForMajority<ReadyMember, ReadyMember>(run, members, {
     outcome: 'joined the swarm',
-    hint: `this machine must be able to connect to TCP port ${members[0]?.request.meshPort} of the instances`,
+    hint: connectionHint(members, 'meshPort'),
     limitMs: JOIN_MS_MAX,
     async attempt(member, signal) {
       const { identity, host } = member;
@@ -204,7 +250,9 @@ export function joinCommittee(
         if (reason !== null) return { reason: `${host.urlHost}: ${reason}` };
         started.add(member);
       }
-      return { reason: `${host.urlHost} has the ticket, but its node could not be reached` };
+      const cloud = cloudOf(run.fleet, member.cloud);
+      const termination = await terminationOf(cloud, await currentInstance(cloud, member.instance));
+      return termination ?? { reason: `${host.urlHost} has the ticket, but its node could not be reached` };
     },
   });
 }

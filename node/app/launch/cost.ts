@@ -162,7 +162,12 @@ const formatCostPart = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 
 
 export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
-  if (isFree(estimate)) return ['cost        none: these instances are free'];
+  if (isFree(estimate))
+    return [
+      excluded.length === 0
+        ? 'cost        none: these instances are free'
+        : `cost        unknown, and not limited by --max-cost: ${excluded.join('; ')}`,
+    ];
   // Instances that differ only in their disks are requested separately but share a row.
   const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
   const rows = [...byKind].map(([kind, kindLines]) => {
@@ -214,9 +219,9 @@ export async function confirmCost(
       return limitProblems;
     }
   }
-  if (isFree(estimate)) return [];
+  if (isFree(estimate) && estimate.excluded.length === 0) return [];
   for (const line of costLines(cost)) err(line);
-  if (flags.yes === true) return [];
+  if (flags.yes === true || isFree(estimate)) return [];
   const answer = await promptLine('launch these instances? [y/N] ');
   if (answer === null) {
     const message = 'this launch costs money, and there is no terminal to confirm it';

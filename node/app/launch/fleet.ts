@@ -48,7 +48,7 @@ async function launchInstances(
 }
 
 function reportLaunchErrors({ errors }: Fleet, print: (text: string) => void): void {
-  for (const { message } of errors) print(`the launch continues with fewer instances: ${message}`);
+  for (const { message, hint } of errors) print(`the launch continues with fewer instances: ${message}${hint ? ` (${hint})` : ''}`);
 }
 
 /** Launches the committee. Once a majority exists, the other members get a limited time before their requests are canceled. */

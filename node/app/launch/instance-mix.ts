@@ -31,7 +31,9 @@ const PERCENT_MAX = 100;
 const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
 
 export const instanceOptions = (): Option[] => [
-  new Option('--on <cloud:region:type=count>', 'cloud instances to provision; repeatable').argParser(collect).default([], ''),
+  new Option('--on <cloud:region:type=count>', 'cloud instances to provision, or pods as k8s:context/namespace=count; repeatable')
+    .argParser(collect)
+    .default([], ''),
   new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
     .argParser(collect)
     .default([], ''),

@@ -5,6 +5,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
 import { INSTANCES_MAX, type InstanceRequest, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
@@ -56,7 +57,7 @@ function committeeArgument(text: string): number {
 export const layoutOptions = (): Option[] => [
   new Option(
     '--committee <0|1|3|5>',
-    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances without --host, otherwise 0)`,
+    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances without --host, 1 for fewer with pods, otherwise 0)`,
   ).argParser(committeeArgument),
   new Option(
     '--seed-on <cloud:region:type=count>',
@@ -94,26 +95,31 @@ const committeePlacementFailure = (reason: string, hint: string): Result<never> 
 
 function seedsFor(load: readonly LaunchRequest[], seedOnRequests: readonly LaunchRequest[], flags: LayoutFlags): Result<InstanceRequest[]> {
   const isLarge = instanceCountOf(load) > LARGE_LAUNCH;
+  const hasPods = load.some(isPodRequest);
   const committee =
     seedOnRequests.length > 0
       ? placeManually(load, seedOnRequests, flags.committee)
-      : placeAutomatically(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
+      : placeAutomatically(load, flags.committee ?? (hasPods && !isLarge ? 1 : COMMITTEE_SIZE_DEFAULT), isLarge);
   // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
   const isDefault =
     committee.ok &&
     flags.host === undefined &&
-    (isLarge || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])));
+    (isLarge || hasPods || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])));
   const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
   if (!isWanted) return ok(seedOnRequests.map((request) => ({ ...request, isSeed: true })));
   return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
 }
 
-/** Other instances cannot reach a local one, and ssh hosts are not created on demand, so neither is chosen automatically. */
+/**
+ * Remote instances cannot reach a local one, only its own cluster can reach a pod, and ssh hosts are not created on demand,
+ * so none of them is chosen for such a launch.
+ */
 function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
-  const eligible = hasRemoteInstances(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
+  const eligible =
+    hasRemoteInstances(load) && !isOneCluster(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
   if (eligible.length === 0)
     return committeePlacementFailure(
-      'the launch has no provider that creates instances',
+      load.some(isPodRequest) ? 'pods cannot be reached from outside their cluster' : 'the launch has no provider that creates instances',
       `name ${plural(size, 'host')} with --seed-on, or use --committee 0 with --host`,
     );
   return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
@@ -134,6 +140,11 @@ function placeManually(
     return committeePlacementFailure('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
   if (hasRemoteInstances([...load, ...seedOnRequests]) && seedOnRequests.some(({ cloud }) => cloud === 'local'))
     return committeePlacementFailure('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
+  if (seedOnRequests.some(isPodRequest) && !isOneCluster([...load, ...seedOnRequests]))
+    return committeePlacementFailure(
+      'pods cannot be reached from outside their cluster',
+      'name instances of another provider with --seed-on',
+    );
   return ok(seedOnRequests);
 }
 
@@ -156,6 +167,7 @@ function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly Instance
   const voterDisk = spaceFor(voterBytes + loadNodeBytes);
   return requests.flatMap((request) => {
     if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
+    if (isPodRequest(request)) return { ...request, ...spaceFor(loadNodeBytes), isSpare: true };
     const isSpot = mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true;
     if (isSpot || flags.isLedBySeed === true) return { ...request, ...spaceFor(loadNodeBytes) };
     if (voterDisk.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voterDisk };
@@ -189,7 +201,10 @@ export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
   const committee = committeeOf(requests);
   const loadCount = instanceCountOf(loadRequestsOf(requests));
   const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
-  const warning = concentrationWarning(committee);
+  const isOnlyVoter = instanceCountOf(committee) === 1 && loadRequestsOf(requests).every(isPodRequest);
+  const warning = isOnlyVoter
+    ? 'the run ends if this member is lost; --committee 3 survives the loss of one'
+    : concentrationWarning(committee);
   const unsized = unsizedTypes(loadRequestsOf(requests));
   const lacksCommittee = committee.length === 0 && loadCount > LARGE_LAUNCH;
   return [

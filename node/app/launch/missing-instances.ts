@@ -4,7 +4,9 @@
 import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
 import type { Instance } from '../../../bootstrap/cloud.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { parsePodLocation } from '../../../bootstrap/pod-request.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
 import type { Phase } from '../../core/messages.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
@@ -45,6 +47,11 @@ const CONSOLE_COMMANDS: Readonly<Record<string, (instance: InstanceLocation) => 
   gce: ({ id, zone }) => `gcloud compute instances get-serial-port-output ${id.split('/').at(-1)} --zone ${zone}`,
   openstack,
   rackspace: openstack,
+  k8s: ({ id, region }) => {
+    const { context, namespace } = parsePodLocation(region) ?? {};
+    const flags = [...(context ? ['--context', context] : []), ...(namespace ? ['--namespace', namespace] : [])];
+    return shellJoin('kubectl', 'logs', ...flags, '--prefix', '--selector', `job-name=${id.replace(/-\d+$/, '')}`);
+  },
 };
 
 /** Returns one command per provider, because its instances usually fail for the same reason. */

@@ -3,10 +3,18 @@
 
 import type { BundlePaths } from '../../../bootstrap/bundle/server.ts';
 import type { CloudLaunchRequest, CloudType } from '../../../bootstrap/cloud.ts';
-import { type BootInit, bootScript, type CommonBoot, type DownloadBoot, renderUserData } from '../../../bootstrap/cloud-init.ts';
+import {
+  type BootInit,
+  bootScript,
+  type CommonBoot,
+  containerScript,
+  type DownloadBoot,
+  renderUserData,
+} from '../../../bootstrap/cloud-init.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { isOneCluster } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { OpenClouds } from './clouds.ts';
@@ -16,6 +24,7 @@ import { BUNDLE_PORT, MESH_PORT } from './ports.ts';
 
 export interface LaunchRequestFlags {
   readonly meshPort: number;
+  readonly joinWithin?: number;
   readonly image?: string;
   readonly reserveAddresses?: boolean;
 }
@@ -57,6 +66,7 @@ export function toCloudLaunchRequest(
     address: flags.reserveAddresses ? 'reserved' : 'ephemeral',
     meshPort: flags.meshPort,
     wallMsMax: lifeMs,
+    joinMsMax: flags.joinWithin,
     ...(dataGB === undefined ? {} : { dataGB }),
   };
 }
@@ -94,15 +104,19 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
       ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-notice', cloud] : []),
       ...extraJoinArgs,
     ],
-    folder: type.boot === 'script' ? 'machine' : BOOT_FOLDER,
+    folder: type.boot === 'cloud-init' ? BOOT_FOLDER : 'machine',
   };
 }
 
 export const userDataOf = (type: CloudType, boot: BootInit): Result<string> =>
-  type.boot === 'script' ? ok(bootScript(boot)) : renderUserData(boot, type.userDataBytesMax);
+  type.boot === 'cloud-init'
+    ? renderUserData(boot, type.userDataBytesMax)
+    : ok((type.boot === 'script' ? bootScript : containerScript)(boot));
 
 export interface FleetPartsInit extends LaunchRequestContext {
   readonly requests: readonly InstanceRequest[];
+  /** The committee, if it serves the program. */
+  readonly committee?: readonly InstanceRequest[];
   readonly ticket: string;
   readonly paths: BundlePaths;
   /** Returns the bundle servers, as http://HOST:PORT. The first is the tracker for the request's instances. */
@@ -127,13 +141,15 @@ export function fleetPartsOf(init: FleetPartsInit): Result<FleetPart[]> {
 }
 
 function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadBoot {
-  const { clouds, requests, flags, ticket, paths, originsOf } = init;
+  const { clouds, requests, flags, ticket, paths, originsOf, committee = [] } = init;
   const { meshPort } = flags;
   const origins = originsOf(request);
   const { path, ...hashes } = paths.spread;
   const trackerUrl = `${origins[0]}${path}`;
   // The provider's firewall opens the mesh port. Without one, nodes only dial out and are reached through the seeds.
-  const isReachable = clouds.typeOf(request.cloud).boot === 'cloud-init' && meshPort > 0;
+  // A tracker outside the cluster of a pod sees only the address of a NAT gateway.
+  const isBesideTracker = committee.length > 0 && isOneCluster([request, ...committee]);
+  const isReachable = (clouds.typeOf(request.cloud).boot === 'cloud-init' || isBesideTracker) && meshPort > 0;
   // The bundle is served on the mesh port until the node listens there. Instances that share this computer use any free
   // port.
   const localListen = hasRemoteInstances(requests) ? null : `${LOOPBACK}:0`;

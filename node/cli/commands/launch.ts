@@ -23,7 +23,14 @@ import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
 import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
-import { committeeRequests, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from '../../app/launch/committee.ts';
+import {
+  committeeRequests,
+  joinCommittee,
+  originsFor,
+  seedAddressOf,
+  tunnelAddressesOf,
+  uploadToCommittee,
+} from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch } from '../../app/launch/cost.ts';
 import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackWarning } from '../../app/launch/host.ts';
@@ -301,6 +308,7 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
     const committee = ready.value.map(seedAddressOf);
     const started = await startSeed(launchContext, program, {
       committee,
+      tunnels: ready.value.flatMap(tunnelAddressesOf),
       listen: [],
       announce: [],
       witnesses: 1 + committee.length,
@@ -316,6 +324,7 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
     const parts = fleetPartsOf({
       ...sharedRequestContext,
       requests: load,
+      committee: committeeOf(requests),
       ticket,
       paths,
       originsOf: (request) => originsFor(joined.value, request),
@@ -330,7 +339,7 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
   await runOnFleet(launchContext, { ...started.value, launchInterrupts, server: null, earlier: record });
 }
 
-type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'waitsLongerForCoordinator' | 'isVoter' | 'committee'>;
+type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'waitsLongerForCoordinator' | 'isVoter' | 'committee' | 'tunnels'>;
 
 async function startSeed(launchContext: LaunchContext, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
   const { flags, requests, runFolder } = launchContext;
@@ -393,7 +402,7 @@ export function command(argv: readonly string[] = []): Command {
       `TCP port from which instances download quilt-swarm (default: ${BUNDLE_PORT}, or a free port for local instances)`,
       wholeNumber(0, 65_535),
     )
-    .option('--image <name>', 'machine image at the cloud provider (default: a current Debian release)')
+    .option('--image <name>', 'machine image at the cloud provider, or container image of pods (default: a current Debian release)')
     .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
     .addOption(joinWithinOption())
     .addOption(maxCostOption())

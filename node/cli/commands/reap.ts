@@ -5,6 +5,7 @@
 
 import { Command, Option } from 'commander';
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import { parseCloudRegion } from '../../../bootstrap/launch-request.ts';
 import { classifyRun } from '../../../bootstrap/orphaned-runs.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
@@ -134,14 +135,14 @@ function logChanges(): EmitEvent {
 }
 
 function parseRegion(text: string): FleetRegion | null {
-  const [, cloud, region] = /^([a-z][a-z0-9-]*):([A-Za-z0-9._-]+)$/.exec(text) ?? [];
+  const { cloud, region } = parseCloudRegion(text) ?? {};
   return cloud === undefined || region === undefined ? null : { cloud, region };
 }
 
 const INVALID_REGION: Problem = {
   code: 'QUILT_REAP_PLACE',
   message: '--on must have the form CLOUD:REGION',
-  hint: 'for example aws:us-east-1',
+  hint: 'for example aws:us-east-1 or k8s:my-context/load',
 };
 const WATCH_CONFLICT: Problem = {
   code: 'QUILT_REAP_WATCH',

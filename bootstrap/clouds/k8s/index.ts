@@ -1,0 +1,207 @@
+// The Kubernetes provider: a region is a namespace of a kubeconfig context, a launch request is an indexed Job, and an
+// instance is one of its pods. It needs no operator and no custom resources, only the Role in api.ts.
+
+import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import type { Cloud, CloudComponents, CloudError, CloudFinding, CloudLaunchRequest, CloudType, TerminateOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
+import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from '../../pod-request.ts';
+import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
+import { launchPods } from './launch.ts';
+import { endOf, listIndexes, selectorOf } from './listing.ts';
+import { jobManifest, jobNameOf } from './manifests.ts';
+import { openTunnel } from './tunnel.ts';
+
+/** A Secret holds at most 1 MiB. */
+const USER_DATA_BYTES_MAX = 1_000_000;
+const DELETE_POLL_MS = 500;
+
+function validateRequest({ region, machineTypes, markets, address, count, userData }: CloudLaunchRequest): CloudError[] {
+  const [machineType = ''] = machineTypes;
+  const rules: readonly (readonly [boolean, string, string])[] = [
+    [parsePodType(machineType) !== null, `'${machineType}' is not a pod size`, 'use c4 for 4 cores, or c4m16 for 4 cores and 16 GiB'],
+    [markets.includes('on-demand'), 'pods have no spot market', 'omit @spot'],
+    [address !== 'reserved', 'pods cannot reserve addresses', "omit --reserve-addresses, and allow the cluster's egress addresses"],
+    [count >= 1, `cannot run ${count} pods`, 'use a count of at least 1'],
+    [Buffer.byteLength(userData) <= USER_DATA_BYTES_MAX, 'the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`],
+  ];
+  return rules.filter(([holds]) => !holds).map(([, message, hint]) => kubernetesError(region, 'invalid', message, hint));
+}
+
+/** Finds a missing namespace, and quotas and policies that apply to Jobs. Those that apply to pods show only in the launch. */
+async function dryRun(api: NamespaceApi, request: CloudLaunchRequest): Promise<readonly CloudError[]> {
+  const created = await api.call('createJob', '?dryRun=All', jobManifest(request));
+  return created.ok ? [] : created.problems;
+}
+
+/** Deletes each Job of the run that has no other live pods, and otherwise only the named pods. */
+async function terminate(
+  api: NamespaceApi,
+  runId: string,
+  ids: readonly string[],
+): Promise<TerminateOutcome & { jobs: readonly string[] }> {
+  const listed = await listIndexes(api, runId);
+  if (!listed.ok) return { terminated: [], errors: listed.problems, jobs: [] };
+  const named = new Set(ids);
+  const outcome = { terminated: [] as string[], errors: [] as CloudError[], jobs: [] as string[] };
+  const remove = async (call: 'deleteJob' | 'deletePod', name: string, covered: readonly string[]): Promise<void> => {
+    // In the foreground, a Job stays listed until its pods are gone.
+    const deleted = await api.call(call, `/${name}`, call === 'deleteJob' ? { propagationPolicy: 'Foreground' } : {});
+    if (deleted.ok) outcome.terminated.push(...covered.filter((id) => named.has(id)));
+    else outcome.errors.push(...deleted.problems);
+  };
+  for (const [{ metadata }, indexes] of Map.groupBy(listed.value, ({ job }) => job)) {
+    if (indexes.every(({ instance }) => named.has(instance.id) || !isAlive(instance))) {
+      outcome.jobs.push(metadata.name);
+      if (metadata.deletionTimestamp === undefined)
+        await remove(
+          'deleteJob',
+          metadata.name,
+          indexes.map(({ instance }) => instance.id),
+        );
+      continue;
+    }
+    for (const { instance, pod } of indexes.filter(({ instance }) => named.has(instance.id) && isAlive(instance))) {
+      if (pod === undefined) outcome.errors.push(kubernetesError(api.region, 'vendor', `${instance.id} has no pod to delete yet`));
+      else await remove('deletePod', pod.metadata.name, [instance.id]);
+    }
+  }
+  return outcome;
+}
+
+async function awaitDeletion(
+  api: NamespaceApi,
+  { sleep, wallNowMs }: CloudComponents,
+  { runId, jobs, untilWallMs }: { readonly runId: string; readonly jobs: readonly string[]; readonly untilWallMs: number },
+): Promise<readonly CloudError[]> {
+  for (;;) {
+    const listed = await api.list<Job>('listJobs', selectorOf(runId));
+    if (!listed.ok) return listed.problems;
+    const left = listed.value.map(({ metadata }) => metadata.name).filter((name) => jobs.includes(name));
+    if (left.length === 0) return [];
+    if (wallNowMs() >= untilWallMs) return [kubernetesError(api.region, 'vendor', `the pods of ${left.join(', ')} are still terminating`)];
+    await sleep(DELETE_POLL_MS);
+  }
+}
+
+const findingOf = (name: string, detail: string, [error]: readonly CloudError[]): CloudFinding =>
+  error === undefined ? { name, isOk: true, detail } : { name, isOk: false, detail: error.message, remedy: error.hint ?? '' };
+
+const accountOf = ({ client, namespace }: NamespaceApi): string => `${client.server} (namespace ${namespace})`;
+
+async function check(api: NamespaceApi): Promise<CloudFinding[]> {
+  const denied = await api.review(PERMISSIONS);
+  const findings = [
+    findingOf('context', `${api.client.context ?? 'the service account of this pod'} at ${accountOf(api)}`, []),
+    findingOf('permissions', `all ${PERMISSIONS.length} are granted`, denied),
+  ];
+  if (denied.length > 0) return findings;
+  const ids = { runId: 'check', orderId: 'doctor', expiresWallMs: 0, region: api.region, zones: [], image: null, userData: '' };
+  const size = { machineTypes: [POD_TYPE_DEFAULT], count: 1, markets: [], address: 'none', meshPort: 0, wallMsMax: 600_000 } as const;
+  return [...findings, findingOf('job', 'a dry run of the Job was accepted', await dryRun(api, { ...ids, ...size }))];
+}
+
+async function openNamespace(components: CloudComponents, region: string): Promise<Outcome<NamespaceApi>> {
+  const location = parsePodLocation(region);
+  if (location === null)
+    return { ok: false, problems: [kubernetesError(region, 'invalid', 'invalid namespace', 'use k8s:CONTEXT/NAMESPACE')] };
+  const { openKubernetesClient } = await import('../../../node/adapters/kubernetes-client.ts');
+  const client = openKubernetesClient({ environment: components.environment, context: location.context });
+  if (client.ok)
+    return { ok: true, value: createNamespaceApi(client.value, region, location.namespace ?? client.value.namespace, components) };
+  const [{ message = '', hint = undefined } = {}] = client.problems;
+  return { ok: false, problems: [kubernetesError(region, 'credentials', message, hint)] };
+}
+
+function createKubernetesCloud(components: CloudComponents): Cloud {
+  // A namespace is opened once, so that a change of the current context does not redirect a running launch.
+  const opened = new Map<string, NamespaceApi>();
+  async function inNamespace<T>(
+    region: string,
+    onFailure: (errors: readonly CloudError[]) => T,
+    work: (api: NamespaceApi) => Promise<T>,
+  ): Promise<T> {
+    if (!opened.has(region)) {
+      const api = await openNamespace(components, region);
+      if (!api.ok) return onFailure(api.problems);
+      opened.set(region, api.value);
+    }
+    return work(opened.get(region) as NamespaceApi);
+  }
+  const query = <T>(region: string, work: (api: NamespaceApi) => Promise<Result<T>>): Promise<Result<T>> =>
+    inNamespace<Result<T>>(region, (errors) => fail(...errors), work);
+  const withImage = (request: CloudLaunchRequest): CloudLaunchRequest => ({
+    ...request,
+    image: request.image ?? (components.environment('QUILT_K8S_IMAGE') || null),
+  });
+  return {
+    hasConsistentList: true,
+    async validate(request, earlier = []) {
+      const invalid = validateRequest(request);
+      // Requests in one namespace would only repeat each other's errors.
+      if (invalid.length > 0 || earlier.some(({ region }) => region === request.region)) return invalid;
+      return inNamespace(
+        request.region,
+        (errors) => errors,
+        async (api) => {
+          const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
+          const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
+          return denied.length > 0 ? denied : dryRun(api, withImage(request));
+        },
+      );
+    },
+    plan: (request) => ({ batches: [request.count], notes: [`the indexed Job ${jobNameOf(request)}, and a Secret that it owns`] }),
+    launch: (request, signal) =>
+      inNamespace(
+        request.region,
+        (errors) => ({ instances: [], errors }),
+        (api) => launchPods(api, withImage(request), components, signal),
+      ),
+    list: ({ region, runId }) =>
+      query(region, async (api) => {
+        const listed = await listIndexes(api, runId);
+        return listed.ok ? ok(listed.value.map(({ instance }) => instance)) : listed;
+      }),
+    terminationReasons: (region, ids) =>
+      query(region, async (api) => {
+        const listed = await listIndexes(api, null);
+        if (!listed.ok) return listed;
+        const ended = listed.value.filter(({ instance }) => ids.includes(instance.id) && !isAlive(instance));
+        return ok(new Map(ended.map((index) => [index.instance.id, `${endOf(index).message} (${endOf(index).hint})`])));
+      }),
+    terminate: ({ region, runId }, ids, untilWallMs) =>
+      inNamespace<TerminateOutcome>(
+        region,
+        (errors) => ({ terminated: [], errors }),
+        async (api) => {
+          const { jobs, terminated, errors } = await terminate(api, runId, ids);
+          if (errors.length > 0 || jobs.length === 0 || untilWallMs === undefined) return { terminated, errors };
+          return { terminated, errors: await awaitDeletion(api, components, { runId, jobs, untilWallMs }) };
+        },
+      ),
+    tunnel: ({ id, region, runId, orderId }, port) =>
+      query(region, async (api) => {
+        if (api.client.context === null) return ok(null);
+        const listed = await listIndexes(api, runId, orderId);
+        if (!listed.ok) return listed;
+        const pod = listed.value.find(({ instance }) => instance.id === id)?.pod;
+        return pod === undefined
+          ? fail(kubernetesError(region, 'vendor', `${id} has no pod`))
+          : ok(await openTunnel(api, pod.metadata.name, port));
+      }),
+    account: (region) => query(region, async (api) => ok(accountOf(api))),
+    check: (region) => inNamespace(region, (errors) => [findingOf('context', '', errors)], check),
+  };
+}
+
+export const cloudType: CloudType = {
+  name: KUBERNETES,
+  summary: 'pods of an indexed Job in a Kubernetes namespace, created with your kubeconfig or the service account of a pod',
+  selfTermination: 'max-run-duration',
+  userDataBytesMax: USER_DATA_BYTES_MAX,
+  markets: ['on-demand'],
+  boot: 'container',
+  defaultRegion: CURRENT_NAMESPACE,
+  minimumPermissions: minimumRole,
+  joinFlags: (machineType) => ['--cores', String(parsePodType(machineType)?.cores)],
+  create: async (components) => ok(createKubernetesCloud(components)),
+};

@@ -1,0 +1,122 @@
+// The two objects of a launch request: an indexed Job, and a Secret with the boot script, which holds the ticket. The Job
+// has a deadline and a time to live, and owns its pods and the Secret, so Kubernetes removes everything without the launcher.
+
+import { type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
+import { parsePodType } from '../../pod-request.ts';
+import type { Job } from './api.ts';
+
+/** Debian with python3, which is all that the boot script needs. */
+export const IMAGE_DEFAULT = 'docker.io/library/python:3.13-slim';
+export const TYPE_LABEL = 'quilt-type';
+
+const BOOT_MOUNT = '/etc/quilt-swarm';
+const WORK_MOUNT = '/var/lib/quilt-swarm';
+/** Stock images run as root, so the pod names a user. This is the conventional `nonroot`. */
+const USER_ID = 65_532;
+/** Time for an evicted node to hand over its shards. */
+const GRACE_S = 30;
+/** A finished Job stays this long, so that the launcher can read why its pods failed. */
+const TIME_TO_LIVE_S = 60;
+/** The archive and the extracted program. */
+const PROGRAM_GB = 1;
+
+export const jobNameOf = ({ runId, orderId }: CloudLaunchRequest): string => `quilt-${runId}-${orderId}`;
+
+const labelsOf = ({ runId, orderId, expiresWallMs, machineTypes: [machineType = ''] }: CloudLaunchRequest): Record<string, string> => ({
+  'app.kubernetes.io/name': 'quilt-swarm',
+  [TAG_KEYS.run]: runId,
+  [TAG_KEYS.order]: orderId,
+  [TAG_KEYS.expires]: String(expiresWallMs),
+  [TYPE_LABEL]: machineType,
+});
+
+function containerOf({ image, machineTypes: [machineType = ''], dataGB }: CloudLaunchRequest): object {
+  const size = parsePodType(machineType);
+  const limits = { cpu: String(size?.cores), memory: `${size?.memoryGiB}Gi` };
+  return {
+    name: 'node',
+    image: image ?? IMAGE_DEFAULT,
+    command: ['sh', `${BOOT_MOUNT}/boot.sh`],
+    workingDir: WORK_MOUNT,
+    env: [{ name: 'HOME', value: WORK_MOUNT }],
+    resources: { limits, requests: { ...limits, ...(dataGB === undefined ? {} : { 'ephemeral-storage': `${dataGB + PROGRAM_GB}G` }) } },
+    securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: [
+      { name: 'boot', mountPath: BOOT_MOUNT, readOnly: true },
+      { name: 'work', mountPath: WORK_MOUNT },
+      { name: 'tmp', mountPath: '/tmp' },
+    ],
+  };
+}
+
+function podTemplateOf(request: CloudLaunchRequest): object {
+  const isCommittee = request.bundlePort !== undefined;
+  const group = { [TAG_KEYS.run]: request.runId, 'app.kubernetes.io/component': isCommittee ? 'committee' : 'load' };
+  return {
+    metadata: {
+      // A sidecar proxy would be measured with the target, and would keep the pod running after its node has left.
+      labels: { ...labelsOf(request), ...group, 'sidecar.istio.io/inject': 'false' },
+      annotations: {
+        'linkerd.io/inject': 'disabled',
+        'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false',
+        'karpenter.sh/do-not-disrupt': 'true',
+      },
+    },
+    spec: {
+      restartPolicy: 'Never',
+      automountServiceAccountToken: false,
+      enableServiceLinks: false,
+      terminationGracePeriodSeconds: GRACE_S,
+      // The pods run this computer's Node binary.
+      nodeSelector: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': process.arch === 'x64' ? 'amd64' : process.arch },
+      topologySpreadConstraints: ['kubernetes.io/hostname', 'topology.kubernetes.io/zone'].map((topologyKey) => ({
+        topologyKey,
+        maxSkew: 1,
+        whenUnsatisfiable: 'ScheduleAnyway',
+        labelSelector: { matchLabels: group },
+      })),
+      securityContext: {
+        runAsNonRoot: true,
+        runAsUser: USER_ID,
+        runAsGroup: USER_ID,
+        fsGroup: USER_ID,
+        seccompProfile: { type: 'RuntimeDefault' },
+      },
+      containers: [containerOf(request)],
+      volumes: [
+        { name: 'boot', secret: { secretName: jobNameOf(request), defaultMode: 0o440 } },
+        { name: 'work', emptyDir: {} },
+        { name: 'tmp', emptyDir: {} },
+      ],
+    },
+  };
+}
+
+export function jobManifest(request: CloudLaunchRequest): object {
+  const lifeS = request.wallMsMax / 1000;
+  return {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name: jobNameOf(request), labels: labelsOf(request) },
+    spec: {
+      completionMode: 'Indexed',
+      completions: request.count,
+      parallelism: request.count,
+      // A pod that ends is not replaced, and does not end the others.
+      backoffLimitPerIndex: 0,
+      // Early enough that the objects are gone when the run expires.
+      activeDeadlineSeconds: Math.ceil(Math.max(lifeS / 2, lifeS - GRACE_S - TIME_TO_LIVE_S)),
+      ttlSecondsAfterFinished: TIME_TO_LIVE_S,
+      template: podTemplateOf(request),
+    },
+  };
+}
+
+export const secretManifest = (request: CloudLaunchRequest, { metadata: { name, uid } }: Job): object => ({
+  apiVersion: 'v1',
+  kind: 'Secret',
+  metadata: { name, labels: labelsOf(request), ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name, uid }] },
+  immutable: true,
+  stringData: { 'boot.sh': request.userData },
+});
