@@ -8,14 +8,16 @@ import { loadCloudType } from '../../bootstrap/cloud-registry.ts';
 const HEADER = `# Cloud permissions
 
 This page lists the minimum permissions that [\`launch\`](cloud.md) needs at each provider: an IAM policy for AWS, a custom role for GCE,
-and access rules for an OpenStack application credential. \`quilt-swarm doctor --cloud NAME --permissions\` prints the same text. A test
+access rules for an OpenStack application credential, and a Role for [Kubernetes](kubernetes.md).
+\`quilt-swarm doctor --cloud NAME --permissions\` prints the same text. A test
 generates this page from the API calls that the code declares, so do not edit it by hand.
 
 Your credentials are never sent to an instance. An instance receives the ticket, and ends by its provider's own mechanism: power-off on
-AWS, the maximum run duration on GCE, and a shutdown timer everywhere.
+AWS, the maximum run duration on GCE, a shutdown timer on every machine, and the deadline of its Job in Kubernetes.
 
-A committee needs no additional permissions. It gets a second security group or firewall rule in each of its regions, with a name that
-ends in \`-committee\`. Larger disks are requested together with their instances.
+A committee needs no additional permissions, except for \`pods/portforward\` when the launcher runs outside its Kubernetes cluster. At a
+cloud, it gets a second security group or firewall rule in each of its regions, with a name that ends in \`-committee\`.
+Larger disks are requested together with their instances.
 
 [Uploading artifacts to S3](cloud.md#upload-artifacts-to-s3) and [volumes with a customer-managed key](cloud.md#aws-launch-templates)
 need further policies.
@@ -23,7 +25,7 @@ need further policies.
 
 it('the permissions page matches what the providers declare', async () => {
   const sections: string[] = [];
-  for (const name of ['aws', 'gce', 'openstack']) {
+  for (const name of ['aws', 'gce', 'openstack', 'k8s']) {
     const type = await loadCloudType(name);
     if (!type.ok) throw new Error(name);
     sections.push(sectionOf(type.value));

@@ -8,7 +8,7 @@ import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, pars
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
-import { jobManifest, jobNameOf } from './manifests.ts';
+import { GRACE_S, jobManifest, jobNameOf } from './manifests.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** A Secret holds at most 1 MiB. */
@@ -202,6 +202,6 @@ export const cloudType: CloudType = {
   boot: 'container',
   defaultRegion: CURRENT_NAMESPACE,
   minimumPermissions: minimumRole,
-  joinFlags: (machineType) => ['--cores', String(parsePodType(machineType)?.cores)],
+  joinFlags: (machineType) => ['--cores', String(parsePodType(machineType)?.cores), '--grace-period', `${GRACE_S}s`],
   create: async (components) => ok(createKubernetesCloud(components)),
 };

@@ -14,7 +14,7 @@ const WORK_MOUNT = '/var/lib/quilt-swarm';
 /** Stock images run as root, so the pod names a user. This is the conventional `nonroot`. */
 const USER_ID = 65_532;
 /** Time for an evicted node to hand over its shards. */
-const GRACE_S = 30;
+export const GRACE_S = 30;
 /** A finished Job stays this long, so that the launcher can read why its pods failed. */
 const TIME_TO_LIVE_S = 60;
 /** The archive and the extracted program. */
