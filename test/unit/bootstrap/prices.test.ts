@@ -32,7 +32,7 @@ const firstLineOf = (input: CostInput) => estimateCost(tables, [input]).lines[0]
 
 describe('the bundled tables', () => {
   it('parse, are named after their provider, and state their date and source', () => {
-    expect([...bundledPriceTables().keys()].sort()).toEqual(['aws', 'gce', 'local', 'ssh']);
+    expect([...bundledPriceTables().keys()].sort()).toEqual(['aws', 'gce', 'k8s', 'local', 'ssh']);
     for (const { asOf, source, note, regions } of bundledPriceTables().values()) {
       for (const day of [asOf, ...regions.map((region) => region.asOf ?? asOf)])
         expect(Date.parse(day)).toBeLessThan(Date.parse('2027-01-01'));
