@@ -41,6 +41,7 @@ export interface FaultScope {
   readonly peers?: readonly (string | Labels)[] | 'all';
   readonly paths?: readonly string[];
   readonly commands?: readonly string[];
+  readonly proxies?: readonly string[];
 }
 
 /** A program and its arguments, run without a shell. */
@@ -83,6 +84,8 @@ export type HostAction =
   | { readonly awaitStop: string; readonly withinMs: number }
   /** Writes to an existing file. */
   | { readonly write: string; readonly text: string }
+  /** Creates a file that only this user can read. */
+  | { readonly create: string; readonly text: string }
   /** Creates a file that takes up the free space of its file system. */
   | { readonly fill: string; readonly leaveBytes: number }
   | { readonly remove: string }
@@ -164,11 +167,15 @@ export interface HostFaultContext extends PeerContext {
   readonly tag: string;
   readonly forMs: number;
   readonly seed: number;
+  /** Absent where no scout applies the changes, as in the compliance suite. */
+  readonly journalFolder?: string;
 }
 
 export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   readonly actor: 'scout';
   scope(options: Options): FaultScope;
+  /** Replaces `hitUnit` for a type whose unit depends on its options. */
+  hitUnitOf?(options: Options): HitUnit;
   /** For faults whose options select the hosts. All matching hosts are affected, instead of those chosen by `where` and `pick`. */
   where?(options: Options): readonly Labels[];
   /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. */

@@ -16,8 +16,12 @@ import { plural } from '../../stats/units.ts';
 import { type KnownHost, planFaults } from '../plan/fault-plan.ts';
 import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
+import { type ProxyFlag, proxyArgs, scoutFileOfProxies } from './proxy-flag.ts';
 import { readScoutHost } from './scout-host.ts';
 
+/** Stands for the path of the scout that runs the proxies of `--proxy`. */
+const PROXY_FLAG = '--proxy';
+const PROXY_HINT = 'add --proxy NAME=PORT:HOST:PORT, such as --proxy redis=16379:localhost:6379, or a --scout file that defines the proxy';
 const POLL_MS = 50;
 const JOIN_MS_MAX = 30_000;
 const ADD_SCOUTS_HINT =
@@ -39,8 +43,9 @@ function filesOf({ processes, watch, allow }: ScoutFile): string[] {
 const pluginPathsOf = ({ path, file }: KnownHost): string[] => file.plugins.map((plugin) => resolve(dirname(path), plugin));
 
 /** Several scouts on one machine are named after their files, unless a file sets the host label. */
-function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
-  const hosts: KnownHost[] = [];
+function readLocalHosts(paths: readonly string[], proxies: ProxyFlag | undefined): Result<KnownHost[]> {
+  const hosts: KnownHost[] =
+    proxies === undefined ? [] : [{ path: PROXY_FLAG, file: { ...scoutFileOfProxies(proxies), labels: { host: 'proxy' } } }];
   const problems: Problem[] = [];
   for (const path of paths) {
     const file = readScoutHost(path, {}, paths.length > 1 ? parse(path).name : undefined);
@@ -67,7 +72,8 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
       return missingHostProblem(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
     const count = hosts.filter((host) => matchesWhere(host.file.labels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
-    return missingHostProblem(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
+    const message = `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`;
+    return missingHostProblem(`faults.${name}`, message, fault.type === 'proxy' ? PROXY_HINT : ADD_SCOUTS_HINT);
   });
   const hostCondition = timetable.stop?.thresholds.find(({ metric }) => HOST_METRICS.some(({ name }) => name === metric));
   if (hostCondition !== undefined && hosts.length === 0)
@@ -82,12 +88,13 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
 /** Returns the hosts of the scout files, if the fault schedule can run on them. */
 export async function resolveLocalScouts(
   { scenario: { timetable }, text }: PreparedRun,
-  { scout, nodes }: { readonly scout: readonly string[]; readonly nodes: number },
+  { scout, proxy, nodes }: { readonly scout: readonly string[]; readonly proxy?: ProxyFlag; readonly nodes: number },
   file: string,
 ): Promise<Result<KnownHost[]>> {
-  const hosts = readLocalHosts(scout);
+  const hosts = readLocalHosts(scout, proxy);
   if (!hosts.ok) return hosts;
-  for (const input of hosts.value.flatMap((host) => [host.path, ...filesOf(host.file), ...pluginPathsOf(host)])) noteInput(input);
+  const fromFiles = hosts.value.filter(({ path }) => path !== PROXY_FLAG);
+  for (const input of fromFiles.flatMap((host) => [host.path, ...filesOf(host.file), ...pluginPathsOf(host)])) noteInput(input);
   if (timetable === undefined) return hosts;
   const { problems: planProblems } = await planFaults(
     timetable,
@@ -101,7 +108,12 @@ export async function resolveLocalScouts(
   return problems.length === 0 ? hosts : fail(...problems);
 }
 
-export const scoutArgs = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
+export const scoutArgs = ({ path, file }: KnownHost): string[] => [
+  'scout',
+  ...(path === PROXY_FLAG ? proxyArgs(file.proxies) : ['--allow', path]),
+  '--label',
+  `host=${file.labels.host}`,
+];
 
 /**
  * Waits for the scouts to join. Resolves to a scout that exited instead, if any. After a timeout, the swarm keeps

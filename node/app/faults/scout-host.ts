@@ -5,6 +5,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { filesOf } from '../../api/registry-scan.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { proxyText } from '../../faults/scout/proxy/definition.ts';
 import { MONITOR_ONLY, readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import type { Labels } from '../../plan/fault-types.ts';
@@ -17,12 +18,14 @@ const LABEL_LENGTH_MAX = 64;
 const ADDRESSES_MAX = 32;
 const RESERVED_TAGS: ReadonlySet<string> = new Set(['group', 'overflow', ...HOST_METRICS.flatMap(({ tags = [] }) => tags)]);
 
-function labelProblems(labels: Labels): Problem[] {
+function labelProblems(labels: Labels, { proxies }: ScoutFile): Problem[] {
   const problem = (message: string, hint: string): Problem[] => [{ code: 'QUILT_SCOUT_LABEL', message, hint }];
   if (Object.keys(labels).length > LABELS_MAX)
     return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep only those that select hosts');
   return Object.entries(labels).flatMap(([name, value]) => {
-    if (RESERVED_TAGS.has(name)) return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
+    // Only a scout with proxies has series with the tag `proxy`.
+    if (name === 'proxy' ? Object.keys(proxies).length > 0 : RESERVED_TAGS.has(name))
+      return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
     if (nameSchema.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
     return problem(
       `${name}=${value} is not a valid label`,
@@ -31,14 +34,14 @@ function labelProblems(labels: Labels): Problem[] {
   });
 }
 
-/** Returns the scout file with all its labels. `overrides` replace the file's labels, and `host` is the default host label. */
-export function readScoutHost(path: string | undefined, overrides: Labels = {}, host = hostname()): Result<ScoutFile> {
+/** Returns the scout file, given by its path or content, with all its labels. `overrides` replace those, and `host` is the default host label. */
+export function readScoutHost(source: string | ScoutFile = MONITOR_ONLY, overrides: Labels = {}, host = hostname()): Result<ScoutFile> {
   // Uses the file names, so that a scout loads no fault type until it needs one.
   const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
-  const file = path === undefined ? ok(MONITOR_ONLY) : readScoutFile(path, types);
+  const file = typeof source === 'string' ? readScoutFile(source, types) : ok(source);
   if (!file.ok) return file;
   const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...overrides };
-  const problems = labelProblems(labels);
+  const problems = labelProblems(labels, file.value);
   return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
 }
 
@@ -53,12 +56,13 @@ function row<T>(title: string, items: 'all' | readonly T[], textOf: (item: T) =>
   return [`  ${title.padEnd(11)}${items === 'all' ? items : items.map(textOf).join(', ')}`];
 }
 
-function allowedLines({ allow, processes }: ScoutFile): string[] {
+function allowedLines({ allow, processes, proxies }: ScoutFile): string[] {
   if (allow.faults.length === 0) return ['monitoring only: no faults are allowed'];
   return [
     `the swarm's operator may inject faults here, ${allow.atOnce} at a time and for at most ${formatDuration(allow.longest)}`,
     ...row('faults', allow.faults),
     ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
+    ...row('proxies', allow.proxies === 'all' ? Object.keys(proxies) : allow.proxies),
     ...row('ports', allow.ports, ({ from, to }) => (from === to ? `${from}` : `${from}-${to}`)),
     ...row('peers', allow.peers, (peer) => (typeof peer === 'string' ? peer : `{${labelsText(peer)}}`)),
     ...row('paths', allow.paths),
@@ -70,6 +74,7 @@ export const scoutHostLines = (file: ScoutFile): string[] => [
   `scout ${labelsText(file.labels)}`,
   'monitors this host',
   ...row('processes', Object.keys(file.processes)),
+  ...row('proxies', Object.entries(file.proxies), ([name, proxy]) => proxyText(name, proxy)),
   ...row('exporters', Object.keys(file.watch.exporters)),
   ...row('logs', Object.keys(file.watch.logs)),
   ...row('plug-ins', file.plugins),

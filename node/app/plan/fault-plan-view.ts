@@ -20,13 +20,14 @@ function affectedText(singular: string, pluralForm: string, touched: readonly (s
   return [`${touched.length === 1 ? singular : pluralForm} ${shown.join(', ')}${more}`];
 }
 
-function scopeText({ processes, ports, peers, paths, commands }: FaultScope): string {
+function scopeText({ processes, ports, peers, paths, commands, proxies }: FaultScope): string {
   const parts = [
     ...affectedText('process', 'processes', processes),
     ...affectedText('port', 'ports', ports),
     ...affectedText('peer', 'peers', peers),
     ...affectedText('path', 'paths', paths),
     ...affectedText('command', 'commands', commands),
+    ...affectedText('proxy', 'proxies', proxies),
   ];
   return parts.join(' and ') || 'the whole host';
 }

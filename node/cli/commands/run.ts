@@ -9,6 +9,7 @@ import { isConnectionRefused } from '../../adapters/connection-probe.ts';
 import { err, errLines } from '../../adapters/terminal.ts';
 import { localOutputArgs, openOutputs, sharedPortProblem } from '../../app/compose/outputs.ts';
 import { resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
+import { type ProxyFlag, proxyOption } from '../../app/faults/proxy-flag.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
@@ -49,6 +50,7 @@ export interface RawRunFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coor
   readonly workers?: number;
   readonly runFolder: string;
   readonly scout: readonly string[];
+  readonly proxy?: ProxyFlag;
 }
 
 interface Flags extends RawRunFlags {
@@ -260,6 +262,7 @@ export function command(argv: readonly string[] = []): Command {
       (path, all: string[]) => [...all, path],
       [],
     )
+    .addOption(proxyOption())
     .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
       const problems = onceFlagProblems(parsed);
       if (problems.length > 0) return finishWithProblems(problems);

@@ -10,8 +10,10 @@ import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
-import { healHostLeftovers, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
+import { healHostLeftovers, journalFolder, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
+import { openHostProxies } from '../../app/faults/host-proxies.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
+import { type ProxyFlag, proxyOption, scoutFileOfProxies } from '../../app/faults/proxy-flag.ts';
 import { hostAddresses, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
 import { restartWithLowMemory } from '../../app/faults/scout-low-memory.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
@@ -25,6 +27,7 @@ import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 
 interface Flags extends OutputFlags {
   readonly allow?: string;
+  readonly proxy?: ProxyFlag;
   readonly label: Readonly<Record<string, string>>;
   readonly data?: string;
   readonly journal?: string;
@@ -83,7 +86,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
   // Heal before reporting any input error, because the ticket may have expired during a reboot.
   if (!(await healBeforeJoining(flags.journal))) return;
-  const host = readScoutHost(flags.allow, flags.label);
+  const host = readScoutHost(flags.proxy === undefined ? flags.allow : scoutFileOfProxies(flags.proxy), flags.label);
   if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
   // Without plug-ins, a scout loads no fault type until it needs one.
   const types =
@@ -98,7 +101,9 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const file = host.value;
   const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   for (const line of scoutHostLines(file)) err(line);
-  const meters = openHostMeters({ file, labels: file.labels, reportError: err });
+  const proxies = await openHostProxies(file, flags.journal ?? journalFolder(), err);
+  if (!proxies.ok) return finishWithProblems(proxies.problems);
+  const meters = openHostMeters({ file, labels: file.labels, reportError: err, extraMeters: [proxies.value.meter] });
   let isStuck = false;
   const executor = withLogging(openHostFaultExecutor(file, flags.journal, types ? async () => types.value : undefined), () => {
     isStuck = true;
@@ -129,6 +134,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   // The node limits the time of its shutdown, which a service may exceed.
   await executor.close();
   await meters.close();
+  proxies.value.close();
   finish(isStuck ? 'faultNotReverted' : nodeExit.exit);
 }
 
@@ -137,6 +143,7 @@ export function command(): Command {
     .description('monitor a host of the system under test and inject the faults that its scout.yaml allows')
     .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
     .option('--allow <file>', 'scout.yaml that lists what to monitor and which faults are allowed (default: no faults)')
+    .addOption(proxyOption().conflicts('allow'))
     .option('--label <name=value>', 'label this host for faults and thresholds; overrides scout.yaml; repeatable', nameValue, {})
     .option('--data <folder>', 'data folder; reuse it to keep the identity of the scout across restarts')
     .option(

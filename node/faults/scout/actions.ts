@@ -13,6 +13,7 @@ import {
   readlinkSync,
   statfsSync,
   unlinkSync,
+  writeFileSync,
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -71,6 +72,7 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   else if ('resume' in action) await resumeAll(runtime.signalLog.state.signaled.toReversed(), followersOf(runtime.signalLog), runtime);
   else if ('awaitStop' in action) await awaitUnitStop(action.awaitStop, action.withinMs, runtime);
   else if ('write' in action) overwrite(action.write, action.text);
+  else if ('create' in action) writeFileSync(action.create, action.text, { flag: 'wx', mode: 0o600 });
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, runtime);
   else if ('remove' in action) unlinkSync(currentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);

@@ -32,6 +32,7 @@ export function policyViolationOf(file: ScoutFile, fault: Pick<Fault, 'options' 
   const scope = type.scope(options.data);
   const violations = [
     ...processViolations(file, scope),
+    ...proxyViolations(file, scope),
     ...portViolations(allow, scope),
     ...peerViolations(allow, scope),
     ...(scope.paths ?? []).filter((path) => !isBelowAny(path, allow.paths)).map((path) => deniedMessage(`the path ${path}`, 'paths')),
@@ -50,6 +51,14 @@ function processViolations({ processes: defined, allow }: ScoutFile, { processes
     if (!Object.hasOwn(defined, name))
       return [`scout.yaml does not define the process ${name}: add it to processes and to allow.processes`];
     return allow.processes === 'all' || allow.processes.includes(name) ? [] : [deniedMessage(`the process ${name}`, 'processes')];
+  });
+}
+
+function proxyViolations({ proxies: defined, allow }: ScoutFile, { proxies = [] }: FaultScope): string[] {
+  return proxies.flatMap((name) => {
+    if (!Object.hasOwn(defined, name))
+      return [`this scout has no proxy ${name}: add it to proxies and allow.proxies in scout.yaml, or pass --proxy ${name}=PORT:HOST:PORT`];
+    return allow.proxies === 'all' || allow.proxies.includes(name) ? [] : [deniedMessage(`the proxy ${name}`, 'proxies')];
   });
 }
 

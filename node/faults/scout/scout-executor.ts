@@ -62,7 +62,7 @@ function throwIfRejected(reason: string | null): void {
 function withHits(ending: FinalOutcome, counted: WatchdogHits, { type, options }: AllowedFault): FinalOutcome {
   if (ending.is !== 'healed') return ending;
   // A plug-in that declares no unit counts nothing.
-  const unit = type.hitUnit ?? null;
+  const unit = type.hitUnitOf?.(options) ?? type.hitUnit ?? null;
   const [name] = type.scope(options).processes ?? [];
   return {
     ...ending,
@@ -164,8 +164,16 @@ class ScoutExecutor implements FaultExecutor {
     { fault, peerContext, seed }: Omit<FaultTask, 'id' | 'atMs'>,
     tag: string,
   ): Promise<readonly HostChange[]> {
-    const { file, runtime } = this.#init;
-    const changes = await type.changes(options, { ...peerContext, host: hostProbeOf(runtime), file, tag, forMs: fault.forMs, seed });
+    const { file, journal, runtime } = this.#init;
+    const changes = await type.changes(options, {
+      ...peerContext,
+      host: hostProbeOf(runtime),
+      file,
+      tag,
+      forMs: fault.forMs,
+      seed,
+      journalFolder: journal.folder,
+    });
     if (changes.ok) return changes.value;
     throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
   }

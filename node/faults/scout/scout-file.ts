@@ -16,6 +16,7 @@ import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problem
 import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { durationSchema, nameSchema, absolutePathSchema as path, regexSchema } from '../../plan/option-schemas.ts';
 import { parsePrometheusSelector } from './meters/exposition.ts';
+import { proxySchema } from './proxy/definition.ts';
 
 /** Maximum entries per map, because the names become metric tags. */
 const NAMES_MAX = 32;
@@ -104,6 +105,7 @@ const watchSchema = z.strictObject({
 const allowSchema = z.strictObject({
   faults: listOrAll(nameSchema),
   processes: listOrAll(nameSchema),
+  proxies: listOrAll(nameSchema),
   ports: listOrAll(portsSchema),
   peers: listOrAll(peerSchema),
   paths: z.array(path).default([]),
@@ -118,6 +120,7 @@ const allowSchema = z.strictObject({
 const fileSchema = z.strictObject({
   labels: labelsSchema,
   processes: namedMapOf(processSchema),
+  proxies: namedMapOf(proxySchema),
   watch: orEmpty(watchSchema),
   /** The paths, relative to this file, or the package names of fault plug-ins. A scout loads no other code. */
   plugins: z
@@ -161,7 +164,11 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
   // The names of plug-ins are known only once they are loaded.
   const knownTypes = parsed.data?.plugins.length ? undefined : types;
   const findings = parsed.success
-    ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', knownTypes)]
+    ? [
+        ...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)),
+        ...unknownNames(parsed.data, 'proxies', Object.keys(parsed.data.proxies)),
+        ...unknownNames(parsed.data, 'faults', knownTypes),
+      ]
     : findingsOf(parsed.error.issues, fileSchema, value, []);
   const located = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
     const writtenPath = pathAsWritten(root, found);
@@ -170,7 +177,11 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
   return parsed.success && problems.length + located.length === 0 ? ok(parsed.data) : fail(...problems, ...located);
 }
 
-function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): ScenarioFinding[] {
+function unknownNames(
+  { allow }: ScoutFile,
+  key: 'faults' | 'processes' | 'proxies',
+  known: readonly string[] | undefined,
+): ScenarioFinding[] {
   const names = allow[key];
   if (names === 'all' || known === undefined) return [];
   return names
@@ -179,7 +190,10 @@ function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: 
       path: ['allow', key, names.indexOf(name)],
       part: 'value',
       code: 'QUILT_SCOUT_UNKNOWN_NAME',
-      message: `${name} is ${key === 'faults' ? 'not a fault type' : 'not defined under processes'}`,
-      hint: known.length === 0 ? `add processes: { ${name}: { comm: ${name} } }` : suggestion(name, known),
+      message: `${name} is ${key === 'faults' ? 'not a fault type' : `not defined under ${key}`}`,
+      hint:
+        known.length === 0
+          ? `add ${key}: { ${name}: { ${key === 'proxies' ? 'listen: PORT, upstream: HOST:PORT' : `comm: ${name}`} } }`
+          : suggestion(name, known),
     }));
 }

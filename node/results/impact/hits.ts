@@ -26,6 +26,14 @@ const UNITS: Readonly<Record<HitUnit, { readonly format: (count: number) => stri
   nodes: { format: counted('node', 'nodes'), check: 'check its host selection' },
   bytes: { format: formatBytes, check: 'check that the service uses that disk or has that much memory to lose' },
   'cpu-ms': { format: (ms) => `${formatMs(ms)} CPU`, check: 'check the CPU limit of the cgroup' },
+  connections: {
+    format: counted('connection', 'connections'),
+    check: "check that the clients use the proxy's port during the fault, and that the proxy can reach its upstream",
+  },
+  requests: {
+    format: counted('request', 'requests'),
+    check: "check that the clients send HTTP/1.1 to the proxy's port, because it cannot return a status inside TLS or HTTP/2",
+  },
 };
 
 export const hitsText = ({ unit, count }: HitCount): string =>

@@ -38,6 +38,7 @@ const REMOVALS: Readonly<Record<string, readonly string[]>> = {
   'disk-full': ['rm /srv/recordings/*.fill'],
   clock: ['echo +0 > /srv/clock'],
   'cpu-hog': ['kill $hog'],
+  proxy: ['rm /srv/journal/proxies/*'],
 };
 
 for (const type of (await loadFaultTypes()).values()) {
@@ -64,7 +65,7 @@ for (const type of (await loadFaultTypes()).values()) {
     expect(journal).toEqual([]);
   });
 
-  if (unit === 'packets' || type.type === 'slow-disk')
+  if (unit === 'packets' || unit === 'connections' || type.type === 'slow-disk')
     it(`${type.type} hits nothing on an idle host`, async (context) => {
       expect((await runInSandbox(context, 'idle')).outcomes[1]).toMatchObject({ is: 'healed', hits: { unit, count: 0 } });
     });

@@ -2,11 +2,14 @@
 // network, mount and PID namespaces. During the fault, the host is `busy` or `idle`, or the fault is `removed` by a script.
 //
 // The host provides what the examples refer to: a `mixer` process in its own cgroups under libfaketime, a disk at
-// /srv/recordings, a `switch-off` command and a peer in zone b. It also has unrelated firewall rules.
+// /srv/recordings, a `switch-off` command, a `redis` proxy and a peer in zone b. It also has unrelated firewall rules.
 
 import { execFileSync, execSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
+import { openHostProxies } from '../../../node/app/faults/host-proxies.ts';
 import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
 import { allPids, findProcesses, isProcessStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
@@ -42,13 +45,17 @@ sh('mount -t tmpfs stage /dev/shm');
 writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${fakeTimePrefix} sleep 600`);
 const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
 const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
-const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
-const executor = openHostFaultExecutor(scoutFileOf({ processes: { mixer }, allow }), '/srv/journal');
+const allow = { faults: 'all', processes: 'all', proxies: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
+const file = scoutFileOf({ processes: { mixer }, proxies: { redis: { listen: 16379, upstream: '127.0.0.1:6379' } }, allow });
+const executor = openHostFaultExecutor(file, '/srv/journal');
+const store = createServer((socket) => socket.end('+OK\r\n')).listen(6379, '127.0.0.1');
+const proxies = await openHostProxies(file, '/srv/journal', (message) => process.stderr.write(message));
 const isUp = (): boolean => findProcesses({ comm: 'sleep' }).length > 0;
 
 const state = () => ({
   rules: sh('nft -a list ruleset; tc -d qdisc show; ip -4 route'),
   files: readdirSync('/srv/recordings'),
+  proxyFaults: globSync('/srv/journal/proxies/*').filter((path) => !path.endsWith('.hits')),
   isFull: sh('stat -f -c %a /srv/recordings') === '0\n',
   offset: readTextOrEmpty('/srv/clock'),
   hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${fakeTimePrefix} date +%s) - $(date +%s)))`)) / 3600)),
@@ -87,6 +94,7 @@ async function runFault(): Promise<FaultSandboxResult> {
     return first.is !== 'applied' || JSON.stringify(during) !== baseline;
   });
   if (mode === 'busy') exercise();
+  if (mode === 'busy' && name === 'proxy') await once(connect(16379, '127.0.0.1').resume(), 'close');
   const hog = allPids().find((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`).includes('\0hog\0'));
   if (mode === 'removed') sh(`mixer=${findProcesses({ comm: 'sleep' })[0]?.pid} hog=${hog}; ${removal}`);
   const last = await (mode === 'removed' ? injection.last : injection.heal());
@@ -94,7 +102,7 @@ async function runFault(): Promise<FaultSandboxResult> {
   // Restart the process, as its supervisor would.
   if (isInstantaneous && !isUp()) startMixer();
   await until('the mixer runs', isUp);
-  return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*') };
+  return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*.*') };
 }
 
 for (const folder of folders) mkdirSync(folder);
@@ -102,6 +110,8 @@ try {
   process.stdout.write(JSON.stringify(await runFault()));
 } finally {
   await executor.close();
+  store.close();
+  if (proxies.ok) proxies.value.close();
   for (const each of findProcesses(mixer)) trySignal(each, 'SIGKILL');
   await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '');
   for (const folder of folders) rmdirSync(folder);

@@ -21,6 +21,7 @@ export interface HostMetersInit {
   readonly labels: Labels;
   readonly reportError: ReportMeterError;
   readonly kernel?: KernelReader;
+  readonly extraMeters?: readonly Meter[];
 }
 
 export interface HostMeters {
@@ -65,6 +66,7 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
     ),
     ...Object.entries(file.watch.exporters).map(([name, exporter]) => exporterMeter(name, exporter, reportError)),
     ...logs.map(({ meter }) => meter),
+    ...(init.extraMeters ?? []),
   ];
   const pending = new Set<Promise<void>>();
   /** Rebuilt for each sample, so that counters that have disappeared are dropped. */
