@@ -16,7 +16,7 @@ export type FaultCommand =
   /** Heals the faults dispatched so far: those with this name, or all if it is null. */
   | { readonly do: 'heal'; readonly id: string; readonly name: string | null };
 
-export const HIT_UNITS = ['packets', 'processes', 'endpoints', 'nodes', 'bytes', 'cpu-ms', 'connections', 'requests'] as const;
+export const HIT_UNITS = ['packets', 'processes', 'endpoints', 'nodes', 'bytes', 'cpu-ms', 'connections', 'requests', 'pods'] as const;
 export type HitUnit = (typeof HIT_UNITS)[number];
 
 /** What a fault affected on one node. */

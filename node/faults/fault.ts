@@ -8,6 +8,9 @@ import type { Result } from '../base/errors.ts';
 import type { HitUnit, PeerContext } from '../core/fault-injection.ts';
 import type { ClientFault } from '../plan/client-fault.ts';
 import type { Labels } from '../plan/fault-types.ts';
+import type { ContainerAccess } from './scout/containers/kubernetes-api.ts';
+import type { TargetContainers, TargetPods } from './scout/containers/targets.ts';
+import type { Workloads } from './scout/containers/workloads.ts';
 import type { ProcessTarget } from './scout/process-selection.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
 import type { ScoutFile } from './scout/scout-file.ts';
@@ -48,6 +51,8 @@ export interface FaultScope {
 export interface HostCommand {
   readonly run: readonly string[];
   readonly input?: string;
+  /** The network namespace in which it runs, such as `net:[4026532301]`. A check passes if that no longer exists. */
+  readonly network?: string;
 }
 
 /** The CPU or memory that a hog process consumes. The process also ends when the watchdog does. */
@@ -93,7 +98,13 @@ export type HostAction =
   | { readonly hog: HogLoad; readonly cgroups: readonly string[] }
   /** Kills all processes that were started with this tag. */
   | { readonly endMarked: string }
-  | { readonly lift: FileLimit; readonly toSoft: number };
+  | { readonly lift: FileLimit; readonly toSoft: number }
+  /** Pauses or stops containers through their runtime. */
+  | { readonly disrupt: TargetContainers }
+  | { readonly restore: TargetContainers }
+  | { readonly removePods: TargetPods }
+  /** Waits until the replacements of the pods are Ready. */
+  | { readonly awaitPods: TargetPods };
 
 export type HostCheck =
   /** Passes if the program succeeds and its output does not contain `lacks`. */
@@ -107,12 +118,17 @@ export type HostCheck =
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
   | { readonly noneMarked: string }
-  | { readonly noneUnder: FileLimit };
+  | { readonly noneUnder: FileLimit }
+  | { readonly restored: TargetContainers }
+  /** Passes if any of the paused containers runs. */
+  | { readonly unpaused: TargetContainers };
 
 /** Counts what a change affects, in the `hitUnit` of its fault type. The groups of a `pattern` are numbers, which are added. */
 export type HitCounter =
   /** Those of the processes that exist when the change is made. */
   | { readonly processes: readonly FoundProcess[] | 'signaled' }
+  /** The containers or pods in the signal log. */
+  | { readonly workloads: 'logged' }
   /** A counter that the change creates. If the program succeeds without printing it, the change was removed. */
   | (HostCommand & { readonly pattern: string })
   /** The increase of a counter in a file. */
@@ -149,20 +165,23 @@ export interface HostChange {
   readonly outlivesBoot?: boolean;
   /** The change is skipped if this process has exited. */
   readonly on?: FoundProcess;
-  /** A resource that only one fault may change at a time, such as "the root qdisc of eth0". */
-  readonly holds?: string;
+  /** Resources that only one fault may change at a time, such as "the root qdisc of eth0". */
+  readonly holds?: string | readonly string[];
 }
 
 /** Read-only access to the host. */
 export interface HostProbe {
   /** Runs a program that changes nothing. `code` is null if the program does not exist. */
   query(run: HostCommand): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }>;
+  readonly containers?: ContainerAccess | undefined;
 }
 
 export interface HostFaultContext extends PeerContext {
   readonly host: HostProbe;
   /** The scout's configuration, already checked to allow everything in the fault's scope. */
   readonly file: ScoutFile;
+  /** The containers and pods that the names in the fault's scope select now, already checked against the file. */
+  readonly workloads?: ReadonlyMap<string, Workloads>;
   /** Identifies the objects that this task creates: `quilt_` followed by hex digits, unique per task. */
   readonly tag: string;
   readonly forMs: number;
@@ -182,6 +201,8 @@ export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   missingPrerequisite(host: HostProbe, options: Options): Promise<string | null>;
   /** Set if the undo runs the `start` command of the processes in its scope, so that `plan` can check how many instances match. */
   readonly startsProcesses?: boolean;
+  /** For faults that act on a cluster and not on this host, and select their pods themselves. Throws if the fault would be refused. */
+  checkCluster?(options: Options, file: ScoutFile, access: ContainerAccess): Promise<unknown>;
   /** For faults that are applied and undone in cycles. `changes` is called again for each cycle. */
   dutyCycle?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
   changes(options: Options, context: HostFaultContext): Promise<Result<readonly HostChange[]>>;

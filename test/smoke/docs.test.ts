@@ -169,7 +169,7 @@ const yamlBlocks = pages
   .filter((page) => !OTHER_YAML_PAGES.includes(page))
   .flatMap((page) =>
     blocksOf(read(page))
-      .filter((block) => block.language === 'yaml' && !isInvalidExample(block))
+      .filter((block) => block.language === 'yaml' && !isInvalidExample(block) && !block.text.startsWith('apiVersion:'))
       .map((block) => ({ ...block, page, place: `${page}:${block.line}` })),
   );
 

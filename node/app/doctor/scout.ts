@@ -7,10 +7,12 @@ import type { FaultRegistry } from '../../faults/fault.ts';
 import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { localContainerAccess } from '../container-access.ts';
 import { inspectHost } from '../faults/host-faults.ts';
 import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import { loadScoutFaultTypes } from '../plugins/scout-plugins.ts';
+import { checkWorkloads } from './workloads.ts';
 
 interface FaultFinding {
   readonly type: string;
@@ -37,7 +39,12 @@ const METERS: readonly (readonly [name: string, start: string, without: string])
 
 async function checkMeters(file: ScoutFile) {
   const errors: string[] = [];
-  const hostMeters = openHostMeters({ file, labels: {}, reportError: (message) => errors.push(message) });
+  const hostMeters = openHostMeters({
+    file,
+    containers: localContainerAccess(),
+    labels: {},
+    reportError: (message) => errors.push(message),
+  });
   hostMeters.take(MEASURE_MS);
   await Promise.all([hostMeters.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
   const series = hostMeters.take(MEASURE_MS);
@@ -76,12 +83,16 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   const unsupportedFaults = faults
     .filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null)
     .map(({ type }) => type);
-  if (unsupportedFaults.length > 0) finish('internalFault');
-  const report = { ready: unsupportedFaults.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // released wording
+  const workloads = await checkWorkloads(host.value);
+  const unusable = workloads.filter(({ lacks }) => lacks !== null).map(({ name }) => name);
+  const isReady = unsupportedFaults.length + unusable.length === 0;
+  if (!isReady) finish('internalFault');
+  const report = { ready: isReady, labels, meters, workloads, complaints: errors, seriesCount, faults }; // released wording
   if (isJson) return out(JSON.stringify(report, null, 2));
 
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
   for (const { name, parts, lacks } of meters) printRow(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
+  for (const { name, found, lacks } of workloads) printRow(lacks === null ? 'ok' : 'cannot', name, lacks ?? found);
   for (const error of errors) printRow('missing', error, '');
   print();
   for (const { type, summary, isAllowed, lacks } of faults) {
@@ -91,5 +102,6 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   if (denied.length > 0) print(`not in allow.faults: ${denied.join(', ')}`);
   print();
   if (unsupportedFaults.length > 0) print(`${path} allows faults that this host cannot apply: ${unsupportedFaults.join(', ')}`);
+  else if (!isReady) print(`${path} selects containers or pods that a scout cannot use here: ${unusable.join(', ')}`);
   else print(`ready for a scout, with ${seriesCount} metric series${errors.length === 0 ? '' : ', except for those missing above'}`);
 }

@@ -1,10 +1,12 @@
 // The real clock and environment for the scout code, used by scouts, their watchdogs and `quilt-swarm heal`. Programs
 // that they start get no QUILT_* variables, because those hold the ticket and the tag of a fault.
 
+import { delimiter, resolve } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment, systemPath } from '../../adapters/environment.ts';
 import type { HostClock, HostRuntime } from '../../faults/scout/host-runtime.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { localContainerAccess } from '../container-access.ts';
 import { entryPaths } from '../entry-paths.ts';
 
 /** nft and tc are in folders that cron and some logins omit from PATH. */
@@ -30,5 +32,10 @@ const clock: HostClock = {
 export function localHostRuntime(): HostRuntime {
   const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
   environment.PATH = [environment.PATH, systemPath(SYSTEM_PATH)].filter(Boolean).join(':');
-  return { clock, environment, watchdogPath: entryPaths().watchdog };
+  // A watchdog runs in another folder.
+  environment.KUBECONFIG &&= environment.KUBECONFIG.split(delimiter)
+    .filter(Boolean)
+    .map((path) => resolve(path))
+    .join(delimiter);
+  return { clock, environment, watchdogPath: entryPaths().watchdog, containers: localContainerAccess() };
 }

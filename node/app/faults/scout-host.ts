@@ -63,6 +63,8 @@ function allowedLines({ allow, processes, proxies }: ScoutFile): string[] {
     ...row('faults', allow.faults),
     ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
     ...row('proxies', allow.proxies === 'all' ? Object.keys(proxies) : allow.proxies),
+    ...row('containers', Object.values(processes).some(({ container }) => container) ? [`at most ${allow.maxContainers} per fault`] : []),
+    ...row('pods', Object.values(processes).some(({ pod }) => pod) ? [`at most ${allow.maxPods} per fault`] : []),
     ...row('ports', allow.ports, ({ from, to }) => (from === to ? `${from}` : `${from}-${to}`)),
     ...row('peers', allow.peers, (peer) => (typeof peer === 'string' ? peer : `{${labelsText(peer)}}`)),
     ...row('paths', allow.paths),

@@ -9,14 +9,17 @@ import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { FaultRegistry, FaultScope, HostFaultType } from '../../faults/fault.ts';
 import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
+import { selectsWorkloads, selectWorkloads } from '../../faults/scout/containers/workloads.ts';
 import { policyViolationOf, unknownTypeMessage } from '../../faults/scout/fault-policy.ts';
 import { processTargetOf } from '../../faults/scout/fault-targets.ts';
+import { messageOf } from '../../faults/scout/host-runtime.ts';
 import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import { anchorOf, earliestMsOf } from '../../plan/fault-times.ts';
 import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { localContainerAccess } from '../container-access.ts';
 
 export interface KnownHost {
   readonly path: string;
@@ -69,13 +72,32 @@ export function withLocation(host: KnownHost, targets: readonly string[], { scou
   return { ...host, isHere: isLocal ? 'likely' : 'maybe' };
 }
 
-/** A process that is not running is no reason to refuse, because it may be started before the run. */
-function localAmbiguityOf({ file, isHere }: KnownHost, type: HostFaultType<unknown>, { processes = [] }: FaultScope): string | null {
+/** Checks the containers or pods of a fault. What needs the scout's privileges is left to the scout. */
+async function workloadRefusalOf(file: ScoutFile, type: HostFaultType<unknown>, { options }: Fault): Promise<string | null> {
+  const parsed = type.options.parse(options);
+  try {
+    if (type.checkCluster) await type.checkCluster(parsed, file, localContainerAccess());
+    else await selectWorkloads(type.scope(parsed).processes ?? [], file, localContainerAccess());
+    return null;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** A process that is not running is no reason to refuse, because it may be started before the run. A container or pod must exist. */
+async function localRefusalOf(
+  { file, isHere }: KnownHost,
+  type: HostFaultType<unknown>,
+  fault: Fault,
+  { processes = [] }: FaultScope,
+): Promise<string | null> {
   for (const name of isHere === undefined ? [] : processes) {
     const definition = file.processes[name];
-    const problem = definition && ambiguityOf(processTargetOf(name, definition, type.startsProcesses === true));
-    if (problem)
-      return `on this machine, ${problem.message}: ${problem.hint}${isHere === 'yes' ? '' : '; if the file is for another host, set labels.host'}`;
+    if (definition === undefined) continue;
+    const isWorkload = type.checkCluster !== undefined || selectsWorkloads(definition);
+    const problem = isWorkload ? null : ambiguityOf(processTargetOf(name, definition, type.startsProcesses === true));
+    const reason = isWorkload ? await workloadRefusalOf(file, type, fault) : problem && `${problem.message}: ${problem.hint}`;
+    if (reason !== null) return `on this machine, ${reason}${isHere === 'yes' ? '' : '; if the file is for another host, set labels.host'}`;
   }
   return null;
 }
@@ -102,26 +124,32 @@ function overlappingFaults(fault: PlannedFault, allFaults: readonly PlannedFault
   });
 }
 
-function rowOf(fault: PlannedFault, allFaults: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
+async function rowOf(
+  fault: PlannedFault,
+  allFaults: readonly PlannedFault[],
+  hosts: readonly KnownHost[],
+  types: FaultRegistry,
+): Promise<FaultPlanRow> {
   const type = types.get(fault.type) ?? uninspectedFaultType(fault.type);
   const row = { ...fault, earliestMs: earliestMsOf(fault, allFaults) ?? 0 };
   if (type.actor !== 'scout') return { ...row, reach: null, hosts: [] };
   const longestVariant = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
   const reach = type.scope(type.options.parse(fault.options));
-  const verdictOf = (host: KnownHost): HostFaultVerdict => {
+  const verdictOf = async (host: KnownHost): Promise<HostFaultVerdict> => {
     const { atOnce } = host.file.allow;
     const others = overlappingFaults(fault, allFaults).filter((other) => appliesToHost(host, other));
     const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
-    const ambiguity = localAmbiguityOf(host, type, reach);
-    const refusal =
+    const violation =
       (types.has(fault.type) || host.file.plugins.length > 0 ? null : unknownTypeMessage(fault.type)) ??
-      policyViolationOf(host.file, longestVariant, type) ??
-      (host.isHere === 'maybe' ? null : ambiguity) ??
-      (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
+      policyViolationOf(host.file, longestVariant, type);
+    const ambiguity = violation === null ? await localRefusalOf(host, type, fault, reach) : null;
+    // A named context is the same cluster from any machine.
+    const isCertain = host.isHere !== 'maybe' || (type.checkCluster !== undefined && host.file.kubernetes !== undefined);
+    const refusal = violation ?? (isCertain ? ambiguity : null) ?? (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
     return { file: host.path, refusal, doubt: refusal === null ? (ambiguity ?? (others.length >= atOnce ? overlapReason : null)) : null };
   };
   const matchingHosts = hosts.filter((host) => appliesToHost(host, fault));
-  return { ...row, reach, hosts: matchingHosts.map(verdictOf) };
+  return { ...row, reach, hosts: await Promise.all(matchingHosts.map(verdictOf)) };
 }
 
 function problemsOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
@@ -148,7 +176,7 @@ export async function planFaults(
   { text, file }: { readonly text: string; readonly file: string },
 ): Promise<{ plan: FaultPlan; problems: Problem[] }> {
   const types = await loadFaultTypes();
-  const faults = schedule.faults.map((fault) => rowOf(fault, schedule.faults, hosts, types));
+  const faults = await Promise.all(schedule.faults.map((fault) => rowOf(fault, schedule.faults, hosts, types)));
   const source = parseYamlSource(text, file);
   const isList = source.ok && Array.isArray((source.value.value as { faults?: unknown }).faults);
   const problems = faults.flatMap((row, index) => {

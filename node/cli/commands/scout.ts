@@ -10,6 +10,7 @@ import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
+import { localContainerAccess } from '../../app/container-access.ts';
 import { healHostLeftovers, journalFolder, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { openHostProxies } from '../../app/faults/host-proxies.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
@@ -103,7 +104,13 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   for (const line of scoutHostLines(file)) err(line);
   const proxies = await openHostProxies(file, flags.journal ?? journalFolder(), err);
   if (!proxies.ok) return finishWithProblems(proxies.problems);
-  const meters = openHostMeters({ file, labels: file.labels, reportError: err, extraMeters: [proxies.value.meter] });
+  const meters = openHostMeters({
+    file,
+    containers: localContainerAccess(),
+    labels: file.labels,
+    reportError: err,
+    extraMeters: [proxies.value.meter],
+  });
   let isStuck = false;
   const executor = withLogging(openHostFaultExecutor(file, flags.journal, types ? async () => types.value : undefined), () => {
     isStuck = true;

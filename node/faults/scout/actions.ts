@@ -20,7 +20,9 @@ import { basename, dirname, join } from 'node:path';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { FileLimit, HostAction, HostCheck, HostCommand } from '../fault.ts';
-import { type HostRuntime, runProgram } from './host-runtime.ts';
+import { disruptContainers, isAnyUnpaused, requireRestored, restoreCommands, restoreContainers } from './containers/container-actions.ts';
+import { awaitReplacements, describePodsCommand } from './containers/pod-actions.ts';
+import { commandLineOf, type HostRuntime, runProgram } from './host-runtime.ts';
 import {
   allPids,
   ancestryOf,
@@ -64,7 +66,7 @@ function currentPathOf(file: string): string {
   return folder === undefined ? file : join(readlinkSync(`/proc/self/fd/${folder}`), basename(file));
 }
 
-/** Performs any action except a hog, which is started in advance (hog.ts). */
+/** Performs any action except a hog and the removal of pods, which the watchdog prepares in advance. */
 export async function performAction(action: HostAction, runtime: ServiceRuntime): Promise<void> {
   if ('run' in action) await runOrThrow(action, runtime);
   else if ('start' in action) await startService(action.start, action.unless, runtime);
@@ -77,7 +79,10 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   else if ('remove' in action) unlinkSync(currentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);
   else if ('lift' in action) for (const pid of pidsWithLimit(action.lift)) await runOrThrow(fileLimitCommand(pid, action.toSoft), runtime);
-  else if ('hog' in action) throw new Error('a hog cannot be used as an undo action');
+  else if ('disrupt' in action) await disruptContainers(action.disrupt, runtime);
+  else if ('restore' in action) await restoreContainers(action.restore, runtime);
+  else if ('awaitPods' in action) await awaitReplacements(action.awaitPods, runtime);
+  else if ('hog' in action || 'removePods' in action) throw new Error('this action cannot be used to undo a change');
   else if (action.signal === 'SIGCONT') await resumeAll(action.to, ancestorsOf(action.to).filter(isProcessStopped), runtime);
   else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
 }
@@ -96,6 +101,9 @@ export async function isCheckMet(check: HostCheck, runtime: ServiceRuntime): Pro
   if ('file' in check) return isMissing(check.file) || !readPlainFile(check.file).split('\n').includes(check.lacksLine);
   if ('noneMarked' in check) return findByFaultTag(check.noneMarked).length === 0;
   if ('noneUnder' in check) return pidsWithLimit(check.noneUnder).length === 0;
+  if ('restored' in check) return requireRestored(check.restored, runtime);
+  if ('unpaused' in check) return isAnyUnpaused(check.unpaused, runtime);
+  if (commandLineOf(check).length === 0) return true;
   const stdout = await runOrThrow(check, runtime);
   return check.lacks === undefined || !stdout.includes(check.lacks);
 }
@@ -111,7 +119,9 @@ export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
   const kill = (signal: string, processes: readonly FoundProcess[]) =>
     processes.filter(isProcessRunning).map(({ pid }) => `kill -${signal.slice(3)} ${pid}`);
   const print = (text: string): string => shellJoin('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
-  if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${shellJoin(...action.run)}`];
+  if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${shellJoin(...commandLineOf(action))}`];
+  if ('restore' in action) return restoreCommands(action.restore);
+  if ('awaitPods' in action) return [describePodsCommand(action.awaitPods)];
   if ('to' in action) return kill(action.signal, action.to);
   if ('resume' in action) return kill('SIGCONT', pausedBy(log).filter(isProcessStopped));
   if ('start' in action)

@@ -29,11 +29,11 @@ export function faultConflict(
   concurrentMax: number,
 ): string | null {
   const others = localRecordsOf(records).filter((each) => each.kind === 'fault' && each.tag !== tag);
-  const resources = new Set(changes.map(({ holds }) => holds));
+  const heldBy = (all: readonly HostChange[]): string[] => all.flatMap(({ holds = [] }) => holds);
+  const resources = new Set(heldBy(changes));
   for (const other of others) {
-    const conflicting = other.changes.find(({ holds }) => holds !== undefined && resources.has(holds));
-    if (conflicting !== undefined)
-      return `the fault ${other.name} is already changing ${conflicting.holds}: schedule them one after the other`;
+    const conflicting = heldBy(other.changes).find((resource) => resources.has(resource));
+    if (conflicting !== undefined) return `the fault ${other.name} is already changing ${conflicting}: schedule them one after the other`;
   }
   if (others.length < concurrentMax) return null;
   return `the limit of concurrent faults in scout.yaml is ${concurrentMax}, and this host already has ${others.map(({ name }) => name).join(', ')}: wait, or raise allow.maxConcurrent`;

@@ -6,7 +6,7 @@ import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
-import { faultRejection, targetProcessesOf } from './fault-targets.ts';
+import { faultRejection, requireOneContainer, targetProcessesOf } from './fault-targets.ts';
 import { readTextOrEmpty } from './processes.ts';
 
 export interface Cgroup {
@@ -59,6 +59,8 @@ export function hogChanges(hog: HogLoad, within: string | undefined, context: Ho
 function cgroupFoldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {
   const target = targetProcessesOf(name, context);
   if (!target.ok) return target;
+  const single = requireOneContainer(name, target.value);
+  if (!single.ok) return single;
   const folders = controllers.flatMap((controller) => {
     const cgroup = cgroupOf(target.value.oldest.pid, controller);
     return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];

@@ -5,16 +5,18 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { ok, type Result } from '../../base/errors.ts';
-import type { HostChange, HostFaultContext, HostProbe } from '../fault.ts';
+import type { HostChange, HostFaultContext, HostFaultType, HostProbe } from '../fault.ts';
+import { containerChanges } from './containers/container-changes.ts';
+import { selectWorkloads } from './containers/workloads.ts';
 import { isBelowAny } from './fault-policy.ts';
 import { describeProcesses, faultRejection, ownAncestry, type ProcessTarget, selectProcesses } from './process-selection.ts';
-import { type FoundProcess, matcherOf } from './processes.ts';
+import { type FoundProcess, findProcesses, matcherOf, type ProcessFinder } from './processes.ts';
 import type { NamedProcess } from './scout-file.ts';
 import { STOP_TIMEOUT_MS } from './services.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {
-  readonly definition: NamedProcess;
+  readonly definition: NamedProcess & ProcessFinder;
   /** For actions that find the processes again when they run. */
   readonly target: ProcessTarget;
   readonly oldest: FoundProcess;
@@ -45,14 +47,37 @@ export async function requireProgram(host: HostProbe, [program = '']: readonly s
     : faultRejection(`program ${program} was not found`, `use its absolute path in ${key}, and make each argument a separate list item`);
 }
 
+/** Computes the changes of a fault, for the containers and pods that its names select now. May throw a rejection. */
+export async function changesOf(
+  type: HostFaultType<unknown>,
+  options: unknown,
+  context: HostFaultContext,
+): Promise<Result<readonly HostChange[]>> {
+  const names = type.checkCluster ? [] : (type.scope(options).processes ?? []);
+  return type.changes(options, { ...context, workloads: await selectWorkloads(names, context.file, context.host.containers) });
+}
+
+export const invisibleRejection = (name: string) =>
+  faultRejection(`the processes of ${name} are not visible`, "run the scout in the host's PID namespace, and the container with cgroups");
+
+/** For faults that act on one cgroup. */
+export function requireOneContainer(name: string, { definition: { containerIds = [] } }: TargetProcesses): Result<null> {
+  return containerIds.filter((id) => findProcesses({ containerIds: [id] }).length > 0).length > 1
+    ? faultRejection(`${name} has several containers, but this fault acts on one`, `narrow processes.${name} with name or pod.container`)
+    : ok(null);
+}
+
 export function processTargetOf(name: string, definition: NamedProcess, isRestarted: boolean): ProcessTarget {
   const { start, instances = 1 } = definition;
   return { name, finder: definition, spared: ownAncestry(), ...(isRestarted && start !== undefined ? { instancesMax: instances } : {}) };
 }
 
-export function targetProcessesOf(name: string, { file }: HostFaultContext, isRestarted = false): Result<TargetProcesses> {
-  const definition = file.processes[name];
-  assert(definition !== undefined, 'the process was checked against scout.yaml');
+export function targetProcessesOf(name: string, { file, workloads }: HostFaultContext, isRestarted = false): Result<TargetProcesses> {
+  const written = file.processes[name];
+  assert(written !== undefined, 'the process was checked against scout.yaml');
+  const containerIds = workloads?.get(name)?.all.flatMap((each) => each.containerIds);
+  if (containerIds !== undefined && findProcesses({ containerIds }).length === 0) return invisibleRejection(name);
+  const definition = containerIds === undefined ? written : { ...written, containerIds };
   if ((definition.unit ?? definition.cgroup) !== undefined && matcherOf(definition)(process.pid))
     return faultRejection(`the scout itself is part of ${name}`, `check processes.${name} in scout.yaml`);
   const target = processTargetOf(name, definition, isRestarted);
@@ -65,13 +90,21 @@ export async function restartChanges(
   signal: 'SIGTERM' | 'SIGINT' | 'SIGKILL',
   context: HostFaultContext,
 ): Promise<Result<HostChange[]>> {
+  const { stopTimeout = STOP_TIMEOUT_MS } = context.file.processes[name] ?? {};
+  const graceMs = signal === 'SIGKILL' ? 0 : Math.max(context.forMs, stopTimeout);
+  // The change outlives a reboot, because not every service starts at boot.
+  const restarting = { isAlwaysUndone: true, graceMs, confirmMs: CONFIRM_MS, outlivesBoot: true };
+  const workloads = context.workloads?.get(name);
+  if (workloads?.socket === null) return faultRejection(`only the kubelet can start the containers of ${name}`, 'use kill or delete-pod');
+  if (workloads !== undefined) {
+    const changes = await containerChanges(name, workloads.socket, workloads.all, { signal, graceMs });
+    return changes.ok ? ok(changes.value.map((change) => ({ ...change, ...restarting }))) : changes;
+  }
   const selected = targetProcessesOf(name, context, true);
   if (!selected.ok) return selected;
   const { definition, target, all, what } = selected.value;
-  const { unit, start, stopTimeout = STOP_TIMEOUT_MS } = definition;
-  const graceMs = signal === 'SIGKILL' ? 0 : Math.max(context.forMs, stopTimeout);
-  // The change outlives a reboot, because not every service starts at boot.
-  const common = { what, holds: `the process ${name}`, isAlwaysUndone: true, graceMs, confirmMs: CONFIRM_MS, outlivesBoot: true };
+  const { unit, start } = definition;
+  const common = { what, holds: `the process ${name}`, ...restarting };
   if (start !== undefined) {
     const program = await requireProgram(context.host, start, `processes.${name}.start`);
     if (!program.ok) return program;

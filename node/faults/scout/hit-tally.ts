@@ -6,6 +6,7 @@ import type { HitCounter, HostChange } from '../fault.ts';
 import { fileSizeOf, isCheckMet } from './actions.ts';
 import { runProgram } from './host-runtime.ts';
 import { numberAfter, parseProcessStat } from './meters/proc-text.ts';
+import { networkOf } from './network-namespaces.ts';
 import { isProcessRunning, MS_PER_TICK, readTextOrEmpty } from './processes.ts';
 import type { ServiceRuntime } from './services.ts';
 
@@ -70,6 +71,7 @@ export class HitTally {
 async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promise<boolean> {
   const { hits, isRemoved, on } = counted.change;
   if (hits !== undefined && 'processes' in hits && hits.processes === 'signaled') counted.count = runtime.signalLog.state.signaled.length;
+  if (hits !== undefined && 'workloads' in hits) counted.count = runtime.signalLog.state.workloads?.length ?? 0;
   if (runtime.signal?.aborted) {
     counted.isCurrent = false;
     return true;
@@ -88,5 +90,6 @@ async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promi
   }
   if (isRemoved === undefined || !(await isCheckMet(isRemoved, runtime).catch(() => false))) return true;
   // A process that crashes or is replaced during the fault is a reaction of the system under test.
-  return on !== undefined && !isProcessRunning(on);
+  // One that is exiting has already left its network namespace.
+  return on !== undefined && (!isProcessRunning(on) || ('network' in isRemoved && networkOf(on.pid) !== isRemoved.network));
 }

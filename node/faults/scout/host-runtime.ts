@@ -4,6 +4,8 @@
 
 import { spawn } from 'node:child_process';
 import type { HostCommand, HostProbe } from '../fault.ts';
+import type { ContainerAccess } from './containers/kubernetes-api.ts';
+import { networkPathOf } from './network-namespaces.ts';
 import { FAULT_TAG_VARIABLE } from './processes.ts';
 import type { SignalLog } from './signal-log.ts';
 
@@ -21,6 +23,7 @@ export interface HostRuntime {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Path of the script that runs watchdogs, hogs and the healers of keepers. */
   readonly watchdogPath: string;
+  readonly containers?: ContainerAccess;
   /** Aborts the operations in progress. */
   readonly signal?: AbortSignal;
   /** The log of the fault that is being applied or undone. */
@@ -49,14 +52,23 @@ export const withUndoTag = (runtime: HostRuntime, tag: string): HostRuntime => (
   environment: { ...runtime.environment, [UNDO_TAG_VARIABLE]: tag },
 });
 
-export const hostProbeOf = (runtime: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, runtime) });
+export const hostProbeOf = (runtime: HostRuntime): HostProbe => ({
+  query: (run) => runProgram(run, runtime),
+  containers: runtime.containers,
+});
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-export function runProgram(
-  { run: [program = '', ...args], input }: HostCommand,
-  { clock, environment, signal }: HostRuntime,
-): ReturnType<HostProbe['query']> {
+/** Returns the program and its arguments, which are empty if the command's network namespace no longer exists. */
+export function commandLineOf({ run, network }: HostCommand): readonly string[] {
+  if (network === undefined) return run;
+  const path = networkPathOf(network);
+  return path === null ? [] : ['nsenter', `--net=${path}`, '--', ...run];
+}
+
+export async function runProgram(command: HostCommand, { clock, environment, signal }: HostRuntime): ReturnType<HostProbe['query']> {
+  const [program, ...args] = commandLineOf(command);
+  if (program === undefined) return { code: null, out: '', err: 'the container has exited' };
   return new Promise((resolve) => {
     const child = spawn(program, args, { env: environment, cwd: '/', detached: true });
     const { pid } = child;
@@ -80,7 +92,7 @@ export function runProgram(
     child.stdout.setEncoding('utf8').on('data', collect('out'));
     child.stderr.setEncoding('utf8').on('data', collect('err'));
     // If a program does not read its input, its exit code reports the failure.
-    child.stdin.on('error', () => undefined).end(input);
+    child.stdin.on('error', () => undefined).end(command.input);
     child.on('exit', () => {
       signal?.removeEventListener('abort', abort);
       cancel();

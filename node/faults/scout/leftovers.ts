@@ -10,15 +10,8 @@ import type { HostChange } from '../fault.ts';
 import { isCheckMet } from './actions.ts';
 import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIABLE, withUndoTag } from './host-runtime.ts';
 import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
-import {
-  allPids,
-  environmentVariableOf,
-  FAULT_TAG_VARIABLE,
-  type FoundProcess,
-  isProcessRunning,
-  readTextOrEmpty,
-  trySignal,
-} from './processes.ts';
+import { networkPathOf } from './network-namespaces.ts';
+import { allPids, environmentVariableOf, FAULT_TAG_VARIABLE, type FoundProcess, isProcessRunning, trySignal } from './processes.ts';
 import { type ServiceRuntime, signalLogAfterReboot } from './services.ts';
 import type { SignalLog } from './signal-log.ts';
 import { confirmAll, graceMsOf, type HealResult, undoAll } from './undo.ts';
@@ -164,10 +157,7 @@ async function afterEarlierUndo(tag: string, change: HostChange, runtime: Servic
  */
 function otherNamespacePathOf(entry: JournalEntry): string | null {
   if (entry.bootId !== bootId() || entry.network === networkNamespaceOf('self')) return null;
-  const mounts = readTextOrEmpty('/proc/self/mountinfo').split('\n');
-  const mountPath = mounts.map((line) => line.split(' ')).find(([, , , root]) => root === entry.network)?.[4];
-  const memberPid = memberOf(entry.network, networkNamespaceOf);
-  return mountPath ?? (memberPid === undefined ? null : `/proc/${memberPid}/ns/net`);
+  return networkPathOf(entry.network);
 }
 
 /** From here, the processes of a PID namespace that still exists would appear to have exited. */

@@ -17,6 +17,8 @@ export interface ProcessFinder {
   readonly unit?: string | undefined;
   /** Includes all descendant cgroups. */
   readonly cgroup?: string | undefined;
+  /** The containers that a `container` or `pod` selector was resolved to. */
+  readonly containerIds?: readonly string[] | undefined;
 }
 
 export interface FoundProcess {
@@ -121,6 +123,7 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
  * cache the result and check it with `isRunning`.
  */
 export function findProcesses(finder: ProcessFinder): FoundProcess[] {
+  if (finder.containerIds?.length === 0) return [];
   return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : mastersOf(finder.pidFile, finder.comm).flatMap(withWorkers))
     .filter((pid) => pid !== process.pid && processStatusField(pid, 'VmSize') !== '' && !environmentVariableOf(pid, FAULT_TAG_VARIABLE))
     .map((pid) => ({ ...processOf(pid), name: nameOf(pid) }))
@@ -140,7 +143,8 @@ export function ancestryOf(first: number): number[] {
   return [...pids, 1];
 }
 
-export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid: number) => boolean {
+export function matcherOf({ comm, pattern, unit, cgroup, containerIds }: ProcessFinder): (pid: number) => boolean {
+  if (containerIds !== undefined) return (pid) => isInContainer(readTextOrEmpty(`/proc/${pid}/cgroup`), containerIds);
   if (comm !== undefined) return (pid) => readTextOrEmpty(`/proc/${pid}/comm`) === `${comm.slice(0, COMM_LENGTH_MAX)}\n`;
   if (pattern !== undefined) {
     const expression = new RegExp(pattern);
@@ -152,6 +156,10 @@ export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid:
   }
   return (pid) => readTextOrEmpty(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
 }
+
+/** Takes the contents of /proc/PID/cgroup. The monitor of Podman and CRI-O has a cgroup with the ID too, but is outside the container. */
+export const isInContainer = (memberships: string, ids: readonly string[]): boolean =>
+  memberships.match(/(?<=[/:-])(?<!conmon-)[\da-f]{64}(?=(\.scope)?(\/|$))/gm)?.some((id) => ids.includes(id)) === true;
 
 /**
  * Takes the contents of /proc/PID/cgroup. Only slices lie between the host's systemd and its units; a unit with the

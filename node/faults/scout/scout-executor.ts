@@ -11,6 +11,7 @@ import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
 import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf, unknownTypeMessage } from './fault-policy.ts';
+import { changesOf } from './fault-targets.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
 import type { FaultJournal } from './journal.ts';
 import { type Keeper, startKeeper } from './keeper.ts';
@@ -165,7 +166,7 @@ class ScoutExecutor implements FaultExecutor {
     tag: string,
   ): Promise<readonly HostChange[]> {
     const { file, journal, runtime } = this.#init;
-    const changes = await type.changes(options, {
+    const changes = await changesOf(type, options, {
       ...peerContext,
       host: hostProbeOf(runtime),
       file,

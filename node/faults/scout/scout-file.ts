@@ -15,12 +15,13 @@ import { keyText } from '../../base/yaml/problems.ts';
 import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { durationSchema, nameSchema, absolutePathSchema as path, regexSchema } from '../../plan/option-schemas.ts';
+import { containerSelectorSchema, podSelectorSchema } from './containers/selectors.ts';
 import { parsePrometheusSelector } from './meters/exposition.ts';
 import { proxySchema } from './proxy/definition.ts';
 
 /** Maximum entries per map, because the names become metric tags. */
 const NAMES_MAX = 32;
-const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup'] as const;
+const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup', 'container', 'pod'] as const;
 
 const text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const program = z.array(text).min(1);
@@ -51,6 +52,8 @@ const processSchema = z
         'expected a cgroup path as shown in /proc/PID/cgroup, other than the root',
       )
       .optional(),
+    container: containerSelectorSchema.optional(),
+    pod: podSelectorSchema.optional(),
     start: program.optional(),
     instances: z.int().min(1).max(512).optional(),
     /** In milliseconds. */
@@ -63,7 +66,10 @@ const processSchema = z
       return keys.length === 1 || keys.join() === 'comm,pidFile';
     },
     `needs exactly one of ${FINDERS.join(', ')}, or pidFile with comm`,
-  );
+  )
+  .refine(({ container, pod, start, instances }) => (container ?? pod) === undefined || (start ?? instances) === undefined, {
+    error: 'start and instances do not apply to a container or pod, which its runtime starts',
+  });
 
 const portsSchema = text
   .refine((input) => /^\d+(-\d+)?$/.test(input), { error: 'expected a port or a range such as 10000-20000', abort: true })
@@ -110,6 +116,9 @@ const allowSchema = z.strictObject({
   peers: listOrAll(peerSchema),
   paths: z.array(path).default([]),
   commands: namedMapOf(z.strictObject({ run: program, undo: program, healed: program.optional() })),
+  /** How many containers or pods one fault may hit. */
+  maxContainers: z.int().min(1).max(64).default(1),
+  maxPods: z.int().min(1).max(64).default(1),
   /** In milliseconds. */
   longest: durationSchema.prefault('5m'),
   atOnce: z
@@ -121,6 +130,8 @@ const fileSchema = z.strictObject({
   labels: labelsSchema,
   processes: namedMapOf(processSchema),
   proxies: namedMapOf(proxySchema),
+  containerSocket: path.optional(),
+  kubernetes: z.strictObject({ context: z.string().min(1) }).optional(),
   watch: orEmpty(watchSchema),
   /** The paths, relative to this file, or the package names of fault plug-ins. A scout loads no other code. */
   plugins: z

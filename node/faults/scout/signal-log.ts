@@ -28,6 +28,10 @@ export interface SignalState {
   readonly startByMs: number;
   /** A start command that did not bring up the service in time. */
   readonly starter?: FoundProcess;
+  /** The IDs of the containers or pods that the fault has hit through an API. */
+  readonly workloads?: readonly string[];
+  /** Set if the change did only part of what was planned: what it hit, and why it left the rest. */
+  readonly partial?: { readonly what: string; readonly why: string };
 }
 
 const NOTHING_SIGNALED: SignalState = {

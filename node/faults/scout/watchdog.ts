@@ -7,6 +7,7 @@ import { writeFileSync } from 'node:fs';
 import type { FaultHits, FaultOutcome } from '../../core/fault-injection.ts';
 import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
+import { preparePodRemoval } from './containers/pod-actions.ts';
 import { HitTally } from './hit-tally.ts';
 import { prepareHog } from './hog.ts';
 import { type HostRuntime, messageOf, withFaultTag, withUndoTag } from './host-runtime.ts';
@@ -131,7 +132,7 @@ export class Watchdog {
       atMs = Math.max(atMs, runtime.clock.nowMs() - confirmMs);
     }
     if (healResult.is === 'healed') journal.remove(tag);
-    const why = this.#endReason;
+    const why = this.#endReason ?? signalLog.state.partial?.why ?? null;
     const isRefused = this.#lastUndone === null;
     const ending: FinalOutcome =
       healResult.is === 'stuck' || why === null ? healResult : isRefused ? { is: 'refused', why } : { ...healResult, why };
@@ -174,13 +175,17 @@ export class Watchdog {
       this.end(messageOf(error));
     }
     this.#tally.endCycle();
-    if (wasMade || this.#signalLog.state.signaled.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
+    const { signaled, workloads = [] } = this.#signalLog.state;
+    if (wasMade || signaled.length + workloads.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
     return undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
   }
 
   /** Names the processes that were signaled, which may differ from those that the scout saw. */
   #describe({ what, make: [first] }: HostChange): string {
-    return first !== undefined && 'target' in first ? `${first.target.name} (${describeProcesses(this.#signalLog.state.signaled)})` : what;
+    const { state } = this.#signalLog;
+    return first !== undefined && 'target' in first
+      ? `${first.target.name} (${describeProcesses(state.signaled)})`
+      : (state.partial?.what ?? what);
   }
 
   async #prepare(action: HostAction): Promise<PreparedAction> {
@@ -189,6 +194,7 @@ export class Watchdog {
       signal: this.#abortController.signal,
       signalLog: this.#signalLog,
     };
+    if ('removePods' in action) return { start: await preparePodRemoval(action.removePods, runtime) };
     if (!('hog' in action)) return { start: () => performAction(action, runtime) };
     // The OOM killer is the natural end of a memory leak.
     return prepareHog(action, runtime, () =>

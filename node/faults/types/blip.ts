@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { hasLabels, type Labels } from '../../plan/fault-types.ts';
 import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingDropPrerequisite } from '../scout/network/drops.ts';
-import { labelsSchema, peerLabelsText, serviceText, trafficFilterFields, trafficScopeOf } from '../scout/network/options.ts';
+import { labelsSchema, peerLabelsText, serviceText, trafficFilterFields, trafficScopeOf, withinText } from '../scout/network/options.ts';
 
 const sideSchema = z
   .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsSchema])
@@ -24,7 +24,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   describe(blip) {
     const [one, other] = blip.between.map(peerLabelsText);
     const service = serviceText(blip);
-    return `all traffic is dropped ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
+    return `all traffic is dropped ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}${withinText(blip)}`;
   },
   scope: (blip) => trafficScopeOf({ ...blip, peers: blip.between }),
   where: ({ between }) => between,

@@ -16,6 +16,8 @@ import {
   protocolSchema,
   serviceText,
   trafficScopeOf,
+  withinSchema,
+  withinText,
   withShortForm,
 } from '../scout/network/options.ts';
 
@@ -45,6 +47,7 @@ const options = withShortForm(
     protocol: protocolSchema.default('tcp'),
     peers: peersSchema.prefault('all'),
     mode: modeSchema.default('silent'),
+    within: withinSchema,
   }),
 ).transform((input, context) => {
   const { name } = input;
@@ -63,7 +66,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   hitUnit: 'packets',
   describe(service) {
     const peersSuffix = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
-    return `${service.name} (${serviceText(service)}${peersSuffix}) ${modeText(service.mode)}`;
+    return `${service.name} (${serviceText(service)}${peersSuffix}) ${modeText(service.mode)}${withinText(service)}`;
   },
   scope: trafficScopeOf,
   missingPrerequisite: missingModePrerequisite,

@@ -5,7 +5,17 @@
 import { z } from 'zod';
 import type { HostFaultType } from '../fault.ts';
 import { blockService, missingModePrerequisite } from '../scout/network/drops.ts';
-import { modeSchema, modeText, peersSchema, peersText, portsSchema, trafficScopeOf, withShortForm } from '../scout/network/options.ts';
+import {
+  modeSchema,
+  modeText,
+  peersSchema,
+  peersText,
+  portsSchema,
+  trafficScopeOf,
+  withinSchema,
+  withinText,
+  withShortForm,
+} from '../scout/network/options.ts';
 
 /** Plain DNS, and DNS over TLS or QUIC. */
 const PORTS = [53, 853];
@@ -13,7 +23,12 @@ const PORTS = [53, 853];
 const options = withShortForm(
   'mode',
   modeSchema,
-  z.strictObject({ mode: modeSchema.default('silent'), peers: peersSchema.prefault('all'), ports: portsSchema.prefault(PORTS) }),
+  z.strictObject({
+    mode: modeSchema.default('silent'),
+    peers: peersSchema.prefault('all'),
+    ports: portsSchema.prefault(PORTS),
+    within: withinSchema,
+  }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
@@ -23,7 +38,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   options,
   example: 'silent',
   hitUnit: 'packets',
-  describe: ({ peers, mode }) => `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}`,
+  describe: ({ peers, mode, within }) =>
+    `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}${withinText({ within })}`,
   scope: trafficScopeOf,
   missingPrerequisite: missingModePrerequisite,
   changes: (dns, context) => blockService(dns, dns.mode, context),

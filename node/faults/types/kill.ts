@@ -1,5 +1,6 @@
 // Fault `kill`: crashes a process. Nothing is undone, because the test is whether the system recovers automatically.
-// Use `restart` if the scout should start the service again.
+// Use `restart` if the scout should start the service again. The processes of a container are signaled directly, because
+// a kill through the runtime would suspend its restart policy.
 
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';

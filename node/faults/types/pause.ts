@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
+import { containerChanges } from '../scout/containers/container-changes.ts';
 import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { isProcessStopped } from '../scout/processes.ts';
@@ -23,6 +24,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: noPrerequisites,
   async changes({ process }, context) {
+    const workloads = context.workloads?.get(process);
+    if (workloads?.socket) return containerChanges(process, workloads.socket, workloads.all);
     const selected = targetProcessesOf(process, context);
     if (!selected.ok) return selected;
     const { what, target, all } = selected.value;

@@ -12,13 +12,14 @@ import {
   protocolSchema,
   serviceText,
   trafficScopeOf,
+  withinSchema,
   withShortForm,
 } from '../scout/network/options.ts';
 
 const options = withShortForm(
   'ports',
   z.union([portSchema, z.array(portSchema)]),
-  z.strictObject({ ports: portsSchema, protocol: protocolSchema.optional(), mode: modeSchema.default('refusing') }),
+  z.strictObject({ ports: portsSchema, protocol: protocolSchema.optional(), mode: modeSchema.default('refusing'), within: withinSchema }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
@@ -28,7 +29,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   options,
   example: 5060,
   hitUnit: 'packets',
-  describe: (port) => `the host ${modeText(port.mode)} on ${serviceText(port)}`,
+  describe: (port) => `${port.within ?? 'the host'} ${modeText(port.mode)} on ${serviceText(port)}`,
   scope: trafficScopeOf,
   missingPrerequisite: missingModePrerequisite,
   changes: (port, context) => blockLocalPorts(port, port.mode, context),

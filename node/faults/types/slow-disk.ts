@@ -9,8 +9,8 @@ import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-sc
 import { formatBytes } from '../../stats/units.ts';
 import type { HitCounter, HostChange, HostFaultType } from '../fault.ts';
 import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
-import { faultRejection, realFolderOf, targetProcessesOf } from '../scout/fault-targets.ts';
-import { readTextOrEmpty } from '../scout/processes.ts';
+import { faultRejection, realFolderOf, requireOneContainer, targetProcessesOf } from '../scout/fault-targets.ts';
+import { isInContainer, readTextOrEmpty } from '../scout/processes.ts';
 
 const options = z.strictObject({
   process: nameSchema,
@@ -71,18 +71,24 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   async changes({ process: name, path, rate }, context) {
     const target = targetProcessesOf(name, context);
     if (!target.ok) return target;
+    const single = requireOneContainer(name, target.value);
+    if (!single.ok) return single;
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
     const disk = diskOf(folder.value);
     if (disk === '') return faultRejection(`${path} is not on a block device`, 'choose a folder on ext4 or XFS');
     const { definition, oldest } = target.value;
     const serviceCgroup = definition.unit === undefined ? definition.cgroup : `/${definition.unit}`;
-    if (serviceCgroup === undefined)
-      return faultRejection(`the cgroup of ${name} may contain other processes`, 'identify it by unit or cgroup in scout.yaml');
+    const { containerIds } = definition;
+    if ((serviceCgroup ?? containerIds) === undefined)
+      return faultRejection(
+        `the cgroup of ${name} may contain other processes`,
+        'identify it by unit, cgroup, container or pod in scout.yaml',
+      );
     const cgroup = cgroupOf(oldest.pid, 'blkio');
     if (
       cgroup === null ||
-      !`${cgroup.path}/`.includes(`${serviceCgroup}/`) ||
+      !(containerIds === undefined ? `${cgroup.path}/`.includes(`${serviceCgroup}/`) : isInContainer(cgroup.path, containerIds)) ||
       !isWritable(join(cgroup.folder, THROTTLE_FILES[cgroup.version][0]))
     )
       return faultRejection(

@@ -123,7 +123,7 @@ export function injectionDetails({ type, skipped, miss, hosts, impact, settled }
   const hostHits = hosts.flatMap(({ name, hits, touched }) =>
     hits === undefined
       ? []
-      : `${name}: ${hitsText(hits)}${hits.unit === 'processes' && touched.length > 0 ? `, ${formatNameList(touched)}` : ''}`,
+      : `${name}: ${hitsText(hits)}${(hits.unit === 'processes' || hits.unit === 'pods') && touched.length > 0 ? `, ${formatNameList(touched)}` : ''}`,
   );
   const hostNotes = hosts
     .filter(({ why }) => why !== '' && miss?.cause !== 'removed')

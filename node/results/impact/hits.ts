@@ -19,6 +19,7 @@ const UNITS: Readonly<Record<HitUnit, { readonly format: (count: number) => stri
     check: 'check its ports, peers and interfaces against the traffic as that host sees it, which NAT may have rewritten',
   },
   processes: { format: counted('process', 'processes'), check: 'check the process in scout.yaml' },
+  pods: { format: counted('pod', 'pods'), check: 'check the pod in scout.yaml' },
   endpoints: {
     format: counted('endpoint', 'endpoints'),
     check: 'check its groups and percentage, and that those endpoints are active at that time',

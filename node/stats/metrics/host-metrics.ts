@@ -57,6 +57,8 @@ const DECLARED = [
   level('process_memory', 'bytes', 'resident memory of the processes', 'process'),
   level('process_threads', 'count', 'threads of the processes', 'process'),
   level('process_descriptors', 'count', 'open files and sockets of the processes', 'process'),
+  level('process_net_in', 'bps', 'bit rate that the containers or pods receive', 'process'),
+  level('process_net_out', 'bps', 'bit rate that the containers or pods send', 'process'),
   counter('process_restarts', 'count', 'number of times that the oldest process was replaced by a new one', 'process'),
 ];
 

@@ -42,7 +42,8 @@ const REMOVALS: Readonly<Record<string, readonly string[]>> = {
 };
 
 for (const type of (await loadFaultTypes()).values()) {
-  if (type.actor !== 'scout') continue;
+  // Faults on a cluster change no host. pod-faults.test.ts applies them.
+  if (type.actor !== 'scout' || type.checkCluster) continue;
   const unit = type.hitUnit;
 
   async function runInSandbox({ skip }: TestContext, ...mode: string[]): Promise<FaultSandboxResult> {

@@ -4,6 +4,8 @@
 import type { Labels } from '../../../plan/fault-types.ts';
 import { createHistogram, encodeHistogram, exactStatsOf, recordHighPrecision } from '../../../stats/histogram.ts';
 import type { Series, SeriesData } from '../../../stats/stats-types.ts';
+import type { ContainerAccess } from '../containers/kubernetes-api.ts';
+import { findWorkloads, selectsWorkloads } from '../containers/workloads.ts';
 import { findProcesses } from '../processes.ts';
 import type { ScoutFile } from '../scout-file.ts';
 import { cgroupMeters } from './cgroup.ts';
@@ -15,9 +17,11 @@ import { cpuMeter, memoryMeter, pressureMeter } from './machine.ts';
 import { counterIncrease, type KernelReader, type Meter, type MeterReadings, type ReportMeterError } from './meter.ts';
 import { processMeter } from './named-process.ts';
 import { interfaceMeter, protocolMeter } from './network.ts';
+import { workloadMeter } from './workloads.ts';
 
 export interface HostMetersInit {
-  readonly file: Pick<ScoutFile, 'processes' | 'watch'>;
+  readonly file: Pick<ScoutFile, 'processes' | 'watch' | 'containerSocket' | 'kubernetes'>;
+  readonly containers?: ContainerAccess;
   readonly labels: Labels;
   readonly reportError: ReportMeterError;
   readonly kernel?: KernelReader;
@@ -62,7 +66,9 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
     ...HOST_METERS.map((open) => open(kernel, reportError)),
     ...cgroupMeters(kernel),
     ...Object.entries(file.processes).map(([name, finder]) =>
-      processMeter({ name, find: () => findProcesses(finder), kernel, reportError }),
+      selectsWorkloads(finder)
+        ? workloadMeter({ name, resolve: () => findWorkloads(finder, file, init.containers), kernel, reportError })
+        : processMeter({ name, find: () => findProcesses(finder), kernel, reportError }),
     ),
     ...Object.entries(file.watch.exporters).map(([name, exporter]) => exporterMeter(name, exporter, reportError)),
     ...logs.map(({ meter }) => meter),

@@ -11,6 +11,7 @@ export interface ProcessMeterInit {
   readonly name: string;
   /** Returns the processes, oldest first. */
   readonly find: () => readonly FoundProcess[];
+  readonly searchEverySamples?: number;
   readonly kernel: KernelReader;
   readonly reportError: ReportMeterError;
 }
@@ -31,7 +32,7 @@ function stillRunning(kernel: KernelReader, processes: readonly FoundProcess[]):
   });
 }
 
-export function processMeter({ name, find, kernel, reportError }: ProcessMeterInit): Meter {
+export function processMeter({ name, find, kernel, reportError, searchEverySamples = SEARCH_EVERY_SAMPLES }: ProcessMeterInit): Meter {
   const tags = { process: name };
   let running: RunningProcess[] = [];
   let wasSeen = false;
@@ -48,7 +49,7 @@ export function processMeter({ name, find, kernel, reportError }: ProcessMeterIn
     const previous = running;
     running = stillRunning(kernel, previous);
     const isAnyMissing = running.length < previous.length || (wasSeen && running.length === 0);
-    if (sampleCount++ % SEARCH_EVERY_SAMPLES === 0 || isAnyMissing) running = search();
+    if (sampleCount++ % searchEverySamples === 0 || isAnyMissing) running = search();
     const [oldest] = running;
     level('process_count', running.length, tags);
     count('process_restarts', wasSeen && oldest !== undefined && previous.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);

@@ -9,6 +9,7 @@ import { type NftMatches, nftNameSet, ownPortMatches, pathMatches, serviceMatche
 import { handleOf, missingNftPrerequisite, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
 import type { DropMode, TrafficSelection } from './options.ts';
 import { type ResolvedTraffic, resolveTraffic } from './resolve-traffic.ts';
+import { changesWithin } from './within.ts';
 
 type Changes = Promise<Result<readonly HostChange[]>>;
 type DropRules = Pick<NftTable, 'rules' | 'extraChains'>;
@@ -57,13 +58,19 @@ async function dropChanges(
 
 /** `fraction` is the drop probability of each packet in each direction. */
 export const dropOnPath = (traffic: TrafficSelection, context: HostFaultContext, fraction = 1): Changes =>
-  dropChanges(traffic, (resolved) => pathMatches(traffic, resolved), 'silent', context, fraction);
+  changesWithin(traffic.within, context, (inner) =>
+    dropChanges(traffic, (resolved) => pathMatches(traffic, resolved), 'silent', inner, fraction),
+  );
 
 export const blockService = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  dropChanges(traffic, (resolved) => serviceMatches(traffic, mode, resolved), mode, context);
+  changesWithin(traffic.within, context, (inner) =>
+    dropChanges(traffic, (resolved) => serviceMatches(traffic, mode, resolved), mode, inner),
+  );
 
 export const blockLocalPorts = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
-  dropChanges(traffic, (resolved) => ownPortMatches(traffic, mode, resolved), mode, context);
+  changesWithin(traffic.within, context, (inner) =>
+    dropChanges(traffic, (resolved) => ownPortMatches(traffic, mode, resolved), mode, inner),
+  );
 
 export const missingDropPrerequisite = (host: HostProbe, fraction = 1): Promise<string | null> =>
   missingNftPrerequisite(host, fraction < 1 ? randomAcceptRule(fraction) : 'drop');

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import type { Labels } from '../../../plan/fault-types.ts';
+import { nameSchema } from '../../../plan/option-schemas.ts';
 import type { FaultScope } from '../../fault.ts';
 
 /** Maximum entries per list. Each host name needs a lookup, so more would delay the fault. */
@@ -72,12 +73,17 @@ export const directionSchema = z
   .default('both')
   .meta({ description: 'Direction of the traffic, as seen from this host.' });
 
+export const withinSchema = nameSchema
+  .optional()
+  .meta({ description: 'A container or pod in scout.yaml. The fault applies in its network instead of that of the host.' });
+
 /** Options that restrict a network fault to part of the traffic. */
 export const trafficFilterFields = {
   ports: portsSchema.optional(),
   protocol: protocolSchema.optional(),
   interfaces: listOf(z.string().regex(INTERFACE_NAME, 'expected the name of an interface, such as eth0')).optional(),
   ssh: z.enum(['open', 'cut']).optional().meta({ description: 'TCP port 22 stays open unless this is set to cut or 22 is the only port.' }),
+  within: withinSchema,
 };
 
 /** A traffic selection. An omitted field does not restrict it. */
@@ -86,7 +92,13 @@ export interface TrafficSelection extends z.output<z.ZodObject<typeof trafficFil
   readonly direction?: z.output<typeof directionSchema>;
 }
 
-export const trafficScopeOf = ({ peers = 'all', ports }: TrafficSelection): FaultScope => ({ peers, ports: ports ?? 'all' });
+export const trafficScopeOf = ({ peers = 'all', ports, within }: TrafficSelection): FaultScope => ({
+  peers,
+  ports: ports ?? 'all',
+  ...(within === undefined ? {} : { processes: [within] }),
+});
+
+export const withinText = ({ within }: TrafficSelection): string => (within === undefined ? '' : ` within ${within}`);
 
 /** Formats ports as '80, 8000-8010', for messages and for nft. */
 export function portsText(ascending: readonly number[]): string {
@@ -111,7 +123,7 @@ export function trafficText(traffic: TrafficSelection): string {
   const { peers = 'all', direction = 'both', interfaces = [], ssh } = traffic;
   const preposition = { both: 'to and from', in: 'from', out: 'to' }[direction];
   const details = [serviceText(traffic), ...interfaces, ssh === 'cut' ? 'including ssh' : ''].filter((text) => text !== '');
-  return `${preposition} ${peersText(peers)}${details.length > 0 ? ` (${details.join(', ')})` : ''}`;
+  return `${preposition} ${peersText(peers)}${details.length > 0 ? ` (${details.join(', ')})` : ''}${withinText(traffic)}`;
 }
 
 export const modeText = (mode: DropMode): string => (mode === 'silent' ? 'does not respond' : 'refuses');

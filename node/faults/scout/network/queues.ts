@@ -10,6 +10,7 @@ import { pathMatches, tunneledAcceptRules } from './matches.ts';
 import { handleOf, missingNftPrerequisite, tableChange } from './nft-table.ts';
 import type { TrafficSelection } from './options.ts';
 import { networkFaultError, queryRows, resolveTraffic } from './resolve-traffic.ts';
+import { changesWithin } from './within.ts';
 
 export interface FaultQueue {
   readonly rateBps: number;
@@ -54,7 +55,10 @@ function queueChange(name: string, handle: string, { rateBps, qdisc }: FaultQueu
   };
 }
 
-export async function queueChanges(
+export const queueChanges: typeof queueChangesHere = (traffic, queue, context) =>
+  changesWithin(traffic.within, context, (inner) => queueChangesHere(traffic, queue, inner));
+
+async function queueChangesHere(
   traffic: TrafficSelection,
   queue: FaultQueue,
   context: HostFaultContext,

@@ -1,0 +1,62 @@
+// Deletes or evicts pods, and waits until Kubernetes has replaced them. There is nothing to undo, so only the process
+// that removed the pods waits for their replacements.
+
+import { shellJoin } from '../../../base/shell-quote.ts';
+import { messageOf } from '../host-runtime.ts';
+import type { ServiceRuntime } from '../services.ts';
+import { type Cluster, isReady, listPods, openCluster, type Pod, removePod } from './kubernetes-api.ts';
+import { labelSelectorOf } from './selectors.ts';
+import type { TargetPods } from './targets.ts';
+
+const POLL_MS = 500;
+
+/** The cluster in which this process has removed pods. A watchdog has only one fault. */
+let disrupted: Cluster | null = null;
+
+/** Loads the client ahead of the fault's time. Pods that a disruption budget protects are left, unless it protects all. */
+export async function preparePodRemoval(
+  pods: TargetPods,
+  { clock, containers, signalLog: log }: ServiceRuntime,
+): Promise<() => Promise<void>> {
+  const cluster = await openCluster(containers, pods.context ?? undefined);
+  return async () => {
+    const removed: Pod['metadata'][] = [];
+    let refusal: string | undefined;
+    // Concurrent evictions conflict when they update the budget.
+    for (const pod of pods.all) {
+      try {
+        await removePod(cluster, pod, pods);
+        removed.push(pod);
+      } catch (error) {
+        refusal ??= `${pod.name}: ${messageOf(error)}`;
+      }
+    }
+    if (removed.length === 0) throw new Error(refusal);
+    disrupted = cluster;
+    const what = `${pods.name} (${removed.map(({ name }) => name).join(', ')})`;
+    if (refusal !== undefined)
+      log.tryRecord({
+        partial: { what, why: `it left ${pods.all.length - removed.length} of ${pods.all.length} pods, such as ${refusal}` },
+      });
+    log.tryRecord({ workloads: removed.map(({ uid }) => uid), stopByMs: clock.nowMs() + pods.readyWithinMs });
+  };
+}
+
+export async function awaitReplacements(pods: TargetPods, { clock, signalLog: log }: ServiceRuntime): Promise<void> {
+  if (disrupted === null) return;
+  for (;;) {
+    const failure = await listPods(disrupted, pods.selector).then((all) => {
+      const { length } = all.filter((pod) => isReady(pod) && !log.state.workloads?.includes(pod.metadata.uid));
+      return length >= pods.readyCount ? null : `only ${length} of ${pods.readyCount} pods are Ready after ${pods.readyWithinMs / 1000} s`;
+    }, messageOf);
+    if (failure === null) return;
+    if (clock.nowMs() >= log.state.stopByMs) throw new Error(failure);
+    await clock.until(clock.nowMs() + POLL_MS);
+  }
+}
+
+export const describePodsCommand = ({ context, selector: { namespace, name, labels } }: TargetPods): string =>
+  shellJoin(
+    ...['kubectl', ...(context === null ? [] : ['--context', context]), '-n', namespace, 'describe', 'pods'],
+    ...(name === undefined ? ['-l', labelSelectorOf(labels)] : [name]),
+  );
