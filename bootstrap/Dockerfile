@@ -1,25 +1,42 @@
-# quilt-swarm as an image: Debian slim, the program with its own runtime, and the tools that it calls.
+# quilt-swarm as an image: Debian slim, the program with its own runtime, and the programs that the manual's examples need.
 #
 #   docker build --tag quilt-swarm --file bootstrap/Dockerfile .
 #   docker run --rm --init --network host --user "$(id -u):$(id -g)" --volume "$PWD:/work" quilt-swarm run first.yaml
 #
-# With --user, the run folders belong to you and not to root. docs/cloud.md has the options for `launch`.
+# `--target full` adds Chromium and ffmpeg. docs/container-image.md has the other options.
 
-FROM node:24-bookworm-slim AS build
+ARG BUILD_IMAGE=node:24-bookworm-slim
+ARG BASE_IMAGE=debian:bookworm-slim
+
+FROM ${BUILD_IMAGE} AS build
 WORKDIR /source
 COPY . .
 RUN npm ci --no-audit --no-fund
-RUN npm start --silent -- bundle --out /bundle.tar.gz && mkdir /program && tar -xzf /bundle.tar.gz -C /program
+RUN npm start --silent -- bundle --out /bundle.tar.gz && mkdir /program && tar -xzf /bundle.tar.gz -C /program --no-same-owner \
+  && chmod -R a+rX /program
 
-FROM debian:bookworm-slim
-# ssh is for `--on ssh:`, git for `--with NAME=FOLDER#REVISION`, and nft, ip and tc for the network faults of a scout.
+FROM ${BASE_IMAGE} AS base
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends ca-certificates git iproute2 nftables openssh-client \
-  && rm -rf /var/lib/apt/lists/*
-# Without this, Node trusts only its built-in certificate authorities and ignores those of the image.
-ENV NODE_USE_SYSTEM_CA=1
-COPY --from=build /program /opt/quilt-swarm
-RUN ln -s /opt/quilt-swarm/quilt-swarm /usr/local/bin/quilt-swarm
+  && apt-get install --yes --no-install-recommends \
+    ca-certificates curl git iproute2 libfaketime nftables openssh-client python3 redis-tools sip-tester \
+  && rm -rf /var/lib/apt/lists/* \
+  && useradd --uid 10001 --user-group --home-dir /tmp --no-create-home quilt-swarm \
+  && install --directory --mode 1777 /work
+# Without the first, Node trusts only its built-in certificate authorities. The second gives any user ID a home folder.
+ENV NODE_USE_SYSTEM_CA=1 HOME=/tmp
 WORKDIR /work
 ENTRYPOINT ["quilt-swarm"]
 CMD ["--help"]
+RUN ln -s /opt/quilt-swarm/quilt-swarm /usr/local/bin/quilt-swarm
+
+FROM base AS full
+RUN apt-get update \
+  && apt-get install --yes --no-install-recommends chromium-headless-shell ffmpeg \
+  && rm -rf /var/lib/apt/lists/*
+COPY --from=build /program /opt/quilt-swarm
+USER 10001:10001
+
+FROM base AS default
+COPY --from=build /program /opt/quilt-swarm
+# Kubernetes can verify `runAsNonRoot` only for a numeric ID.
+USER 10001:10001
