@@ -301,6 +301,8 @@ export interface EndpointContext extends SecretKeeper {
   readonly leaving: LeaveReason | null;
   /** The endpoint's impaired link, used by the packet engine's streams and by WebRTC links. Undefined if its traffic is never impaired. */
   readonly impairedLink?: ImpairedLink;
+  /** The same link, if the endpoint's HTTP and WebSocket connections must use it. Undefined for calls, whose signaling is spared. */
+  readonly tcpLink?: ImpairedLink | undefined;
   /** Tags of the group. The recorder already adds them to every sample. */
   readonly tags: Tags;
   /** Counts an error of the target. The report's diagnosis comes from the cause and the fields, never from the example. */

@@ -45,6 +45,12 @@ export class ImpairedDirection {
     return this.#lastDueMs + DRAIN_MARGIN_MS;
   }
 
+  /** The bytes that the link and its queue hold when they are full. Infinite without a bandwidth limit. */
+  get capacityBytes(): number {
+    const { rateBps, delayMs, jitterMs, queueMs } = this.#conditions;
+    return rateBps === null ? Number.POSITIVE_INFINITY : (rateBps * (delayMs + jitterMs + queueMs)) / 8000;
+  }
+
   change(conditions: LinkConditions): void {
     if (conditions.bursts !== this.#conditions.bursts) this.#nextTransitionMs = Number.NEGATIVE_INFINITY;
     this.#conditions = conditions;

@@ -20,13 +20,13 @@ export class ImpairedLink {
   down: ImpairedDirection | null = null;
   /** True while the endpoint's connections are being cut. Anything that closes then skips its graceful teardown. */
   isCut = false;
-  readonly #clock: Pick<Clock, 'nowMs' | 'at'>;
+  readonly clock: Clock;
   readonly #seed: number;
   #watchers: readonly ImpairedLinkWatcher[] = [];
   #generation = 0;
 
-  constructor(clock: Pick<Clock, 'nowMs' | 'at'>, seed: number) {
-    this.#clock = clock;
+  constructor(clock: Clock, seed: number) {
+    this.clock = clock;
     this.#seed = seed;
   }
 
@@ -59,7 +59,7 @@ export class ImpairedLink {
     const model = this[direction];
     if (model === null) return;
     model.change(UNIMPAIRED);
-    this.#clock.at(Math.max(this.#clock.nowMs(), model.drainedAtMs), () => {
+    this.clock.at(Math.max(this.clock.nowMs(), model.drainedAtMs), () => {
       if (generation !== this.#generation) return;
       this[direction] = null;
       this.#notify();

@@ -23,22 +23,35 @@ export interface FaultableGroup {
   readonly clientFaults: readonly ClientFaultKind[];
 }
 
-export const groupsSchema = z
-  .union([z.string().transform((name) => [name]), z.array(z.string()).min(1)])
-  .meta({ description: 'A group or a list of groups. Default: all groups that support this fault.' });
+export const groupsSchema = z.union([z.string().transform((name) => [name]), z.array(z.string()).min(1)]).meta({
+  description:
+    'A group or a list of groups. Default: all groups that support this fault, but for impairment only those with calls if there are any.',
+});
+
+const TCP_TYPES: readonly string[] = ['http', 'websocket', 'hls', 'viewer', 'script'];
+
+const unpreparedText = ({ name }: FaultableGroup): string =>
+  `the connections of group '${name}' can be impaired by hand only if the scenario gives it an \`impairment\`, or has an impairment fault for it`;
 
 /** Returns the names of the affected groups, or a problem if there are none. */
-export function affectedGroups(fault: ClientFault, groups: readonly FaultableGroup[]): Result<string[]> {
+export function affectedGroups(fault: Pick<ClientFault, 'groups' | 'what'>, groups: readonly FaultableGroup[]): Result<string[]> {
   const [kind, kindText] = fault.what === 'cut' ? (['cut', 'a cut'] as const) : (['impairment', 'impairment'] as const);
   const reject = (message: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message });
-  const supporting = groups.filter(({ clientFaults }) => clientFaults.includes(kind));
+  const withKind = (wanted: ClientFaultKind): FaultableGroup[] => groups.filter(({ clientFaults }) => clientFaults.includes(wanted));
+  // In a scenario with calls, the other groups are impaired only by name.
+  const includesTcp = kind === 'impairment' && (fault.groups.length > 0 || withKind(kind).length === 0);
+  const supporting = [...withKind(kind), ...(includesTcp ? withKind('tcp-impairment') : [])];
+  const isUnprepared = ({ type }: FaultableGroup): boolean => kind === 'impairment' && TCP_TYPES.includes(type);
   for (const name of fault.groups) {
     const group = groups.find((candidate) => candidate.name === name);
     if (group === undefined)
       return reject(`unknown group '${name}': the scenario has ${groups.map((candidate) => candidate.name).join(', ')}`);
+    if (!supporting.includes(group) && isUnprepared(group)) return reject(unpreparedText(group));
     if (!supporting.includes(group)) return reject(`group '${name}' is of type ${group.type}, which does not support ${kindText}`);
   }
   const affected = supporting.map(({ name }) => name).filter((name) => fault.groups.length === 0 || fault.groups.includes(name));
+  const unprepared = affected.length === 0 ? groups.find(isUnprepared) : undefined;
+  if (unprepared !== undefined) return reject(unpreparedText(unprepared));
   const types = [...new Set(groups.map(({ type }) => type))].join(', ');
   return affected.length === 0 ? reject(`no group supports ${kindText}: the scenario's types are ${types}`) : ok(affected);
 }

@@ -152,7 +152,7 @@ export const impairmentMixSchema = z
   })
   .meta({
     description:
-      'Network conditions of the callers: a preset, explicit values, or a list of these with a `percentage` each. For h323, rtp, sip and webrtc.',
+      'Network conditions of the callers: a preset, explicit values, or a list of these with a `percentage` each. For calls, http, websocket, hls, viewer and script.',
   });
 
 export const percentText = (share: number): string => `${Number((share * 100).toFixed(4))}%`;

@@ -62,8 +62,11 @@ export interface HeldConnections {
   readonly millicoresOfMany?: number;
 }
 
-/** `cut` needs `Endpoint.cut`. `impairment` needs the endpoint to send its packets through `EndpointContext.impairedLink`. */
-export type ClientFaultKind = 'cut' | 'impairment';
+/**
+ * `cut` needs `Endpoint.cut`. `impairment` needs the endpoint to send its packets through `EndpointContext.impairedLink`,
+ * and `tcp-impairment` to open its connections over `EndpointContext.tcpLink`.
+ */
+export type ClientFaultKind = 'cut' | 'impairment' | 'tcp-impairment';
 
 /** The type under which nodes and workers run the groups of endpoint plug-ins, which every node can do. */
 export const PLUGIN_TYPE = 'plugin';

@@ -42,6 +42,7 @@ import { checkOwnTotal, ownThresholds, withOwnLoad } from './validate/own-test.t
 import { metricConflictsOf } from './validate/plugins.ts';
 import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
+import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
@@ -201,7 +202,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
         : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
     ...(setup && { setup }),
     ...(teardown && { teardown }),
-    groups: run.groups,
+    groups: withoutUnusedTcpLinks(run.groups, faults),
     thresholds,
     ...(warmUpMs ? { warmUpMs } : {}),
     ...(faultSchedule ? { timetable: faultSchedule } : {}),

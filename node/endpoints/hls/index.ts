@@ -127,7 +127,7 @@ async function prepare({
 export const endpointType: EndpointType<HlsOptions> = {
   type: 'hls',
   summary: 'a viewer of a live or on-demand HLS stream: startup time, stalls, quality and distance from the live edge',
-  clientFaults: ['cut'],
+  clientFaults: ['cut', 'tcp-impairment'],
   options: optionsSchema,
   check,
   targets: targetsOf,

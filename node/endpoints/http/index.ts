@@ -183,7 +183,7 @@ async function prepare({
 export const endpointType: EndpointType<HttpOptions> = {
   type: 'http',
   summary: 'a user journey of HTTP requests with checks, captures and think times',
-  clientFaults: ['cut'],
+  clientFaults: ['cut', 'tcp-impairment'],
   options: optionsSchema,
   check,
   warnings,

@@ -152,7 +152,7 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
   metrics: METRICS,
   metricsOf,
   clients: ({ clients }) => clients,
-  clientFaults: ['cut'],
+  clientFaults: ['cut', 'tcp-impairment'],
   iterates: true,
   hasSetupOrTeardown: ({ module }) => module?.exports.some((name) => name === 'setup' || name === 'teardown') === true,
   costMillicores: ({ costMillicores }) => costMillicores,

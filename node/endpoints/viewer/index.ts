@@ -114,7 +114,7 @@ async function prepare({
 export const endpointType: EndpointType<ViewerOptions> = {
   type: 'viewer',
   summary: 'a webcast attendee: logs in, watches an HLS stream, and keeps a WebSocket open for events and polls',
-  clientFaults: ['cut'],
+  clientFaults: ['cut', 'tcp-impairment'],
   options: optionsSchema,
   check,
   targets: targetsOf,

@@ -107,7 +107,7 @@ export class ViewerEndpoint implements Endpoint {
   #socketContext(connection: Expectation): WebSocketSessionContext {
     const context = this.#context;
     const leaving = (): LeaveReason | null => context.leaving ?? (this.#hasStreamEnded ? 'leave' : null);
-    const { values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError } = context;
+    const { values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError, tcpLink } = context;
     return {
       values,
       rng,
@@ -116,6 +116,7 @@ export class ViewerEndpoint implements Endpoint {
       partition,
       fail,
       reportGeneratorError,
+      tcpLink,
       joined: () => {},
       expect: (stream, options) => context.expect(stream, options),
       session: (event) => connection.set(event === 'up'),

@@ -84,7 +84,7 @@ async function prepare({
 export const endpointType: EndpointType<WebsocketOptions> = {
   type: 'websocket',
   summary: 'a WebSocket client that sends at a rate and measures round-trip time and delivery to other clients',
-  clientFaults: ['cut'],
+  clientFaults: ['cut', 'tcp-impairment'],
   options: optionsSchema,
   check,
   targets: targetsOf,

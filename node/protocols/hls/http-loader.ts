@@ -1,6 +1,7 @@
 // The player's HTTP loader. Each load is a GET with the viewer's headers and cookies. The loader records metrics for
 // every request and reports failures.
 
+import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
@@ -25,6 +26,7 @@ export interface HttpLoaderContext {
   readonly streamOrigin: { readonly origin: string; readonly fields: readonly string[] };
   readonly series: HlsSeries;
   readonly throttle: ReadThrottle | null;
+  readonly tcpLink?: ImpairedLink | undefined;
   readonly delayMs: number;
   readonly memory: BodyMemoryBudget;
   readonly fail: ReportError;
@@ -53,7 +55,8 @@ export class HttpLoader implements HlsLoader {
 
   constructor(context: HttpLoaderContext) {
     this.#context = context;
-    this.#client = new HttpClient({ transport: context.transport, cookies: context.cookies, observer: null, throttle: context.throttle });
+    const { transport, cookies, throttle, tcpLink } = context;
+    this.#client = new HttpClient({ transport, cookies, observer: null, throttle, tcpLink });
     this.#delay = new InterruptibleSleep(context.transport.clock);
   }
 

@@ -314,6 +314,7 @@ export class PlaybackSession {
       fail: this.#fail,
       reportGeneratorError,
       throttle: this.#slowLink,
+      tcpLink: context.tcpLink,
       delayMs: this.#delayMs,
       memory,
     };

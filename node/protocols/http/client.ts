@@ -3,6 +3,7 @@
 // playlist and a segment, create several clients with the same cookie jar. This is a class so that the thousands of
 // clients in a worker share their methods.
 
+import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { assert } from '../../base/assert.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
@@ -19,6 +20,7 @@ export interface HttpClientInit {
   readonly cookies: CookieJar | null;
   readonly observer: RequestObserver | null;
   readonly throttle?: ReadThrottle | null;
+  readonly tcpLink?: ImpairedLink | undefined;
 }
 
 export class HttpClient implements ExchangeOwner {
@@ -36,7 +38,7 @@ export class HttpClient implements ExchangeOwner {
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
-    this.#connections = sibling === undefined ? emptyEndpointConnections(init.throttle ?? null) : sibling.#connections;
+    this.#connections = sibling === undefined ? emptyEndpointConnections(init.throttle ?? null, init.tcpLink) : sibling.#connections;
     this.#exchange = new HttpExchange(init.transport.clock, this);
   }
 

@@ -2,6 +2,7 @@
 // the checks, and stores the captures for later requests. Target failures are reported to the endpoint's context and
 // returned as an outcome, never thrown.
 
+import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
@@ -34,6 +35,7 @@ export interface HttpSessionContext extends SecretKeeper {
   /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
   readonly signal: AbortSignal;
   readonly rng: Pick<Rng, 'float'>;
+  readonly tcpLink?: ImpairedLink | undefined;
   /** Receives each capture of a response with an expected status. An error's body may name something that the request did not create. */
   onCapture?(name: string, value: string): void;
 }
@@ -107,7 +109,7 @@ export class HttpSession implements RequestObserver {
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
-    this.#client = new HttpClient({ transport, cookies, observer: this }, sibling);
+    this.#client = new HttpClient({ transport, cookies, observer: this, tcpLink: context.tcpLink }, sibling);
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */

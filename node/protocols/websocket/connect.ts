@@ -1,6 +1,6 @@
 // Selects the WebSocket client for a group. Endpoints that only receive and reply use the lightweight client; those
-// that send at a rate, use compression or connect through a proxy use the `ws` package. All lightweight connections of
-// one mode in a worker share an event loop and a buffer.
+// that send at a rate, use compression, or connect through a proxy or an impaired link use the `ws` package. All
+// lightweight connections of one mode in a worker share an event loop and a buffer.
 
 import type { Clock } from '../../base/clock.ts';
 import { linuxCalls } from '../media/udp/linux-calls.ts';
@@ -67,5 +67,5 @@ function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): W
   if (kind === 'ws') return (init, listener) => new WsConnection(group, init, listener);
   const { plain, secure, room } = sharedStateFor(group.clock);
   const thinGroup = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
-  return (init, listener) => new ThinConnection(thinGroup, init, listener);
+  return (init, listener) => (init.tcpLink ? new WsConnection(group, init, listener) : new ThinConnection(thinGroup, init, listener));
 }

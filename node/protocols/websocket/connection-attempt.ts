@@ -223,7 +223,7 @@ export class ConnectionAttempt implements WebSocketListener {
       admitTarget(url);
       this.#url = url;
       const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, this.#group.clock.nowMs());
-      return connect({ url, headers }, this);
+      return connect({ url, headers, tcpLink: context.tcpLink }, this);
     } catch (error) {
       context.reportGeneratorError(
         (error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request',

@@ -4,6 +4,7 @@
 // behavior.
 
 import type { IncomingHttpHeaders } from 'node:http';
+import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
@@ -29,6 +30,7 @@ export interface WebSocketConnectionInit {
   readonly url: string;
   /** Headers of the upgrade request, as alternating names and values. */
   readonly headers: readonly string[];
+  readonly tcpLink?: ImpairedLink | undefined;
 }
 
 /**
@@ -157,3 +159,6 @@ export const protocolErrorClose = (host: string, code: number, description: stri
   example: `at ${host}: closed by the endpoint: protocol error (${description})`,
   fields: { address: host },
 });
+
+export const sendBlockedText = (tcpLink: ImpairedLink | undefined): string =>
+  tcpLink?.up ? 'the impaired link or the target is not taking the sent data' : 'the target is not reading the sent data';

@@ -15,7 +15,7 @@ import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import { ackFor } from './codec/socket-io.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
-import { BUFFERED_BYTES_MAX, type WebSocketConnection } from './connection.ts';
+import { BUFFERED_BYTES_MAX, sendBlockedText, type WebSocketConnection } from './connection.ts';
 import type { DeliveryTracker } from './delivery-tracker.ts';
 import { GapDetector, type MessageIdParser } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
@@ -40,7 +40,7 @@ export interface WebSocketSessionGroup {
 /** The part of an endpoint's context that a WebSocket session needs. */
 export type WebSocketSessionContext = Pick<
   EndpointContext,
-  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session'
+  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session' | 'tcpLink'
 > &
   SecretKeeper &
   SocketAccountContext;
@@ -296,7 +296,7 @@ export class WebSocketSession {
 
   reportIfBlocked(): boolean {
     const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
-    if (isBlocked) this.fail('send-blocked', 'the target is not reading the sent data');
+    if (isBlocked) this.fail('send-blocked', sendBlockedText(this.#init.context.tcpLink));
     return isBlocked;
   }
 

@@ -54,7 +54,7 @@ export class WsConnection implements WebSocketConnection {
       maxPayload: messageBytesMax,
       perMessageDeflate: compression,
       followRedirects: false,
-      ...dialOptions(url, link, connectTimeout),
+      ...dialOptions(init, link, connectTimeout),
       finishRequest: (request) => {
         request.once('socket', (socket) => {
           if (socket.connecting) socket.once('connect', () => (this.#isConnected = true));
@@ -154,14 +154,14 @@ export class WsConnection implements WebSocketConnection {
   }
 }
 
-/** Returns options that open the connection through TLS or a proxy. The package opens plain connections itself. */
-function dialOptions(url: string, link: ConnectionSettings, timeoutMs: number): ClientOptions {
+/** Returns options that open the connection through TLS, a proxy or an impaired link. The package opens plain connections itself. */
+function dialOptions({ url, tcpLink }: WebSocketConnectionInit, link: ConnectionSettings, timeoutMs: number): ClientOptions {
   const isSecure = /^wss:/i.test(url);
-  if (!isSecure && link.proxy === null) return {};
+  if (!isSecure && link.proxy === null && tcpLink === undefined) return {};
   const { host } = new URL(url);
   const origin = `${isSecure ? 'https' : 'http'}://${host}`;
   const createConnection = (_options: unknown, onCreated: (error: Error | null, socket?: Socket) => void): void =>
-    dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs }, (error, socket) => {
+    dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs, tcpLink }, (error, socket) => {
       // The upgrade response needs a timeout too.
       socket?.setTimeout(timeoutMs);
       onCreated(error, socket ?? undefined);

@@ -90,7 +90,7 @@ export class ClientSessions<Session extends Running> {
       // Two calls of one user must not draw the same SSRC.
       seed: hashInts(scope.seed, serial),
       valuesOf: () => values,
-      sharedLink: () => (this.#link ??= new ImpairedLink(scope.timers, user.rng.uint32())),
+      sharedLink: () => (this.#link ??= user.tcpLink ?? new ImpairedLink(scope.timers, user.rng.uint32())),
     };
     const session = startSession(clientScope, dueMs, () => {
       const hasFailed = observed.load.failed > 0;

@@ -139,6 +139,9 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
     }
     return this.#link;
   }
+  get tcpLink(): ImpairedLink | undefined {
+    return this.#scope.group.hasTcpLinks ? this.impairedLink : undefined;
+  }
   get impairment(): ExpectationOwner['impairment'] {
     if (this.#link === null) return 'none';
     const directions = this.#impairments.flatMap(({ up, down }) => [up, down]).filter((conditions) => conditions !== null);

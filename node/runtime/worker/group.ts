@@ -57,6 +57,8 @@ export interface WorkerGroup {
   readonly iterations: GroupIterations;
   /** True if each session takes a new data row, because its type has no iterations of its own. */
   readonly takesRowPerSession: boolean;
+  /** True if the HTTP and WebSocket connections of its endpoints use their impaired links. */
+  readonly hasTcpLinks: boolean;
   readonly redactor: Redactor;
   /** Template names of the secret values that differ between sessions. */
   readonly secretNames: ReadonlySet<string>;
@@ -117,6 +119,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
     iterations,
+    hasTcpLinks: group.clientFaults.includes('tcp-impairment'),
     takesRowPerSession: iterations.takesRows && type.iterates !== true,
     workerLevels: init.workerLevels,
     redactor: init.redactor,

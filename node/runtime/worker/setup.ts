@@ -100,7 +100,7 @@ export async function setUpWorker(
   }
   const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) =>
     prepareGroup({
-      ...initOf({ ...group, data: null }, type),
+      ...initOf({ ...group, data: null, clientFaults: [] }, type),
       statistics: createStatistics(),
       health: { taint: () => {}, socketDrops: () => {} },
       workerLevels: { active: 0, activePeak: 0 },

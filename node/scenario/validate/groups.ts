@@ -151,9 +151,12 @@ export const metricsOfBehavior = ({ kind, options, clients = [] }: ParsedBehavio
   ...clients.flatMap(metricsOfBehavior),
 ];
 
-export const clientFaultsOf = ({ kind, options, clients = [] }: ParsedBehavior): readonly ClientFaultKind[] => [
-  ...new Set([...((kind.isPlugin ? (options as PluginBehavior) : kind).clientFaults ?? []), ...clients.flatMap(clientFaultsOf)]),
-];
+export const clientFaultsOf = ({ kind, options, clients = [] }: ParsedBehavior): readonly ClientFaultKind[] => {
+  const kinds = new Set([...((kind.isPlugin ? (options as PluginBehavior) : kind).clientFaults ?? []), ...clients.flatMap(clientFaultsOf)]);
+  // The connections of a script with calls may carry their signaling, which is not impaired.
+  if (kinds.has('impairment')) kinds.delete('tcp-impairment');
+  return [...kinds];
+};
 
 /** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
 export function checkGroup(
@@ -233,11 +236,9 @@ function checkImpairment(
   const reportError = (message: string, hint: string): void => {
     findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
   };
-  if (!clientFaults.includes('impairment')) {
-    const hint = ['hls', 'viewer'].includes(type)
-      ? 'set `lines` on its stream to simulate slow links'
-      : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
-    reportError(`only types with built-in media support impairment, but this group is ${type}`, hint);
+  if (!clientFaults.includes('impairment') && !clientFaults.includes('tcp-impairment')) {
+    const hint = 'use a scout to impair the server side with the faults loss, delay or bandwidth';
+    reportError(`the type ${type} opens its own connections, which cannot be impaired`, hint);
   }
   if (NETWORK_TAG in { ...context.tags, ...tags })
     reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');

@@ -74,6 +74,6 @@ it('cuts the connections of every connection-oriented type, and all reconnect', 
 });
 
 it('rejects an impairment for a type that does not support it', async () => {
-  const started = start(({ wsUrl }) => ({ chat: { type: 'websocket', behavior: { url: wsUrl }, impairment: 'bad-wifi' } }));
-  await expect(started).rejects.toThrow('support impairment, but this group is websocket');
+  const started = start(() => ({ chat: { type: 'exec', behavior: { command: ['true'] }, impairment: 'bad-wifi' } }));
+  await expect(started).rejects.toThrow('the type exec opens its own connections, which cannot be impaired');
 });

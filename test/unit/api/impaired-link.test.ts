@@ -10,6 +10,7 @@ import { DelayLine } from '../../../node/protocols/media/delay-line.ts';
 import { createMediaEngine } from '../../../node/protocols/media/engine/engine.ts';
 import { ImpairedPath } from '../../../node/protocols/media/impaired-path.ts';
 import type { PacketNetwork } from '../../../node/protocols/media/packet-batch.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { tone } from '../../support/media/media-harness.ts';
 import { createRecordingSeries } from '../../support/media/media-series.ts';
 import { createManualNetwork } from '../../support/swarm/manual-network.ts';
@@ -118,7 +119,10 @@ async function echoedCall(isSecure = false) {
   const taints: unknown[] = [];
   const note = (reason: unknown): void => void taints.push(reason);
   const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint: note, socketDrops: note } });
-  const impairedLink = new ImpairedLink({ nowMs: () => nowMs, at: (atMs, callback) => timers.push({ atMs, callback }) as never }, 7);
+  const impairedLink = new ImpairedLink(
+    { ...new ManualClock(0), nowMs: () => nowMs, at: (atMs, callback) => timers.push({ atMs, callback }) as never },
+    7,
+  );
   const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
   const series = createRecordingSeries();
   const digits: string[] = [];

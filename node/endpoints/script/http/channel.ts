@@ -40,7 +40,7 @@ export class HttpChannel implements RequestObserver, Resource {
 
   private constructor(session: ScriptSession, { transport }: HttpService) {
     this.#session = session;
-    this.#client = new HttpClient({ transport, cookies: session.cookies, observer: this });
+    this.#client = new HttpClient({ transport, cookies: session.cookies, observer: this, tcpLink: session.context.tcpLink });
   }
 
   static free(session: ScriptSession, service: HttpService): HttpChannel {

@@ -64,6 +64,6 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
     trace,
   });
   const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url });
-  await socket.open((listener) => connect({ url, headers }, listener));
+  await socket.open((listener) => connect({ url, headers, tcpLink: session.context.tcpLink }, listener));
   return socket.facade;
 }

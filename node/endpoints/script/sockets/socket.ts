@@ -13,6 +13,7 @@ import {
   BUFFERED_BYTES_MAX,
   type ConnectFailure,
   pendingText,
+  sendBlockedText,
   type WebSocketClose,
   type WebSocketConnection,
   type WebSocketListener,
@@ -245,7 +246,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const payload = payloadOf(data);
     if (this.#state !== 'open') throw this.#closedError();
     if (this.#connection.bufferedBytes <= BUFFERED_BYTES_MAX) return this.#transmit(payload);
-    const example = 'the target is not reading the sent data';
+    const example = sendBlockedText(this.#init.session.context.tcpLink);
     this.#count('send-blocked', example);
     throw this.#init.session.failed('send-blocked', example);
   }

@@ -1,7 +1,8 @@
 // Assigns requests to connections. With `per-endpoint`, each client has one connection per origin, like a browser tab.
-// With `shared`, all endpoints of a group in this worker use one pool per origin.
+// With `shared`, all endpoints of a group in this worker use one pool per origin, except while their link is impaired.
 
 import type { Socket } from 'node:net';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { RequestDispatcher } from '../exchange.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import { Http1Client } from './http1-client.ts';
@@ -42,13 +43,15 @@ interface AdoptsSocket {
 export interface EndpointConnections {
   /** The endpoint's bandwidth limit, or null if it has none. */
   readonly throttle: ReadThrottle | null;
+  readonly tcpLink: ImpairedLink | undefined;
   origin: string;
   client: Connection | null;
   others: Map<string, Connection> | null;
 }
 
-export const emptyEndpointConnections = (throttle: ReadThrottle | null): EndpointConnections => ({
+export const emptyEndpointConnections = (throttle: ReadThrottle | null, tcpLink?: ImpairedLink): EndpointConnections => ({
   throttle,
+  tcpLink,
   origin: '',
   client: null,
   others: null,
@@ -63,7 +66,12 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
     void client.destroy();
   };
   /** Offers HTTP/2 where it is enabled. One multiplexed connection then replaces several HTTP/1.1 connections. */
-  const withHttp2 = (origin: string, connectionsMax: number, create: (origin: string) => Connection & AdoptsSocket): Connection => {
+  const withHttp2 = (
+    origin: string,
+    connectionsMax: number,
+    create: (origin: string) => Connection & AdoptsSocket,
+    tcpLink?: ImpairedLink,
+  ): Connection => {
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
     if (!isOffered || !keepAlive) return create(origin);
@@ -72,12 +80,12 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
       client.adoptSocket(socket, reader);
       return client;
     };
-    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
+    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack, tcpLink });
   };
-  const createClient = (origin: string, throttle: ReadThrottle | null): Connection => {
-    const init = { origin, sockets, nowMs, keepAlive, throttle };
+  const createClient = (origin: string, { throttle, tcpLink }: EndpointConnections): Connection => {
+    const init = { origin, sockets, nowMs, keepAlive, throttle, tcpLink };
     const create = (): Http1Client | Http1Pool => (isParallel ? new Http1Pool(init, Number.POSITIVE_INFINITY) : new Http1Client(init));
-    const client = throttle === null ? withHttp2(origin, 1, create) : create();
+    const client = throttle === null ? withHttp2(origin, 1, create, tcpLink) : create();
     clients.add(client);
     return client;
   };
@@ -104,33 +112,35 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   const { connectionsMax } = options;
   const createPool = (origin: string): Connection =>
     withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, throttle: null }, connectionsMax));
-  return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool);
+  return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool, perEndpoint);
 }
 
 function clientOf(
   endpoint: EndpointConnections,
   origin: string,
-  create: (origin: string, throttle: ReadThrottle | null) => Connection,
+  create: (origin: string, endpoint: EndpointConnections) => Connection,
 ): Connection {
   if (endpoint.origin === origin && endpoint.client !== null) return endpoint.client;
   if (endpoint.client === null) {
     endpoint.origin = origin;
-    endpoint.client = create(origin, endpoint.throttle);
+    endpoint.client = create(origin, endpoint);
     return endpoint.client;
   }
   endpoint.others ??= new Map();
   let client = endpoint.others.get(origin);
   if (client === undefined) {
-    client = create(origin, endpoint.throttle);
+    client = create(origin, endpoint);
     endpoint.others.set(origin, client);
   }
   return client;
 }
 
-function sharedConnections(create: (origin: string) => Connection): HttpConnections {
+function sharedConnections(create: (origin: string) => Connection, perEndpoint: HttpConnections): HttpConnections {
   const pools = new Map<string, Connection>();
   return {
-    dispatcherOf(_endpoint, origin) {
+    ...perEndpoint,
+    dispatcherOf(endpoint, origin) {
+      if (endpoint.tcpLink?.up || endpoint.tcpLink?.down) return perEndpoint.dispatcherOf(endpoint, origin);
       let pool = pools.get(origin);
       if (pool === undefined) {
         pool = create(origin);
@@ -138,9 +148,7 @@ function sharedConnections(create: (origin: string) => Connection): HttpConnecti
       }
       return pool;
     },
-    discard() {},
-    release() {},
-    close: () => closeAll(pools.values()),
+    close: () => closeAll(pools.values()).then(perEndpoint.close),
   };
 }
 

@@ -3,6 +3,8 @@
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
 
@@ -17,6 +19,7 @@ export interface DialInit {
   readonly timeoutMs: number;
   /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
   readonly reader?: SocketReader;
+  readonly tcpLink?: ImpairedLink | undefined;
 }
 
 export type DialCallback = (error: (Error & { code?: string }) | null, socket: Socket | null) => void;
@@ -29,11 +32,12 @@ class DialError extends Error {
   }
 }
 
-export function dial({ link: settings, origin, protocols, session, timeoutMs, reader }: DialInit, callback: DialCallback): void {
+export function dial({ link: settings, origin, protocols, session, timeoutMs, reader, tcpLink }: DialInit, callback: DialCallback): void {
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(port || (isSecure ? 443 : 80)) };
+  const impaired = tcpLink && settings.proxy === null ? connectImpaired(tcpLink, address) : undefined;
   let currentSocket: Socket | null = null;
   const timer = setTimeout(() => currentSocket?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
   const finish: DialCallback = (error, socket) => {
@@ -53,14 +57,13 @@ export function dial({ link: settings, origin, protocols, session, timeoutMs, re
     currentSocket = tlsSocket;
     whenReady(tlsSocket, 'secureConnect', finish);
   };
+  const onTunnel: DialCallback = (error, socket) =>
+    error !== null || socket === null || !isSecure ? finish(error, socket) : startTls(socket);
   if (settings.proxy !== null) {
-    currentSocket = openTunnel(settings.proxy, settings, `${hostname}:${address.port}`, (error, socket) => {
-      if (error !== null || socket === null || !isSecure) finish(error, socket);
-      else startTls(socket);
-    });
-  } else if (isSecure) startTls(null);
+    currentSocket = openTunnel(settings.proxy, settings, `${hostname}:${address.port}`, onTunnel, tcpLink);
+  } else if (isSecure) startTls(impaired ?? null);
   else {
-    currentSocket = connectPlainly(address);
+    currentSocket = impaired ?? connectPlainly(address);
     whenReady(currentSocket, 'connect', finish);
   }
 }
@@ -95,17 +98,20 @@ export function openTunnel(
   settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
   target: string,
   callback: DialCallback,
+  tcpLink?: ImpairedLink,
 ): Socket {
   const { hostname: host, port, isSecure, authorization } = proxy;
+  const impaired = tcpLink && connectImpaired(tcpLink, { host, port });
   const socket: Socket | TLSSocket = isSecure
     ? connectSafely({
         host,
         port,
+        socket: impaired,
         servername: isIP(host) === 0 ? host : '',
         secureContext: settings.secureContext,
         rejectUnauthorized: settings.isVerified,
       })
-    : connectPlainly({ host, port });
+    : (impaired ?? connectPlainly({ host, port }));
   whenReady(socket, isSecure ? 'secureConnect' : 'connect', (error) => {
     if (error !== null) {
       error.message = `the proxy ${host}:${port}: ${error.message}`;

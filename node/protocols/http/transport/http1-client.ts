@@ -4,6 +4,8 @@
 // received, because that would execute it twice and hide the failure.
 
 import { connect, type Socket } from 'node:net';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import { ResponseParser, requestHead, unsendableField } from '../codec/http1.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { bodyBytes } from '../request-body.ts';
@@ -30,6 +32,7 @@ export interface Http1ClientInit {
   /** If false, each request uses a new connection. */
   readonly keepAlive: boolean;
   readonly throttle: ReadThrottle | null;
+  readonly tcpLink?: ImpairedLink | undefined;
   /** Called when the client can take another request. */
   readonly onFree?: (client: Http1Client) => void;
 }
@@ -174,7 +177,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
   #connectTcp({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
-    const socket = connect({ host, port, noDelay: true, onread: reader.options() });
+    const { tcpLink } = this.#init;
+    const socket = tcpLink ? connectImpaired(tcpLink, { host, port }) : connect({ host, port, noDelay: true, onread: reader.options() });
     this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {
@@ -188,7 +192,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     const exchange = this.#exchange;
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
-    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#tlsSession, reader };
+    const { origin, tcpLink } = this.#init;
+    const target = { origin, protocols: ['http/1.1'], session: this.#tlsSession, reader, tcpLink };
     this.#init.sockets.dial(target, (error, socket) => {
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();

@@ -6,6 +6,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { decodeFieldValue, unsendableField } from '../codec/http1.ts';
 import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
 import type { HeaderField } from '../codec/http2/hpack.ts';
@@ -20,6 +21,7 @@ export interface Http2DispatcherInit {
   readonly sockets: HttpSockets;
   readonly nowMs: () => number;
   readonly connectionsMax: number;
+  readonly tcpLink?: ImpairedLink | undefined;
   /** Creates the client for a connection that negotiated HTTP/1.1. */
   readonly fallBack: (socket: Socket, reader: SocketReader) => RequestDispatcher & { destroy(): unknown };
 }
@@ -74,12 +76,12 @@ export class Http2Dispatcher implements RequestDispatcher {
   }
 
   #connect(): void {
-    const { origin, sockets } = this.#init;
+    const { origin, sockets, tcpLink } = this.#init;
     const hasPriorKnowledge = sockets.link.http2 === 'prior-knowledge';
     this.#connecting++;
     const protocols = hasPriorKnowledge ? ['h2'] : this.#requiresHttp1 ? ['http/1.1'] : ['h2', 'http/1.1'];
     const reader = new SocketReader();
-    sockets.dial({ origin, protocols, session: this.#tlsSession, reader }, (error, socket) => {
+    sockets.dial({ origin, protocols, session: this.#tlsSession, reader, tcpLink }, (error, socket) => {
       this.#connecting--;
       if (this.#isDestroyed) return void socket?.destroy();
       if (error !== null || socket === null) {

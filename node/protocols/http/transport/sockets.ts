@@ -12,7 +12,7 @@ import { IdleTimeouts } from './idle-timeouts.ts';
 export interface HttpSockets {
   readonly link: ConnectionSettings;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
-  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader'>, callback: DialCallback) => void;
+  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink'>, callback: DialCallback) => void;
   /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
   readonly adopt: (socket: Socket, connectMs: number) => void;
   /** Counts a request that was retried because its connection had already been closed. */
@@ -68,9 +68,9 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     adopt,
     countResent: () => metrics?.resent.add(1),
     idleTimeouts: new IdleTimeouts(),
-    dial({ origin, protocols, session, reader }, callback) {
+    dial({ origin, protocols, session, reader, tcpLink }, callback) {
       const startedMs = clock.nowMs();
-      dial({ link, timeoutMs, origin, protocols, session, reader }, (error, socket) => {
+      dial({ link, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
         if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
         callback(error, socket);
       });

@@ -11,10 +11,11 @@ import type { DelayLine } from '../../media/delay-line.ts';
 import { ImpairedPath } from '../../media/impaired-path.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
+import { ImpairedStream } from '../../tcp/impaired-stream.ts';
 import { type AddressGate, linkFailureOfError } from './address-gate.ts';
 import { formatIceAddress, type IceCandidate, isTcpTransport } from './candidate.ts';
+import { QUEUED_BYTES_MAX } from './framed-stream.ts';
 import type { IcePath } from './ice.ts';
-import { ImpairedStream } from './impaired-stream.ts';
 import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
 import type { RouteCache } from './routes.ts';
 import { TcpBase, type TcpBaseInit } from './tcp-base.ts';
@@ -69,12 +70,14 @@ export class LinkPath implements IcePath, DatagramReceiver {
       up: new ImpairedStream({
         clock,
         direction: () => impairedLink.up,
+        queuedBytesMax: QUEUED_BYTES_MAX,
         deliver: (packet) => base.send(packet, remote),
         onOverflow: tcp.onUnsent,
       }),
       down: new ImpairedStream({
         clock,
         direction: () => impairedLink.down,
+        queuedBytesMax: QUEUED_BYTES_MAX,
         deliver: (packet, atMs) => owner.receive(this, packet, 0, packet.length, atMs),
       }),
     };

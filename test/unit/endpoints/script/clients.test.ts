@@ -52,10 +52,10 @@ it.each([
   });
 });
 
-it('a script with only a player has no impairment and no SIP metrics', () => {
+it('a script with only a player can be impaired, and has no SIP metrics', () => {
   const tv = { type: 'hls', ...PLAYER };
   const parsed = parse({ users: scriptGroup({ tv }, { impairment: { down: { loss: '1%' } } }) }, { thresholds: { sip_mos: 'avg>4' } });
-  expect(parsed).toMatchObject({ problems: [{ key: 'groups.users.impairment' }, { key: 'thresholds.sip_mos' }] });
+  expect(parsed).toMatchObject({ problems: [{ key: 'thresholds.sip_mos' }] });
 });
 
 it('a parameter is secret if it has a secret name or is used as a credential', () => {

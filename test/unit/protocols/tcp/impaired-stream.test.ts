@@ -1,12 +1,12 @@
 // Tests how an impaired link carries TCP, on a manual clock.
 
 import { expect, it } from 'vitest';
-import { IP_UDP_BYTES } from '../../../../../node/api/impaired-direction.ts';
-import { ImpairedLink } from '../../../../../node/api/impaired-link.ts';
-import { impairmentOf } from '../../../../../node/plan/impairment.ts';
-import { QUEUED_BYTES_MAX } from '../../../../../node/protocols/webrtc/link/framed-stream.ts';
-import { ImpairedStream } from '../../../../../node/protocols/webrtc/link/impaired-stream.ts';
-import { ManualClock } from '../../../../support/manual-clock.ts';
+import { IP_UDP_BYTES } from '../../../../node/api/impaired-direction.ts';
+import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
+import { impairmentOf } from '../../../../node/plan/impairment.ts';
+import { ImpairedStream } from '../../../../node/protocols/tcp/impaired-stream.ts';
+import { QUEUED_BYTES_MAX } from '../../../../node/protocols/webrtc/link/framed-stream.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 
 function createStream() {
   const clock = new ManualClock(0);
@@ -16,6 +16,7 @@ function createStream() {
     clock,
     direction: () => link.up,
     deliver: ([id = 0], atMs) => seen.arrivals.push([id, atMs]),
+    queuedBytesMax: QUEUED_BYTES_MAX,
     onOverflow: () => seen.overflows++,
   });
   const send = (id: number, loss: number): void => {

@@ -1,16 +1,17 @@
 // Carries packets over one direction of an impaired link as TCP would. A lost packet is retransmitted, and the packets
-// behind it wait, so loss becomes delay, and so does a bandwidth limit. Nothing is duplicated or reordered. Packets are
-// lost only when so many wait that the sender's queue would be full. TCP's congestion window is not modeled.
+// behind it wait, so loss becomes delay, and so does a bandwidth limit. Nothing is duplicated or reordered. The sender
+// limits how many bytes wait. TCP's congestion window is not modeled.
 
-import type { ImpairedDirection } from '../../../api/impaired-direction.ts';
-import type { Clock } from '../../../base/clock.ts';
-import { QUEUED_BYTES_MAX } from './framed-stream.ts';
+import type { ImpairedDirection } from '../../api/impaired-direction.ts';
+import type { Clock } from '../../base/clock.ts';
 
 export interface ImpairedStreamInit {
   readonly clock: Clock;
   /** Returns null while the direction is not impaired. */
   readonly direction: () => ImpairedDirection | null;
   readonly deliver: (packet: Uint8Array, atMs: number) => void;
+  /** For a sender that cannot wait: packets are dropped while this many bytes are queued. */
+  readonly queuedBytesMax?: number;
   readonly onOverflow?: () => void;
 }
 
@@ -32,6 +33,7 @@ export class ImpairedStream {
   #queuedBytes = 0;
   #delayMs = 0;
   #deliveredMs = Number.NEGATIVE_INFINITY;
+  #isArmed = false;
   #isClosed = false;
 
   constructor(init: ImpairedStreamInit) {
@@ -43,8 +45,13 @@ export class ImpairedStream {
     return this.#queue.length > 0;
   }
 
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
   carry(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    if (this.#queuedBytes >= QUEUED_BYTES_MAX) return this.#init.onOverflow?.();
+    if (this.#isClosed) return;
+    if (this.#queuedBytes >= (this.#init.queuedBytesMax ?? Number.POSITIVE_INFINITY)) return this.#init.onOverflow?.();
     const segment = { bytes: new Uint8Array(bytes.subarray(start, end)), arrivesMs: Number.POSITIVE_INFINITY };
     this.#queue.push(segment);
     this.#queuedBytes += end - start;
@@ -69,7 +76,23 @@ export class ImpairedStream {
     const arrivesMs = direction?.dueMs ?? atMs;
     segment.arrivesMs = arrivesMs;
     this.#delayMs = arrivesMs - atMs;
-    clock.at(arrivesMs, () => this.#deliverUntil(Math.max(arrivesMs, clock.nowMs())));
+    this.#arm();
+  }
+
+  /** Only the first segment has a timer, because no other can be delivered before it. */
+  #arm(): void {
+    const { clock } = this.#init;
+    const arrivesMs = this.#queue[0]?.arrivesMs ?? Number.POSITIVE_INFINITY;
+    if (this.#isArmed || arrivesMs === Number.POSITIVE_INFINITY) return;
+    this.#isArmed = true;
+    clock.at(arrivesMs, () => {
+      try {
+        this.#deliverUntil(Math.max(arrivesMs, clock.nowMs()));
+      } finally {
+        this.#isArmed = false;
+        this.#arm();
+      }
+    });
   }
 
   #deliverUntil(nowMs: number): void {
