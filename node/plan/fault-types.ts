@@ -78,6 +78,10 @@ export const FAULT_LIMITS = {
 export const hasLabels = (labels: Labels, required: Labels): boolean =>
   Object.entries(required).every(([name, value]) => labels[name] === value);
 
+/** True if the labels match, or could once the labels named in `commandLabels` have been read. */
+export const mayMatchWhere = (labels: Labels, commandLabels: readonly string[], where: Fault['where']): boolean =>
+  where.some((required) => Object.entries(required).every(([name, value]) => labels[name] === value || commandLabels.includes(name)));
+
 export const matchesWhere = (labels: Labels, where: Fault['where']): boolean => where.some((required) => hasLabels(labels, required));
 
 export const pickCount = (pick: HostPick, matching: number): number =>

@@ -8,6 +8,7 @@ import type { Injection } from '../core/fault-injection.ts';
 import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
 import { type NodeState, operatorCommandsOf } from '../core/state.ts';
 import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
+import { faultStateOf } from '../faults/scheduler/fault-state.ts';
 import { injectionsOf } from '../faults/scheduler/injections.ts';
 import type { FaultableGroup } from '../plan/client-fault.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
@@ -29,6 +30,8 @@ export interface StatusNode {
   readonly shards: number;
   readonly cores: number;
   readonly labels: Readonly<Record<string, string>>;
+  /** The names of a scout's labels that come from commands, if it has any. */
+  readonly commandLabels?: readonly string[] | undefined;
   /** Health from its last window that the coordinator has, or null if there is none yet. */
   readonly health: NodeHealth | null;
 }
@@ -123,6 +126,7 @@ export function buildNodeStatus({
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
   const injections = injectionsOf(state, isEnding);
+  const { commandLabels } = faultStateOf(state);
   const silentMs = coordinatorSilentMs(state, nowMs);
   return {
     statusVersion: 1,
@@ -147,6 +151,7 @@ export function buildNodeStatus({
         shards: node.shards,
         cores: node.capabilities.cores,
         labels: node.capabilities.labels,
+        ...(commandLabels.has(node.node) && { commandLabels: commandLabels.get(node.node) }),
         health: live.health.get(node.node) ?? null,
       }),
     ),

@@ -6,7 +6,7 @@ import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, RestoredState, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
-import type { FaultExecutor } from '../faults/scheduler/fault-executor.ts';
+import type { CommandLabels, FaultExecutor } from '../faults/scheduler/fault-executor.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 import type { Series } from '../stats/stats-types.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
@@ -57,7 +57,11 @@ export interface NodeProcessInit {
   /** Returns the series that the node itself adds to a window of this duration, such as the cost of its instance. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
   /** For a scout: the fault executor and the IP addresses of its host. */
-  readonly scout?: { readonly executor: FaultExecutor; readonly addresses: readonly string[] };
+  readonly scout?: {
+    readonly executor: FaultExecutor;
+    readonly addresses: readonly string[];
+    readonly commandLabels?: CommandLabels | undefined;
+  };
   /** If omitted, artifacts stay on the local disk. */
   readonly artifacts?: ArtifactsOptions;
   /** If omitted, no metrics are exported during the run. */

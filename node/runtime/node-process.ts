@@ -193,6 +193,7 @@ class RunningNode {
       state: this.#state,
       executor,
       addresses: scout?.addresses ?? [],
+      commandLabels: scout?.commandLabels,
       evaluateRecent: (interval, result) => this.#statistics.evaluateRecent(interval, result),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),

@@ -29,6 +29,8 @@ export type SystemProgram =
   | 'openssl'
   | 'prometheus'
   | 'python3'
+  | 'redis-cli'
+  | 'redis-server'
   | 'setpriv'
   | 'sipp'
   | 'ssh'

@@ -8,7 +8,7 @@ import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { localContainerAccess } from '../container-access.ts';
-import { inspectHost } from '../faults/host-faults.ts';
+import { inspectHost, openCommandLabels } from '../faults/host-faults.ts';
 import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import { loadScoutFaultTypes } from '../plugins/scout-plugins.ts';
@@ -77,8 +77,10 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   if (!host.ok) return finishWithProblems(host.problems);
   const types = await loadScoutFaultTypes(host.value, path);
   if (!types.ok) return finishWithProblems(types.problems);
-  const { labels, allow } = host.value;
+  const { allow } = host.value;
   const { meters, errors, seriesCount } = await checkMeters(host.value);
+  const reading = await openCommandLabels(host.value, (message) => errors.push(message))?.read();
+  const labels = { ...host.value.labels, ...reading?.labels };
   const faults = await checkFaults(types.value, path === undefined ? null : allow.faults);
   const unsupportedFaults = faults
     .filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null)
@@ -93,6 +95,7 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
   for (const { name, parts, lacks } of meters) printRow(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
   for (const { name, found, lacks } of workloads) printRow(lacks === null ? 'ok' : 'cannot', name, lacks ?? found);
+  for (const [name, value] of Object.entries(reading?.labels ?? {})) printRow('ok', 'label', `${name}=${value}`);
   for (const error of errors) printRow('missing', error, '');
   print();
   for (const { type, summary, isAllowed, lacks } of faults) {

@@ -12,7 +12,7 @@ import type { OperatorCommand } from '../../core/messages.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 import { formatFaultHosts } from '../../faults/scheduler/host-selection.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
-import { FAULT_LIMITS, type Fault, matchesWhere } from '../../plan/fault-types.ts';
+import { FAULT_LIMITS, type Fault, mayMatchWhere } from '../../plan/fault-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import { parseManualFault } from '../../scenario/validate/fault.ts';
 import { noCoordinatorProblem, runIdOf } from '../control/send-command.ts';
@@ -83,7 +83,8 @@ function buildManualFault({ groups, nodes }: StatusView, name: string, request: 
   if (!fault.ok) return fail(...fault.problems.map(toCommandLineProblem));
   const { actor, where } = fault.value;
   const eligible = nodes.filter(({ role, state }) => role === actor && state === 'live');
-  if (actor === 'coordinator' || eligible.some(({ labels }) => matchesWhere(labels, where))) return fault;
+  if (actor === 'coordinator' || eligible.some(({ labels, commandLabels = [] }) => mayMatchWhere(labels, commandLabels, where)))
+    return fault;
   const knownLabels = new Set(eligible.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
   const hint =
     eligible.length === 0 && actor === 'scout'

@@ -5,7 +5,8 @@ import { join, resolve } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
 import type { Result } from '../../base/errors.ts';
 import type { HostProbe } from '../../faults/fault.ts';
-import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import type { CommandLabels, FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { commandLabelsOf } from '../../faults/scout/command-labels.ts';
 import { hostProbeOf } from '../../faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
 import { healLeftovers, type LeftoverFault, type OnShutdownWait } from '../../faults/scout/leftovers.ts';
@@ -23,6 +24,9 @@ export function journalFolder(): string {
 
 export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder(), loadTypes = loadFaultTypes): FaultExecutor =>
   createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes });
+
+export const openCommandLabels = ({ labelCommands }: ScoutFile, reportError: (message: string) => void): CommandLabels | undefined =>
+  commandLabelsOf(labelCommands, localHostRuntime(), reportError);
 
 /** Also reverts faults that are still active. */
 export const healHost = (folder = journalFolder(), onWait?: OnShutdownWait): Promise<Result<LeftoverFault[]>> =>

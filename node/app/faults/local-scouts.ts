@@ -7,7 +7,7 @@ import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { whereText } from '../../plan/fault-format.ts';
-import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
+import { type FaultSchedule, mayMatchWhere } from '../../plan/fault-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { wait } from '../../runtime/runtime-clock.ts';
@@ -28,8 +28,9 @@ const ADD_SCOUTS_HINT =
   'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
 
 /** Returns the files that a scout reads or runs. A program is left out if it is found through PATH. */
-function filesOf({ processes, watch, allow }: ScoutFile): string[] {
+function filesOf({ labelCommands, processes, watch, allow }: ScoutFile): string[] {
   const commands = [
+    ...Object.values(labelCommands),
     ...Object.values(processes).map(({ start }) => start),
     ...Object.values(allow.commands).flatMap(({ run, undo, healed }) => [run, undo, healed]),
   ];
@@ -70,7 +71,7 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
       return missingHostProblem(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
     if (fault.type === 'lose-node' && nodes < 2)
       return missingHostProblem(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
-    const count = hosts.filter((host) => matchesWhere(host.file.labels, where)).length;
+    const count = hosts.filter((host) => mayMatchWhere(host.file.labels, Object.keys(host.file.labelCommands), where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
     const message = `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`;
     return missingHostProblem(`faults.${name}`, message, fault.type === 'proxy' ? PROXY_HINT : ADD_SCOUTS_HINT);

@@ -41,8 +41,20 @@ export function readScoutHost(source: string | ScoutFile = MONITOR_ONLY, overrid
   const file = typeof source === 'string' ? readScoutFile(source, types) : ok(source);
   if (!file.ok) return file;
   const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...overrides };
-  const problems = labelProblems(labels, file.value);
-  return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
+  const commands = Object.entries(file.value.labelCommands).filter(([name]) => !Object.hasOwn(overrides, name));
+  const problems = [
+    ...labelProblems({ ...labels, ...Object.fromEntries(commands.map(([name]) => [name, 'command'])) }, file.value),
+    ...commands
+      .filter(([name]) => name === 'host' || name === 'name')
+      .map(
+        ([name]): Problem => ({
+          code: 'QUILT_SCOUT_LABEL',
+          message: `the label ${name} identifies the scout, so it cannot come from a command`,
+          hint: 'give it a fixed value',
+        }),
+      ),
+  ];
+  return problems.length === 0 ? ok({ ...file.value, labels, labelCommands: Object.fromEntries(commands) }) : fail(...problems);
 }
 
 /** Returns the addresses at which other hosts may reach this one. */
@@ -74,6 +86,7 @@ function allowedLines({ allow, processes, proxies }: ScoutFile): string[] {
 
 export const scoutHostLines = (file: ScoutFile): string[] => [
   `scout ${labelsText(file.labels)}`,
+  ...Object.entries(file.labelCommands).map(([name, command]) => `reads the label ${name} before each fault: ${command.join(' ')}`),
   'monitors this host',
   ...row('processes', Object.keys(file.processes)),
   ...row('proxies', Object.entries(file.proxies), ([name, proxy]) => proxyText(name, proxy)),

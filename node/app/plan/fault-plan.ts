@@ -17,7 +17,7 @@ import { ambiguityOf } from '../../faults/scout/process-selection.ts';
 import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
 import { anchorOf, earliestMsOf } from '../../plan/fault-times.ts';
-import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
+import { type Fault, type FaultSchedule, type Labels, mayMatchWhere, type PlannedFault } from '../../plan/fault-types.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { localContainerAccess } from '../container-access.ts';
 
@@ -103,7 +103,8 @@ async function localRefusalOf(
 }
 
 /** A file without a host label may be on any host. */
-const mayHaveLabels = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
+const mayHaveLabels = ({ file }: KnownHost, wanted: Labels): boolean =>
+  mayMatchWhere({ host: wanted.host ?? '', ...file.labels }, Object.keys(file.labelCommands), [wanted]);
 const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean =>
   actor === 'scout' && where.some((each) => mayHaveLabels(host, each));
 const affectsAllHosts = ({ pick, where }: Fault): boolean =>

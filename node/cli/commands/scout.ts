@@ -11,7 +11,7 @@ import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { localContainerAccess } from '../../app/container-access.ts';
-import { healHostLeftovers, journalFolder, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
+import { healHostLeftovers, journalFolder, openCommandLabels, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { openHostProxies } from '../../app/faults/host-proxies.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
 import { type ProxyFlag, proxyOption, scoutFileOfProxies } from '../../app/faults/proxy-flag.ts';
@@ -129,7 +129,10 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
     waitsLongerForCoordinator: true,
     version: programVersion(),
     outputs: outputs.value,
-    host: { ownSeries: meters.take, scout: { executor: executor, addresses: hostAddresses() } },
+    host: {
+      ownSeries: meters.take,
+      scout: { executor: executor, addresses: hostAddresses(), commandLabels: openCommandLabels(file, err) },
+    },
   });
   if (!composed.ok) return finishWithProblems(composed.problems);
   if (flags.withParent === true) leaveWithParent(composed.value.node);

@@ -7,7 +7,7 @@ import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs } from '../../core/view.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
-import { isFaultTarget, peerContextOf } from './host-selection.ts';
+import { isFaultTarget, ownHost, peerContextOf } from './host-selection.ts';
 import type { FaultDispatch } from './log-messages.ts';
 
 /** A dispatch that arrives later than this after its start time is rejected, because the fault would occur unexpectedly. */
@@ -39,7 +39,10 @@ function stopReason(state: NodeState): string | null {
 
 function rejectionReason(state: NodeState, record: InjectionRecord, lateMs: number, nowMs: number): string | null {
   const { config, coordinator } = state;
-  const isTarget = record.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFaultTarget(record.fault, config);
+  const isTarget =
+    record.fault.actor === 'coordinator'
+      ? coordinator?.node === config.self
+      : isFaultTarget(state, record.fault, ownHost(state), record.labelRequest);
   if (!isTarget) return "this node does not match the fault's host selection";
   if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(record, heal))) return OPERATOR_HEAL_REASON;
   if (lateMs > Math.min(LATE_MS_MAX, record.fault.forMs || LATE_MS_MAX))

@@ -13,9 +13,16 @@ import { LATE_MS, WINDOW_MS } from '../../results/impact/deviations.ts';
 import { missOf } from '../../results/impact/hits.ts';
 import { liveRecoveryOf } from '../../results/impact/recovery.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
-import { formatFaultHosts, matchingNodes, rejectionBy } from './host-selection.ts';
+import { labelReadersOf, matchingNodes, noHostText, rejectionBy } from './host-selection.ts';
 import { injectionEndMs, injectionOf, wasApplied } from './injections.ts';
-import { type FaultDispatch, RELAPSES_MAX, type RecoveryReport, type RelapseReport, type StopReport } from './log-messages.ts';
+import {
+  type FaultDispatch,
+  type LabelRequest,
+  RELAPSES_MAX,
+  type RecoveryReport,
+  type RelapseReport,
+  type StopReport,
+} from './log-messages.ts';
 import { type RecentEvaluations, type RecentThresholdResult, WINDOW_LAG_MS } from './recent-thresholds.ts';
 import type { SwarmInterval } from './recent-windows.ts';
 
@@ -23,6 +30,12 @@ import type { SwarmInterval } from './recent-windows.ts';
 export const DISPATCH_LEAD_MS = 2000;
 /** Maximum interval between scheduling passes. Faults are dispatched this much earlier so that they are not late. */
 export const DISPATCH_INTERVAL_MS = 1000;
+/** A label command is killed after this time. A fault waits for it, so a longer time would delay the fault further. */
+export const LABEL_COMMAND_MS_MAX = 3000;
+/** A scout that has not reported its labels by then is taken to have none from commands. */
+const LABEL_WAIT_MS = LABEL_COMMAND_MS_MAX + 2000;
+/** Labels are read again if something else has delayed the dispatch beyond this time. */
+const LABEL_AGE_MS_MAX = LABEL_WAIT_MS + 2 * DISPATCH_INTERVAL_MS;
 /** Time that a new coordinator needs to receive the windows of the last seconds. */
 const WINDOW_CATCH_UP_MS = 10_000;
 
@@ -52,24 +65,32 @@ const seedOf = ({ seed }: SchedulingPass, { fault }: InjectionRecord): number =>
 /** Nodes that have rejected the fault are selected last. */
 function candidateNodes(pass: SchedulingPass, record: InjectionRecord): NodeId[] {
   const hasRejected = (node: NodeId): number => Number(rejectionBy(pass.state, node, record.fault) !== undefined);
-  return matchingNodes(pass.state, record.fault, seedOf(pass, record)).sort((a, b) => hasRejected(a) - hasRejected(b));
+  return matchingNodes(pass.state, record.fault, seedOf(pass, record), record.labelRequest).sort((a, b) => hasRejected(a) - hasRejected(b));
 }
 
+type Dispatches = (FaultDispatch | LabelRequest)[];
+
+/** Returns the dispatch, or the request for labels that must precede it, or nothing while the scouts read them. */
 function createDispatch(
   pass: SchedulingPass,
   record: InjectionRecord,
   dueMs: number,
   obstacle: Injection['skipped'],
   extraHosts = 0,
-): FaultDispatch {
-  const { id, fault } = record;
+): Dispatches {
+  const { id, fault, labelRequest } = record;
+  const readers = obstacle === null ? labelReadersOf(pass.state, fault) : [];
+  if (readers.length > 0) {
+    if (labelRequest === null || pass.nowMs - labelRequest.atSwarmMs > LABEL_AGE_MS_MAX)
+      return [{ say: 'read-labels', term: pass.term, id, atSwarmMs: Math.round(pass.nowMs) }];
+    if (pass.nowMs - labelRequest.atSwarmMs < LABEL_WAIT_MS && !readers.every((node) => labelRequest.readings.has(node))) return [];
+  }
   const matching = candidateNodes(pass, record);
-  const noMatch: Injection['skipped'] =
-    matching.length > 0 ? null : { cause: 'nobody', why: `there is no ${formatFaultHosts(fault, fault.where)}` };
+  const noMatch: Injection['skipped'] = matching.length > 0 ? null : { cause: 'nobody', why: noHostText(pass.state, record) };
   const skipped = obstacle ?? noMatch;
   const nodes = skipped === null ? matching.slice(0, pickCount(fault.pick, matching.length) + extraHosts) : [];
   const atSwarmMs = Math.round(Math.max(dueMs, pass.nowMs + DISPATCH_LEAD_MS));
-  return { say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped };
+  return [{ say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped }];
 }
 
 /**
@@ -114,7 +135,7 @@ function shouldContinueSearch(pass: SchedulingPass, { search }: PlannedFault, la
   if (liveRecoveryOf(injection)?.isSteady !== true || !isFullyHealed || missOf(injection) !== undefined) return false;
   if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
   if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
-  return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidateNodes(pass, next).length);
+  return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidateNodes(pass, last).length);
 }
 
 /** Returns the round that was dispatched last and the one that may be dispatched next. */
@@ -144,20 +165,22 @@ function firstDueMs(pass: SchedulingPass, { name, when }: PlannedFault): number 
 const isDueSoon = ({ nowMs }: SchedulingPass, dueMs: number): boolean => dueMs <= nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS;
 
 /** Dispatches a fault once the fault `outerName` is confirmed to be in effect, and skips it if that is no longer possible. */
-function maybeDispatchDuring(pass: SchedulingPass, record: InjectionRecord, outerName: string, waitMs: number): FaultDispatch[] {
+function maybeDispatchDuring(pass: SchedulingPass, record: InjectionRecord, outerName: string, waitMs: number): Dispatches {
   const outerRecord = faultStateOf(pass.state).planned.get(outerName)?.[0];
   if (!outerRecord?.dispatch) return [];
   const outer = injectionOf(pass.state, outerRecord);
-  const skip = (why: string): FaultDispatch[] => [createDispatch(pass, record, pass.nowMs, { cause: 'no-overlap', why })];
+  const skip = (why: string): Dispatches => createDispatch(pass, record, pass.nowMs, { cause: 'no-overlap', why });
   if (!outer.hosts.some(({ state }) => state === 'applied'))
     return injectionEndMs(outer) === null ? [] : skip(`${outerName} ${wasApplied(outer) ? 'is no longer in effect' : 'was not applied'}`);
   const startMs = Math.min(...outer.hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
   if (!isDueSoon(pass, startMs + waitMs)) return [];
-  const dispatch = createDispatch(pass, record, startMs + waitMs, null);
-  return dispatch.atSwarmMs <= startMs + outer.forMs ? [dispatch] : skip(`${outerName} ends before this fault could begin`);
+  const dispatches = createDispatch(pass, record, startMs + waitMs, null);
+  return dispatches.every(({ atSwarmMs }) => atSwarmMs <= startMs + outer.forMs)
+    ? dispatches
+    : skip(`${outerName} ends before this fault could begin`);
 }
 
-function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch[] {
+function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): Dispatches {
   const { last, next } = roundsOf(pass, fault);
   if (next === undefined || (last !== undefined && roundEndMs(pass, fault, last) === null)) return [];
   if (fault.when.kind === 'during-fault') return maybeDispatchDuring(pass, next, fault.when.fault, fault.when.waitMs);
@@ -166,7 +189,7 @@ function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch
   const { violation } = pass.steady;
   if (violation !== null && pass.isEarly) return [];
   const obstacle: Injection['skipped'] = violation === null ? null : { cause: 'unsteady', why: violation };
-  return [createDispatch(pass, next, dueMs, obstacle, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
+  return createDispatch(pass, next, dueMs, obstacle, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0);
 }
 
 const NOT_OBSERVED: RecentThresholdResult = {
@@ -225,7 +248,7 @@ export function scheduleFaults(
   context: DispatcherContext,
   evaluations: RecentEvaluations,
   nowMs: number,
-): (FaultDispatch | RecoveryReport | RelapseReport | StopReport)[] {
+): (FaultDispatch | LabelRequest | RecoveryReport | RelapseReport | StopReport)[] {
   const { state, faultSchedule } = context;
   const { leader, chain, clock } = state;
   const t0Ms = chain.t0SwarmMs;
@@ -240,7 +263,7 @@ export function scheduleFaults(
   const records = [...faultStateOf(state).injections.values()];
   const manual = records
     .filter(({ isByHand, dispatch }) => isByHand && dispatch === null)
-    .map((record) => createDispatch(pass, record, nowMs, null));
+    .flatMap((record) => createDispatch(pass, record, nowMs, null));
   // No further faults are scheduled automatically while one could not be healed.
   const isStuck = records.some(({ nodes }) => [...nodes.values()].some((reports) => reports.at(-1)?.outcome.is === 'stuck'));
   // A relapse must be in the log before the faults that wait for the steady state are considered.

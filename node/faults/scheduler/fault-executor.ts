@@ -3,6 +3,14 @@
 
 import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
+import type { LabelReading } from './log-messages.ts';
+
+/** The labels of a scout that come from commands. */
+export interface CommandLabels {
+  readonly names: readonly string[];
+  /** Runs the commands. Never rejects. */
+  read(): Promise<LabelReading>;
+}
 
 /** Applies faults on one node. No method throws or rejects. */
 export interface FaultExecutor {

@@ -14,6 +14,7 @@ import {
   type FaultDispatch,
   isFaultCommand,
   isFaultMessage,
+  type LabelReading,
   type OutcomeReport,
   type PreflightReport,
   type RecoveryReport,
@@ -29,6 +30,8 @@ export interface InjectionRecord {
   readonly isByHand: boolean;
   /** Lamport time of the manual command, or else of the dispatch. A later heal command prevents the injection from starting. */
   lamport: number;
+  /** The latest request for labels from commands before the dispatch, with the responses so far. */
+  labelRequest: { readonly atSwarmMs: number; readonly readings: Map<NodeId, LabelReading> } | null;
   dispatch: FaultDispatch | null;
   /** The outcomes that each dispatched node has reported, in order. A new coordinator that missed the dispatch may have added nodes. */
   readonly nodes: Map<NodeId, OutcomeReport[]>;
@@ -48,6 +51,8 @@ export interface FaultState {
   readonly heals: Map<string, HealCommand>;
   readonly addresses: Map<NodeId, readonly string[]>;
   readonly healCommands: Map<NodeId, string>;
+  /** The names of each scout's labels that come from commands. */
+  readonly commandLabels: Map<NodeId, readonly string[]>;
   readonly preflightReports: Map<NodeId, PreflightReport>;
   breach: StopBreach | null;
 }
@@ -70,7 +75,7 @@ function addRecord(
   faultState: FaultState,
   fields: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
 ): InjectionRecord {
-  const record: InjectionRecord = { ...fields, dispatch: null, nodes: new Map(), settled: null, relapses: [] };
+  const record: InjectionRecord = { ...fields, labelRequest: null, dispatch: null, nodes: new Map(), settled: null, relapses: [] };
   faultState.injections.set(record.id, record);
   return record;
 }
@@ -112,6 +117,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     heals: new Map(),
     addresses: new Map(),
     healCommands: new Map(),
+    commandLabels: new Map(),
     preflightReports: new Map(),
     breach: null,
   };
@@ -127,6 +133,10 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     if (message.say === 'here') {
       faultState.addresses.set(author, message.addresses);
       if (message.healCommand !== undefined) faultState.healCommands.set(author, message.healCommand);
+      if (message.commandLabels !== undefined) faultState.commandLabels.set(author, message.commandLabels);
+    } else if (message.say === 'labels') {
+      const request = faultState.injections.get(message.id)?.labelRequest;
+      if (request?.atSwarmMs === message.atSwarmMs && !request.readings.has(author)) request.readings.set(author, message);
     } else if (message.say === 'answer') faultState.preflightReports.set(author, message);
     else if (message.say === 'done') faultState.injections.get(message.id)?.nodes.get(author)?.push(message);
     else if (coordinators.get(message.term)?.node !== author) continue;
@@ -135,7 +145,9 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
       const record = faultState.injections.get(message.id);
       if (record === undefined) continue;
       if (message.say === 'cue') applyDispatch(record, message, lamport);
-      else if (message.say === 'settled') record.settled ??= message;
+      else if (message.say === 'read-labels') {
+        if (record.dispatch === null) record.labelRequest = { atSwarmMs: message.atSwarmMs, readings: new Map() };
+      } else if (message.say === 'settled') record.settled ??= message;
       else if (message.index <= record.relapses.length && !record.relapses[message.index]?.ended)
         record.relapses[message.index] = message.relapse;
     }

@@ -10,20 +10,49 @@ import type { NodeId, RosterMember } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { areDispensable, canElectSuccessor, hasLostFaultLease, nodeName } from '../../core/view.ts';
 import { labelsText } from '../../plan/fault-format.ts';
-import { type Fault, type FaultSchedule, hasLabels, type Labels, matchesWhere, pickCount } from '../../plan/fault-types.ts';
-import { faultStateOf } from './fault-state.ts';
-import type { OutcomeReport } from './log-messages.ts';
+import { type Fault, type FaultSchedule, type Labels, matchesWhere, mayMatchWhere, pickCount } from '../../plan/fault-types.ts';
+import { faultStateOf, type InjectionRecord } from './fault-state.ts';
+import { type OutcomeReport, truncateForLog } from './log-messages.ts';
 
 const liveMembers = (state: NodeState): RosterMember[] =>
   [...state.chain.roster.values()].filter(
     ({ node }) => !state.chain.down.has(node) && !hasLeft(state, node) && !hasLostFaultLease(state, node),
   );
 
-export const isFaultTarget = ({ actor, where }: Fault, { role, capabilities }: Pick<RosterMember, 'role' | 'capabilities'>): boolean =>
-  actor === role && matchesWhere(capabilities.labels, where);
+type Host = Pick<RosterMember, 'node' | 'role' | 'capabilities'>;
+type LabelRequestState = InjectionRecord['labelRequest'];
+
+export const ownHost = ({ config: { self, role, capabilities } }: NodeState): Host => ({ node: self, role, capabilities });
+
+const commandLabelsOf = (state: NodeState, node: NodeId): readonly string[] => faultStateOf(state).commandLabels.get(node) ?? [];
+
+/** Without a `request`, a label from a command may have any value. With one, it has only the value that was read for it. */
+export function isFaultTarget(state: NodeState, { actor, where }: Fault, host: Host, request: LabelRequestState = null): boolean {
+  const { node, role, capabilities } = host;
+  if (actor !== role) return false;
+  if (request === null) return mayMatchWhere(capabilities.labels, commandLabelsOf(state, node), where);
+  return matchesWhere({ ...request.readings.get(node)?.labels, ...capabilities.labels }, where);
+}
+
+/** Returns the scouts that must run their label commands before the hosts of this fault can be selected. */
+export const labelReadersOf = (state: NodeState, fault: Fault): NodeId[] =>
+  liveMembers(state)
+    .filter(({ node }) => commandLabelsOf(state, node).some((name) => fault.where.some((labels) => Object.hasOwn(labels, name))))
+    .filter((member) => isFaultTarget(state, fault, member))
+    .map(({ node }) => node);
+
+/** Explains why no host matches, with the label commands that failed. */
+export function noHostText(state: NodeState, { fault, labelRequest }: InjectionRecord): string {
+  const failures = (labelRequest === null ? [] : labelReadersOf(state, fault)).flatMap((node) =>
+    (labelRequest?.readings.get(node)?.failures ?? ['it did not report its labels in time']).map(
+      (why) => `${nodeName(state, node)}: ${why}`,
+    ),
+  );
+  return truncateForLog([`there is no ${formatFaultHosts(fault, fault.where)}`, ...failures].join('; '));
+}
 
 /** Returns the matching nodes in selection order. Called on the coordinator. */
-export function matchingNodes(state: NodeState, fault: Fault, seed: number): NodeId[] {
+export function matchingNodes(state: NodeState, fault: Fault, seed: number, request: LabelRequestState = null): NodeId[] {
   const { self } = state.config;
   if (fault.actor === 'coordinator') return [self];
   // The coordinator comes last, because it has a fault type of its own. Voters are lost only after the other nodes.
@@ -31,7 +60,7 @@ export function matchingNodes(state: NodeState, fault: Fault, seed: number): Nod
   const rank = (node: NodeId): number =>
     node === self ? 2 ** 33 : hashString(nodeName(state, node), seed) + (isProtected(node) ? 2 ** 32 : 0);
   return liveMembers(state)
-    .filter((member) => isFaultTarget(fault, member))
+    .filter((member) => isFaultTarget(state, fault, member, request))
     .map(({ node }) => node)
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
 }
@@ -92,7 +121,7 @@ export function startBlockerOf(state: NodeState, { faults, scoutsExpected }: Fau
   if (state.chain.manifest === null || planned.size < faults.length) return waiting('the swarm');
   if (scouts.length < scoutsExpected) return waiting(`scouts: ${scouts.length} of ${scoutsExpected} have joined`);
   for (const fault of faults.filter(({ actor }) => actor === 'scout')) {
-    const absent = fault.where.filter((labels) => !scouts.some(({ capabilities }) => hasLabels(capabilities.labels, labels)));
+    const absent = fault.where.filter((labels) => !scouts.some((scout) => isFaultTarget(state, { ...fault, where: [labels] }, scout)));
     if (absent.length > 0) return waiting(`a ${formatFaultHosts(fault, absent.slice(0, 1))}, for ${fault.name}`);
     const count = matchingNodes(state, fault, 0).length;
     if ('count' in fault.pick && count < fault.pick.count) return waiting(`scouts: ${fault.name} has ${count} of ${fault.pick.count}`);

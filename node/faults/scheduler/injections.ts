@@ -6,7 +6,6 @@ import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import { whereText } from '../../plan/fault-format.ts';
-import type { Fault } from '../../plan/fault-types.ts';
 import { faultStateOf, type InjectionRecord } from './fault-state.ts';
 import type { OutcomeReport } from './log-messages.ts';
 
@@ -16,7 +15,7 @@ const HEAL_COMMAND = 'quilt-swarm heal --here';
 
 function injectionHostOf(
   state: NodeState,
-  fault: Fault,
+  { fault, labelRequest }: InjectionRecord,
   node: NodeId,
   reports: readonly OutcomeReport[],
   isRunOver: boolean,
@@ -35,7 +34,7 @@ function injectionHostOf(
   return {
     node,
     name: nodeName(state, node),
-    labels: facts.hellos.get(node)?.body.capabilities.labels ?? {},
+    labels: { ...labelRequest?.readings.get(node)?.labels, ...facts.hellos.get(node)?.body.capabilities.labels },
     state: isUnconfirmed ? 'unconfirmed' : reportedState,
     appliedSwarmMs: applied?.atSwarmMs ?? null,
     healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
@@ -49,11 +48,8 @@ function injectionHostOf(
   };
 }
 
-export function injectionOf(
-  state: NodeState,
-  { id, fault, isByHand, round, when, dispatch, nodes, settled, relapses }: InjectionRecord,
-  isRunOver = false,
-): Injection {
+export function injectionOf(state: NodeState, record: InjectionRecord, isRunOver = false): Injection {
+  const { id, fault, isByHand, round, when, dispatch, nodes, settled, relapses } = record;
   return {
     id,
     name: fault.name,
@@ -66,7 +62,7 @@ export function injectionOf(
     dueSwarmMs: dispatch?.atSwarmMs ?? null,
     forMs: fault.forMs,
     skipped: dispatch?.skipped ?? null,
-    hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, fault, node, reports, isRunOver)),
+    hosts: [...nodes].map(([node, reports]) => injectionHostOf(state, record, node, reports, isRunOver)),
     settled: settled === null ? null : { isSteady: settled.isSteady, atSwarmMs: settled.atSwarmMs, why: settled.why },
     relapses,
   };

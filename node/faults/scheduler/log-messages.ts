@@ -27,7 +27,7 @@ import {
   type StopBreach,
 } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
+import { FAULT_LIMITS, type Fault, type Labels } from '../../plan/fault-types.ts';
 import { METRIC_UNITS } from '../../stats/stats-types.ts';
 
 /** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
@@ -74,6 +74,23 @@ export interface PreflightReport {
   readonly refusals: readonly { readonly name: string; readonly why: string }[];
 }
 
+/** The coordinator asks the scouts that could match a fault to run their label commands. It asks again if the values grow old. */
+export interface LabelRequest {
+  readonly say: 'read-labels';
+  readonly term: number;
+  readonly id: string;
+  readonly atSwarmMs: number;
+}
+
+export interface LabelReading {
+  /** A label whose command failed is absent. */
+  readonly labels: Labels;
+  readonly failures: readonly string[];
+}
+
+/** A scout's response to the request with this `id` and `atSwarmMs`. */
+export type LabelReport = { readonly say: 'labels'; readonly id: string; readonly atSwarmMs: number } & LabelReading;
+
 export interface OutcomeReport {
   readonly say: 'done';
   readonly id: string;
@@ -88,7 +105,14 @@ export type FaultMessage =
   | StopReport
   | PreflightReport
   | OutcomeReport
-  | { readonly say: 'here'; readonly addresses: readonly string[]; readonly healCommand?: string };
+  | LabelRequest
+  | LabelReport
+  | {
+      readonly say: 'here';
+      readonly addresses: readonly string[];
+      readonly healCommand?: string;
+      readonly commandLabels?: readonly string[];
+    };
 
 /** The maximum size of a log entry. */
 const text = textOf(64 * 1024);
@@ -166,7 +190,9 @@ const isMessage = eitherOf(
     scouts: countShape,
     refusals: listShape(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
   }),
-  fields({ say: oneOf('here'), addresses: texts, healCommand: optionalShape(text) }),
+  fields({ say: oneOf('here'), addresses: texts, healCommand: optionalShape(text), commandLabels: optionalShape(texts) }),
+  fields<LabelRequest>({ say: oneOf('read-labels'), term: countShape, id, atSwarmMs: numberShape }),
+  fields<LabelReport>({ say: oneOf('labels'), id, atSwarmMs: numberShape, labels: recordOf(text, 64), failures: texts }),
 );
 
 export const isFaultCommand = (value: unknown): value is FaultCommand => isCommand(value);

@@ -66,7 +66,11 @@ export function commandLineOf({ run, network }: HostCommand): readonly string[] 
   return path === null ? [] : ['nsenter', `--net=${path}`, '--', ...run];
 }
 
-export async function runProgram(command: HostCommand, { clock, environment, signal }: HostRuntime): ReturnType<HostProbe['query']> {
+export async function runProgram(
+  command: HostCommand,
+  { clock, environment, signal }: HostRuntime,
+  timeoutMs = PROGRAM_MS_MAX,
+): ReturnType<HostProbe['query']> {
   const [program, ...args] = commandLineOf(command);
   if (program === undefined) return { code: null, out: '', err: 'the container has exited' };
   return new Promise((resolve) => {
@@ -87,7 +91,7 @@ export async function runProgram(command: HostCommand, { clock, environment, sig
     const collect = (key: keyof typeof output) => (text: string) => {
       if (output[key].length < OUTPUT_LENGTH_MAX) output[key] += text;
     };
-    let cancel = clock.at(clock.nowMs() + PROGRAM_MS_MAX, () => kill(`it did not finish within ${PROGRAM_MS_MAX / 1000} s`));
+    let cancel = clock.at(clock.nowMs() + timeoutMs, () => kill(`it did not finish within ${timeoutMs / 1000} s`));
     signal?.addEventListener('abort', abort);
     child.stdout.setEncoding('utf8').on('data', collect('out'));
     child.stderr.setEncoding('utf8').on('data', collect('err'));

@@ -82,7 +82,7 @@ function isPeer(input: string): boolean {
   return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-const labelsSchema = namedMapOf(text.pipe(z.string().min(1).max(64)));
+const labelsSchema = namedMapOf(z.union([text.pipe(z.string().min(1).max(64)), z.strictObject({ command: program })]));
 const peerSchema = z.union([
   z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
   z.record(nameSchema, text),
@@ -142,11 +142,25 @@ const fileSchema = z.strictObject({
   allow: orEmpty(allowSchema),
 });
 
-export type ScoutFile = z.output<typeof fileSchema>;
+export type ScoutFile = Omit<z.output<typeof fileSchema>, 'labels'> & {
+  /** The labels that never change. Only these are metric tags. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** The commands that print the values of the other labels. */
+  readonly labelCommands: Readonly<Record<string, readonly string[]>>;
+};
 export type NamedProcess = z.output<typeof processSchema>;
 
 /** The configuration of a scout without a file, which only monitors. */
-export const MONITOR_ONLY: ScoutFile = fileSchema.parse({});
+export const MONITOR_ONLY: ScoutFile = withLabelCommands(fileSchema.parse({}));
+
+function withLabelCommands(file: z.output<typeof fileSchema>): ScoutFile {
+  const entries = Object.entries(file.labels);
+  return {
+    ...file,
+    labels: Object.fromEntries(entries.flatMap(([name, value]) => (typeof value === 'string' ? [[name, value]] : []))),
+    labelCommands: Object.fromEntries(entries.flatMap(([name, value]) => (typeof value === 'string' ? [] : [[name, value.command]]))),
+  };
+}
 
 /** `types` lists the existing fault types, so that a misspelled one is reported immediately. */
 export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
@@ -185,11 +199,11 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
     const writtenPath = pathAsWritten(root, found);
     return { ...finding, file, key: keyText(writtenPath), ...positionOf(writtenPath, part) };
   });
-  return parsed.success && problems.length + located.length === 0 ? ok(parsed.data) : fail(...problems, ...located);
+  return parsed.success && problems.length + located.length === 0 ? ok(withLabelCommands(parsed.data)) : fail(...problems, ...located);
 }
 
 function unknownNames(
-  { allow }: ScoutFile,
+  { allow }: Pick<ScoutFile, 'allow'>,
   key: 'faults' | 'processes' | 'proxies',
   known: readonly string[] | undefined,
 ): ScenarioFinding[] {

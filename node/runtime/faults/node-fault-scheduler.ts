@@ -7,9 +7,16 @@ import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../../core/view.ts';
 import { createFaultAssignments, dueFaultActions } from '../../faults/scheduler/assignments.ts';
 import { DISPATCH_INTERVAL_MS, type DispatcherContext, evaluationInterval, scheduleFaults } from '../../faults/scheduler/dispatcher.ts';
-import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import type { CommandLabels, FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { type FaultState, faultStateOf } from '../../faults/scheduler/fault-state.ts';
-import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '../../faults/scheduler/host-selection.ts';
+import {
+  exitedOnPurpose,
+  isFaultTarget,
+  labelReadersOf,
+  ownHost,
+  peerContextOf,
+  startBlockerOf,
+} from '../../faults/scheduler/host-selection.ts';
 import { injectionEventsOf } from '../../faults/scheduler/injection-events.ts';
 import { healingMsOf, injectionOf, injectionsOf } from '../../faults/scheduler/injections.ts';
 import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../../faults/scheduler/log-messages.ts';
@@ -27,6 +34,7 @@ export interface NodeFaultSchedulerInit {
   readonly executor: FaultExecutor;
   /** The addresses of a scout's host. */
   readonly addresses: readonly string[];
+  readonly commandLabels?: CommandLabels | undefined;
   /** Evaluates recent statistics. The callback may be called asynchronously. */
   readonly evaluateRecent: (interval: SwarmInterval, onResult: (evaluations: RecentEvaluations) => void) => void;
   readonly emit: (event: EventDraft) => void;
@@ -108,6 +116,7 @@ export class NodeFaultScheduler {
     this.#scheduleTick(DISPATCH_INTERVAL_MS / 2);
     executor.renew(faultLeaseUntilMs(state));
     if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
+    this.#readLabels();
     if (this.#dispatcherContext !== null) this.#runDispatcher(this.#dispatcherContext);
     for (const action of dueFaultActions(state, this.#assignments, clock.nowMs())) {
       if (action.do === 'apply') this.#execute(action.task);
@@ -168,6 +177,11 @@ export class NodeFaultScheduler {
   #dispatch(context: DispatcherContext, evaluations: RecentEvaluations | null): void {
     if (evaluations === null) return;
     for (const message of scheduleFaults(context, evaluations, this.#swarmNowMs())) {
+      if (message.say === 'read-labels') {
+        const previous = faultStateOf(context.state).injections.get(message.id)?.labelRequest;
+        if (this.#markEmitted(`${message.say} ${message.id} ${previous?.atSwarmMs}`)) this.#emitReport(message);
+        continue;
+      }
       const step = message.say === 'relapse' ? ` ${message.index} ${message.relapse.ended === null}` : '';
       if (this.#markEmitted(`${message.say} ${message.say === 'stop' ? message.term : message.id}${step}`)) this.#emitReport(message);
     }
@@ -187,10 +201,18 @@ export class NodeFaultScheduler {
 
   /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
   async #preflight(): Promise<void> {
-    const { state, executor, addresses } = this.#init;
+    const { state, executor, addresses, commandLabels } = this.#init;
     const faultState = faultStateOf(state);
     const { healCommand } = executor;
-    if (this.#markEmitted('here')) this.#emitReport({ say: 'here', addresses, ...(healCommand && { healCommand }) });
+    if (this.#markEmitted('here'))
+      this.#emitReport({
+        say: 'here',
+        addresses,
+        ...(healCommand && { healCommand }),
+        ...(commandLabels && { commandLabels: commandLabels.names }),
+      });
+    // Which faults may select this scout depends on that entry.
+    if (commandLabels !== undefined && !faultState.commandLabels.has(state.config.self)) return;
     if (this.#isPreflighting || (state.chain.phase !== 'claiming' && faultState.preflightReports.has(state.config.self))) return;
     const scouts = [...faultState.addresses.keys()].filter((node) => node !== state.config.self).length;
     if (!this.#markEmitted(`answer ${faultState.planned.size} ${scouts}`)) return;
@@ -198,11 +220,23 @@ export class NodeFaultScheduler {
     const refusals: PreflightReport['refusals'][number][] = [];
     for (const [name, rounds] of faultState.planned) {
       const fault = rounds.at(-1)?.fault;
-      const why = fault !== undefined && isFaultTarget(fault, state.config) ? await executor.preflight(fault, peerContextOf(state)) : null;
+      const why =
+        fault !== undefined && isFaultTarget(state, fault, ownHost(state)) ? await executor.preflight(fault, peerContextOf(state)) : null;
       if (why !== null) refusals.push({ name, why: truncateForLog(why) });
     }
     this.#isPreflighting = false;
     this.#emitReport({ say: 'answer', faults: faultState.planned.size, scouts, refusals });
+  }
+
+  #readLabels(): void {
+    const { state, commandLabels } = this.#init;
+    if (commandLabels === undefined) return;
+    for (const { id, fault, labelRequest, dispatch } of faultStateOf(state).injections.values()) {
+      if (labelRequest === null || dispatch !== null || !labelReadersOf(state, fault).includes(state.config.self)) continue;
+      const { atSwarmMs } = labelRequest;
+      if (this.#markEmitted(`labels ${id} ${atSwarmMs}`))
+        void commandLabels.read().then((reading) => this.#isClosed || this.#emitReport({ say: 'labels', id, atSwarmMs, ...reading }));
+    }
   }
 
   #execute(task: FaultTask): void {

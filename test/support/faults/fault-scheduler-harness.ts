@@ -7,6 +7,7 @@ import type { NodeState } from '../../../node/core/state.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { permitCommandOf } from '../../../node/faults/scheduler/fault-state.ts';
 import { injectionsOf } from '../../../node/faults/scheduler/injections.ts';
+import type { LabelReading } from '../../../node/faults/scheduler/log-messages.ts';
 import { createRecentThresholds, type RecentThresholds } from '../../../node/faults/scheduler/recent-thresholds.ts';
 import type { FaultSchedule, PlannedFault } from '../../../node/plan/fault-types.ts';
 import type { NoteRow } from '../../../node/results/aggregate/notes.ts';
@@ -60,6 +61,8 @@ export interface FaultSchedulerHarnessInit extends Partial<FaultSchedule> {
   readonly durationMs?: number;
   readonly isFailing?: (atMs: number, injections: readonly RecordedInjection[]) => boolean;
   readonly rejectingNodes?: readonly NodeId[];
+  /** Gives every scout the label `role` from a command. Null means that the scout never responds. */
+  readonly readRole?: (node: NodeId, atMs: number) => LabelReading | null;
   readonly healOutcome?: FaultOutcome;
   readonly healMs?: number;
 }
@@ -141,6 +144,13 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
       state,
       executor: executorOf(node, clock),
       addresses: [`10.0.0.${schedulers.size}`],
+      commandLabels: init.readRole && {
+        names: ['role'],
+        read() {
+          const reading = init.readRole?.(node, fromT0(story.nowMs()));
+          return new Promise((resolve) => reading && resolve(reading));
+        },
+      },
       evaluateRecent: (range, respond) => queueMicrotask(() => respond(recent.evaluate(range))),
       emit: (event) => story.dispatch(node, event),
       note: (note) => void (state === view && notes.push({ ...note, atMs: fromT0(story.nowMs()) })),
