@@ -45,12 +45,12 @@ podman build --pull=never --network host --target "$target" --tag "quilt-swarm:$
   --build-arg BUILD_IMAGE=localhost/lab-node --build-arg BASE_IMAGE=localhost/lab-debian \
   --file bootstrap/Dockerfile --ignorefile bootstrap/Dockerfile.dockerignore .
 
-# The container has only its own loopback, so the target runs in it too. It keeps this shell's resource limits, because
-# Podman's defaults may exceed them.
+# The container has only its own loopback, so the target runs in it too. Its resource limits are modest, because
+# the kernel may refuse those that Podman asks for by default.
 run_example() {
   awk '/^```yaml/ { isInside = 1; next } isInside && /^```/ { exit } isInside' docs/getting-started.md |
-    podman run --rm --interactive --pull=never --network none --cap-drop all --ulimit host "$@" \
-      --entrypoint sh "quilt-swarm:$target" -ec '
+    podman run --rm --interactive --pull=never --network none --cap-drop all "$@" \
+      --ulimit nofile=8192 --ulimit nproc=4096 --entrypoint sh "quilt-swarm:$target" -ec '
       id
       cat >first.yaml
       quilt-swarm target --port 8080 &

@@ -74,6 +74,8 @@ it('cuts the connections of every connection-oriented type, and all reconnect', 
 });
 
 it('rejects an impairment for a type that does not support it', async () => {
-  const started = start(() => ({ chat: { type: 'exec', behavior: { command: ['true'] }, impairment: 'bad-wifi' } }));
+  const started = start(() => ({
+    chat: { type: 'exec', behavior: { command: ['true'], targets: ['127.0.0.1:1'] }, impairment: 'bad-wifi' },
+  }));
   await expect(started).rejects.toThrow('the type exec opens its own connections, which cannot be impaired');
 });

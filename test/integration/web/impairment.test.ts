@@ -94,7 +94,7 @@ it('adds the round trips of TCP, TLS and each request, in every client', async (
   ] as const)
     expect((await trend(metric, name)).min, `${name} ${metric}`).toBeGreaterThan(roundTrips * ROUND_TRIP_MS);
   await until('the connection is refused', () => harness.errors().length > 0);
-  expect(harness.errors().map(({ group, side, cause }) => `${group} ${side} ${cause}`)).toEqual(['refused target refused']);
+  expect(harness.errors().map(({ group, side, cause }) => `${group} ${side} ${cause}`)).toEqual(['refused target connect-refused']);
 });
 
 it.each(['http', 'https'])('resends an %s request that crossed the close of an idle connection', async (scheme) => {
