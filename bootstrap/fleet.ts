@@ -199,9 +199,9 @@ const interruptedProblem = (runId: string, isRolledBack: boolean): Problem => ({
   code: 'QUILT_LAUNCH_INTERRUPTED',
   message: `the launch of run ${runId} was interrupted; ${rollbackStatus(isRolledBack)}`,
 });
-/** Suggests other zones and types only for capacity and quota errors. Other errors carry their own hints. */
+/** Suggests other zones and types only for capacity and quota errors, and not for pods. Other errors carry their own hints. */
 function tooFewInstancesProblem(message: string, errors: readonly CloudError[], hint?: string): Problem {
-  const isCapacityOrQuota = errors.every(({ cause }) => cause === 'capacity' || cause === 'quota');
+  const isCapacityOrQuota = errors.every(({ cause, code }) => (cause === 'capacity' || cause === 'quota') && !code.startsWith('QUILT_K8S'));
   const hints = [
     ...(isCapacityOrQuota ? ['add zones or instance types to --on, or launch fewer instances'] : []),
     ...(hint === undefined ? [] : [hint]),

@@ -102,9 +102,8 @@ function seedsFor(load: readonly LaunchRequest[], seedOnRequests: readonly Launc
       : placeAutomatically(load, flags.committee ?? (hasPods && !isLarge ? 1 : COMMITTEE_SIZE_DEFAULT), isLarge);
   // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
   const isDefault =
-    committee.ok &&
     flags.host === undefined &&
-    (isLarge || hasPods || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])));
+    (hasPods || (committee.ok && (isLarge || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])))));
   const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
   if (!isWanted) return ok(seedOnRequests.map((request) => ({ ...request, isSeed: true })));
   return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
@@ -133,7 +132,7 @@ function placeManually(
   const count = instanceCountOf(seedOnRequests);
   if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
     return committeePlacementFailure(
-      `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
+      `${size === undefined ? 'it has 1, 3 or 5 members' : `--committee is ${size}`}, but --seed-on names ${plural(count, 'instance')}`,
       'make the numbers equal, or omit --seed-on',
     );
   if (seedOnRequests.some(mayBeSpot))

@@ -188,3 +188,11 @@ describe('a connection between members', () => {
     }
   });
 });
+
+describe('a peer behind a tunnel', () => {
+  it('is dialed there, whatever address it announces', async () => {
+    const pod = await startMesh();
+    const launcher = await startMesh({ tunnels: pod.mesh.addresses() });
+    expect(await launcher.mesh.dial(pod.mesh.self, ['/ip4/127.0.0.1/tcp/1'])).toEqual({ ok: true, value: null });
+  });
+});

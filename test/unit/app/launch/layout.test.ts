@@ -191,3 +191,41 @@ describe('--min-nodes', () => {
     expect(minEqualNodesProblem(planned.plan, node, 20, 11)).toBeNull();
   });
 });
+
+describe('pods', () => {
+  it.each([
+    ['k8s=2', '.', 'c2'],
+    ['k8s:load=2', 'load', 'c2'],
+    ['k8s:.:c8=2', '.', 'c8'],
+    ['k8s:staging/=2', 'staging/', 'c2'],
+    ['k8s:arn:aws:eks:eu-west-1:1:cluster/me@a=b/load:c4m3=2', 'arn:aws:eks:eu-west-1:1:cluster/me@a=b/load', 'c4m3'],
+  ])('are requested with %s', (on, region, type) => {
+    expect(requestsOf(on)).toMatchObject([{ cloud: 'k8s', region, machineTypes: [type], count: 2 }]);
+  });
+
+  it.each([
+    ['k8s:a/Load=2', "'Load' is not a valid namespace"],
+    ['k8s:a/b:large=2', "'large' is not a pod size"],
+    ['k8s:a/b=2@spot', 'expected k8s:CONTEXT/NAMESPACE=COUNT'],
+    ['k8s:a/b=0', 'cannot launch 0'],
+  ])('are not requested with %s', (on, text) => {
+    expect(parseLaunchRequests([on])).toMatchObject(rejection('QUILT_LAUNCH_REQUEST', text));
+  });
+
+  it('get a committee that every node can reach, unless they connect to --host', () => {
+    expect(committeeFor('k8s:a/load=6 k8s:a/other=2')).toEqual(['1 a/load c2 on-demand']);
+    expect(committeeFor('k8s:a/load=51')).toEqual(['5 a/load c2 on-demand']);
+    expect(committeeFor('k8s:a/load=6 aws:us-east-1:c7i.large=1')).toEqual(['1 us-east-1 c7i.large on-demand']);
+    expect(committeeFor('k8s:a/load=6 k8s:b/load=6', { host: 'here' })).toEqual([]);
+    const unreachable = rejection('QUILT_COMMITTEE', 'outside their cluster');
+    expect(layoutOf('k8s:a/load=6 k8s:b/load=6')).toMatchObject(unreachable);
+    expect(layoutOf('aws:us-east-1:c7i.large=1', { seedOn: ['k8s=1'], committee: 1 })).toMatchObject(unreachable);
+  });
+
+  it('never vote, count with their cores, and are not called free', () => {
+    const { requests } = unwrap(layoutOf('k8s:load:c4m3=2'));
+    expect(requests[0]).toMatchObject({ isSpare: true });
+    expect(plannedMembersOf(requests, [], 1)[0]?.capabilities.cores).toBe(4);
+    expect(costLines(costOfLaunch(short, requests, false))).toEqual([expect.stringMatching(/unknown, and not limited by --max-cost/)]);
+  });
+});

@@ -1,0 +1,152 @@
+// Runs the cloud compliance suite for Kubernetes against a mock of its API, which grants only the documented Role, and
+// tests the objects that a launch creates, the reasons why pods do not start, and port forwarding.
+
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
+import { cloudType } from '../../bootstrap/clouds/k8s/index.ts';
+import { CONTEXT, type FakeCluster, startFakeKubernetes } from '../support/clouds/kubernetes.ts';
+import { until } from '../support/until.ts';
+import { cloudCompliance } from './cloud.ts';
+
+async function open() {
+  const mock = await startFakeKubernetes();
+  const opened = await cloudType.create(mock.components);
+  if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
+  return { ...mock, cloud: opened.value };
+}
+
+cloudCompliance(cloudType, async () => {
+  const { cloud, cluster, close } = await open();
+  return {
+    cloud,
+    region: `${CONTEXT}/load`,
+    machineType: 'c2',
+    userData: '#!/bin/sh\n',
+    count: async () => cluster.objects.pods.length,
+    until: (predicate) => until('the pods are as expected', predicate),
+    close,
+  };
+});
+
+const request: CloudLaunchRequest = {
+  ...{ runId: 'run1', orderId: 'k8s-0', expiresWallMs: 600_000, wallMsMax: 600_000, joinMsMax: 60_000, region: '.', zones: [] },
+  ...{
+    machineTypes: ['c4m3'],
+    count: 2,
+    image: null,
+    userData: 'the-ticket',
+    markets: ['on-demand'],
+    address: 'ephemeral',
+    meshPort: 4001,
+  },
+};
+
+async function launched(settings: Partial<FakeCluster> = {}) {
+  const mock = await open();
+  onTestFinished(mock.close);
+  Object.assign(mock.cluster, settings);
+  return { ...mock, outcome: await mock.cloud.launch(request, new AbortController().signal) };
+}
+
+describe('a launch in Kubernetes', () => {
+  it('creates a Job that expires in time, and then a Secret that the Job owns', async () => {
+    const { cluster } = await launched();
+    const { jobs, secrets } = cluster.objects;
+    expect(cluster.created).toEqual(['jobs', 'secrets']);
+    expect(secrets).toMatchObject([
+      { metadata: { ownerReferences: [{ uid: jobs[0]?.metadata.uid }] }, stringData: { 'boot.sh': 'the-ticket' } },
+    ]);
+    const size = { cpu: '4', memory: '3Gi' };
+    const spec = { automountServiceAccountToken: false, containers: [{ resources: { requests: size, limits: size } }] };
+    expect(jobs).toMatchObject([
+      { spec: { completionMode: 'Indexed', activeDeadlineSeconds: 510, ttlSecondsAfterFinished: 60, template: { spec } } },
+    ]);
+    expect(JSON.stringify(jobs)).not.toMatch(/the-ticket|suspend/);
+  });
+
+  const pending = (status: object) => ({ podStatus: { phase: 'Pending', ...status } });
+  const failed = (terminated: object) => ({
+    podStatus: { phase: 'Failed', containerStatuses: [{ state: { terminated: { exitCode: 1, ...terminated } } }] },
+  });
+  it.each([
+    ['pods "a" is forbidden: exceeded quota: q', (message: string) => ({ failedCreate: message }), 'quota', 'raise the quota', 5],
+    ['admission webhook "gate" denied the request', (message: string) => ({ failedCreate: message }), 'invalid', 'this policy admits', 5],
+    [
+      'Back-off pulling image "nope"',
+      (message: string) => pending({ containerStatuses: [{ state: { waiting: { reason: 'ImagePullBackOff', message } } }] }),
+      'not-found',
+      'imagePullSecrets',
+      20,
+    ],
+    [
+      '0/3 nodes are available: 3 Insufficient cpu.',
+      (message: string) => pending({ conditions: [{ type: 'PodScheduled', status: 'False', message }] }),
+      'capacity',
+      'autoscaler',
+      45,
+    ],
+    [
+      'ContainerCreating',
+      (reason: string) => pending({ containerStatuses: [{ state: { waiting: { reason } } }] }),
+      'vendor',
+      '--join-within',
+      45,
+    ],
+    ['python3: not found', (message: string) => failed({ message }), 'vendor', 'the image needs', 0],
+    ['OOMKilled', (reason: string) => failed({ reason }), 'vendor', 'more memory', 0],
+  ])('reports "%s" with a remedy, and leaves nothing', async (words, settingsOf, cause, remedy, afterS) => {
+    const { cloud, cluster, outcome } = await launched(settingsOf(words));
+    expect(outcome).toMatchObject({
+      instances: [],
+      errors: [{ cause, message: expect.stringContaining(words), hint: expect.stringContaining(remedy) }],
+    });
+    expect(cluster.nowMs).toBeGreaterThanOrEqual(afterS * 1000);
+    expect(cluster.nowMs).toBeLessThan((afterS + 5) * 1000);
+    const ids = ['quilt-run1-k8s-0-0', 'quilt-run1-k8s-0-1'];
+    expect((await cloud.terminate({ region: '.', runId: 'run1' }, ids, cluster.nowMs)).errors).toEqual([]);
+    expect(cluster.objects).toMatchObject({ jobs: [], pods: [], secrets: [] });
+  });
+
+  it('says at once that pods cannot be scheduled, and continues when a node is added', async () => {
+    const { cluster, components, progress, close } = await startFakeKubernetes();
+    onTestFinished(close);
+    cluster.podStatus = { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', message: 'Insufficient cpu' }] };
+    const sleep = async (): Promise<void> => void Object.assign(cluster.podStatus ?? {}, { phase: 'Running' });
+    const opened = await cloudType.create({ ...components, sleep });
+    const outcome = opened.ok && (await opened.value.launch(request, new AbortController().signal));
+    expect(outcome).toMatchObject({ instances: [{ state: 'running' }, { state: 'running' }], errors: [] });
+    expect(progress).toEqual(['k8s .: 2 of 2 pods cannot be scheduled: Insufficient cpu (waiting up to 45 s for this to change)']);
+  });
+
+  it('names a missing permission, namespace or context before it creates anything', async () => {
+    const { cloud, cluster, close } = await open();
+    onTestFinished(close);
+    const messagesOf = async (overrides: Partial<CloudLaunchRequest>) =>
+      (await cloud.validate({ ...request, ...overrides })).map(({ message }) => message);
+    cluster.granted = cluster.granted.filter(({ verb }) => verb !== 'get');
+    expect(await messagesOf({})).toEqual([]);
+    expect(await messagesOf({ bundlePort: 4002 })).toEqual([expect.stringContaining('cannot get resource "pods/portforward"')]);
+    expect(await cloud.check('.')).toMatchObject([{ isOk: true }, { name: 'permissions', isOk: false }]);
+    expect(await messagesOf({ region: 'other' })).toEqual(['k8s other: namespaces "other" not found']);
+    expect(await messagesOf({ region: 'prod/load' })).toEqual([expect.stringContaining("has no context 'prod'")]);
+    expect(cluster.created).toEqual([]);
+  });
+
+  it('forwards a port of a pod, and keeps the reason for a refusal', async () => {
+    const { cloud, outcome } = await launched();
+    const dial = async (port: number) => {
+      const tunnel = await cloud.tunnel?.(outcome.instances[0]!, port);
+      if (!tunnel?.ok || tunnel.value === null) throw new Error('no tunnel');
+      return { socket: connect(tunnel.value.port, '127.0.0.1'), lastError: tunnel.value.lastError };
+    };
+    const { socket } = await dial(7);
+    socket.write('x');
+    expect(String(await once(socket, 'data'))).toBe('x');
+    socket.destroy();
+    const refused = await dial(8);
+    await once(refused.socket.resume(), 'close');
+    expect(refused.lastError()).toBe('connection refused');
+  });
+});
