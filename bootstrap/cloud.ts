@@ -6,6 +6,7 @@
 // request yields the same instances, and terminating a terminated instance succeeds. See cloud-init.ts for the boot
 // sequence, and prices.ts and the launch command for sizing.
 
+import type { KubernetesClient } from '../node/api/kubernetes.ts';
 import type { Problem, Result } from '../node/base/errors.ts';
 import type { PublicPrices } from './prices/table.ts';
 
@@ -214,6 +215,8 @@ export interface CloudComponents {
   readonly onProgress?: (sentence: string) => void;
   /** Prompts for one line at the terminal. Returns null without a terminal. */
   readonly prompt?: (question: string) => Promise<string | null>;
+  /** Opens a client for a kubeconfig context, or for the default one. The k8s provider requires it. */
+  readonly openKubernetes?: (context: string | undefined) => Promise<Result<KubernetesClient>>;
 }
 
 export interface CloudType {

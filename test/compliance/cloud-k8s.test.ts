@@ -31,16 +31,21 @@ cloudCompliance(cloudType, async () => {
 });
 
 const request: CloudLaunchRequest = {
-  ...{ runId: 'run1', orderId: 'k8s-0', expiresWallMs: 600_000, wallMsMax: 600_000, joinMsMax: 60_000, region: '.', zones: [] },
-  ...{
-    machineTypes: ['c4m3'],
-    count: 2,
-    image: null,
-    userData: 'the-ticket',
-    markets: ['on-demand'],
-    address: 'ephemeral',
-    meshPort: 4001,
-  },
+  runId: 'run1',
+  orderId: 'k8s-0',
+  expiresWallMs: 600_000,
+  wallMsMax: 600_000,
+  joinMsMax: 60_000,
+  region: '.',
+  zones: [],
+
+  machineTypes: ['c4m3'],
+  count: 2,
+  image: null,
+  userData: 'the-ticket',
+  markets: ['on-demand'],
+  address: 'ephemeral',
+  meshPort: 4001,
 };
 
 async function launched(settings: Partial<FakeCluster> = {}) {

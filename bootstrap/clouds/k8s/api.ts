@@ -1,7 +1,7 @@
 // The provider's calls to the Kubernetes API in one namespace. Every call goes through the table below, from which the
 // Role on the permissions page and the access reviews of `launch` and `doctor` are derived.
 
-import type { KubernetesClient, KubernetesResponse, KubernetesStatus } from '../../../node/adapters/kubernetes-client.ts';
+import type { KubernetesClient, KubernetesResponse, KubernetesStatus } from '../../../node/api/kubernetes.ts';
 import type { CloudComponents, CloudError, CloudErrorCause } from '../../cloud.ts';
 
 export const CALLS = {

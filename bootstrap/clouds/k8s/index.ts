@@ -104,8 +104,8 @@ async function openNamespace(components: CloudComponents, region: string): Promi
   const location = parsePodLocation(region);
   if (location === null)
     return { ok: false, problems: [kubernetesError(region, 'invalid', 'invalid namespace', 'use k8s:CONTEXT/NAMESPACE')] };
-  const { openKubernetesClient } = await import('../../../node/adapters/kubernetes-client.ts');
-  const client = openKubernetesClient({ environment: components.environment, context: location.context });
+  if (components.openKubernetes === undefined) throw new Error('the k8s provider was created without openKubernetes');
+  const client = await components.openKubernetes(location.context);
   if (client.ok)
     return { ok: true, value: createNamespaceApi(client.value, region, location.namespace ?? client.value.namespace, components) };
   const [{ message = '', hint = undefined } = {}] = client.problems;

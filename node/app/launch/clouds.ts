@@ -59,6 +59,10 @@ const components: CloudComponents = {
   random: () => randomBytes(4).readUInt32LE() / 2 ** 32,
   onProgress: err,
   prompt: promptLine,
+  async openKubernetes(context) {
+    const { openKubernetesClient } = await import('../../adapters/kubernetes-client.ts');
+    return openKubernetesClient({ environment: environmentVariable, context });
+  },
 };
 
 /** Sets up proxies. Must be called before any request to a provider. */

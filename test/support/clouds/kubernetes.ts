@@ -11,6 +11,7 @@ import { text } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
 import { type Job, type Metadata, PERMISSIONS, type Pod } from '../../../bootstrap/clouds/k8s/api.ts';
+import { openKubernetesClient } from '../../../node/adapters/kubernetes-client.ts';
 
 export const CONTEXT = 'arn:aws:eks:eu-west-1:123456789012:cluster/me@load';
 
@@ -112,8 +113,10 @@ export async function startFakeKubernetes() {
   };
   writeFileSync(join(folder, 'config'), JSON.stringify(kubeconfig));
   const progress: string[] = [];
+  const environment = (name: string) => (name === 'KUBECONFIG' ? `${join(folder, 'missing')}:${join(folder, 'config')}` : undefined);
   const components: CloudComponents = {
-    environment: (name) => (name === 'KUBECONFIG' ? `${join(folder, 'missing')}:${join(folder, 'config')}` : undefined),
+    environment,
+    openKubernetes: async (context) => openKubernetesClient({ environment, context }),
     wallNowMs: () => cluster.nowMs,
     async sleep(ms) {
       cluster.nowMs += ms;
