@@ -16,3 +16,6 @@ export function stateFolder(): string | null {
     return null;
   }
 }
+
+/** The state of a scout's host. Root's does not depend on a home folder, because a service has none and sudo may keep another user's. */
+export const hostStateFolder = (): string => (process.geteuid?.() === 0 ? null : stateFolder()) ?? '/var/lib/quilt-swarm';

@@ -132,7 +132,7 @@ export function dialProblem(error: unknown, reached: boolean): Problem {
 }
 
 /** Returns the names and messages of an error and its causes. Used only for classification. */
-function describeError(error: unknown): string {
+export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const inner = error instanceof AggregateError ? error.errors.map(describeError).join(' ') : '';
   return `${error.name} ${error.message} ${inner} ${error.cause === undefined ? '' : describeError(error.cause)}`;

@@ -8,7 +8,11 @@ import { createFrameDecoder, encodeFrame } from './frames.ts';
 import type { MeshLimits } from './types.ts';
 
 /** Sends a request and resolves within limits.requestMsMax. The stream is then closed or aborted. */
-export function requestOnStream(stream: Stream, bytes: Uint8Array, limits: MeshLimits): Promise<Result<Uint8Array>> {
+export function requestOnStream(
+  stream: Stream,
+  bytes: Uint8Array,
+  limits: Pick<MeshLimits, 'responseBytesMax' | 'requestMsMax'>,
+): Promise<Result<Uint8Array>> {
   return new Promise((resolve) => {
     const decoder = createFrameDecoder(limits.responseBytesMax);
     const finish = (result: Result<Uint8Array>): void => {

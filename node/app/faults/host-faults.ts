@@ -13,14 +13,10 @@ import { healLeftovers, type LeftoverFault, type OnShutdownWait } from '../../fa
 import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
-import { stateFolder } from '../state-folder.ts';
+import { hostStateFolder } from '../state-folder.ts';
 import { localHostRuntime } from './host-environment.ts';
 
-/** Root's journal does not depend on a home folder, because a service has none and sudo may keep another user's. */
-export function journalFolder(): string {
-  const state = process.geteuid?.() === 0 ? null : stateFolder();
-  return environmentVariable('QUILT_JOURNAL') ?? join(state ?? '/var/lib/quilt-swarm', 'faults');
-}
+export const journalFolder = (): string => environmentVariable('QUILT_JOURNAL') ?? join(hostStateFolder(), 'faults');
 
 export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder(), loadTypes = loadFaultTypes): FaultExecutor =>
   createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), runtime: localHostRuntime(), loadTypes });

@@ -12,7 +12,10 @@ import { FaultProxy } from '../../faults/scout/proxy/fault-proxy.ts';
 import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { localHostRuntime } from './host-environment.ts';
 
+export type ProxyCounts = Pick<FaultProxy, 'name' | 'openConnections' | 'totals'>;
+
 export interface HostProxies {
+  counts(): ProxyCounts[];
   readonly meter: Meter;
   /** Resets the open connections. */
   close(): void;
@@ -26,10 +29,10 @@ const COUNTERS = [
   ['host_proxy_downstream', 'downstream'],
 ] as const;
 
-const meterOf =
-  (proxies: readonly FaultProxy[]): Meter =>
+export const meterOf =
+  (counts: () => readonly ProxyCounts[]): Meter =>
   (readings) => {
-    for (const { name, openConnections, totals } of proxies) {
+    for (const { name, openConnections, totals } of counts()) {
       readings.level('host_proxy_connections', openConnections, { proxy: name });
       for (const [metric, key] of COUNTERS) readings.count(metric, readings.delta(`${metric} ${name}`, totals[key]), { proxy: name });
     }
@@ -68,5 +71,6 @@ export async function openHostProxies(
   } catch (error) {
     return failure(`the proxies cannot watch the journal: ${messageOf(error)}`, 'set QUILT_JOURNAL to a local folder of this user');
   }
-  return ok({ meter: meterOf(proxies), close });
+  const counts = (): ProxyCounts[] => proxies.map(({ name, openConnections, totals }) => ({ name, openConnections, totals }));
+  return ok({ counts, meter: meterOf(counts), close });
 }

@@ -1,4 +1,4 @@
-// Prepares the scouts of `run --scout`. A local swarm has no other scouts, so every missing host is detected before
+// Prepares the scouts of `run --scout`. A local swarm has no other scouts than these and enrolled hosts, so every missing host is detected before
 // anything starts. The scouts join before the run is submitted, regardless of the scenario, so that its first second is
 // measured too.
 
@@ -17,15 +17,14 @@ import { type KnownHost, planFaults } from '../plan/fault-plan.ts';
 import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
 import { type ProxyFlag, proxyArgs, scoutFileOfProxies } from './proxy-flag.ts';
-import { readScoutHost } from './scout-host.ts';
+import { type HostLabels, hostLabelsOf, readScoutHost } from './scout-host.ts';
 
 /** Stands for the path of the scout that runs the proxies of `--proxy`. */
 const PROXY_FLAG = '--proxy';
 const PROXY_HINT = 'add --proxy NAME=PORT:HOST:PORT, such as --proxy redis=16379:localhost:6379, or a --scout file that defines the proxy';
 const POLL_MS = 50;
 const JOIN_MS_MAX = 30_000;
-const ADD_SCOUTS_HINT =
-  'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
+const ADD_SCOUTS_HINT = 'each --scout scout.yaml starts one on this machine; enroll other hosts with quilt-swarm hosts add';
 
 /** Returns the files that a scout reads or runs. A program is left out if it is found through PATH. */
 function filesOf({ labelCommands, processes, watch, allow }: ScoutFile): string[] {
@@ -61,7 +60,13 @@ function readLocalHosts(paths: readonly string[], proxies: ProxyFlag | undefined
 }
 
 /** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
-function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
+export function missingHostProblems(
+  timetable: FaultSchedule | undefined,
+  hosts: readonly HostLabels[],
+  nodes: number,
+  file: string,
+): Problem[] {
+  if (timetable === undefined) return [];
   const missingHostProblem = (key: string, message: string, hint = ADD_SCOUTS_HINT): Problem[] => [
     { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
   ];
@@ -71,7 +76,7 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
       return missingHostProblem(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
     if (fault.type === 'lose-node' && nodes < 2)
       return missingHostProblem(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
-    const count = hosts.filter((host) => mayMatchWhere(host.file.labels, Object.keys(host.file.labelCommands), where)).length;
+    const count = hosts.filter(({ labels, commandLabels }) => mayMatchWhere(labels, commandLabels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
     const message = `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`;
     return missingHostProblem(`faults.${name}`, message, fault.type === 'proxy' ? PROXY_HINT : ADD_SCOUTS_HINT);
@@ -86,11 +91,12 @@ function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost
   return problems;
 }
 
-/** Returns the hosts of the scout files, if the fault schedule can run on them. */
+/** Returns the hosts of the scout files, if the fault schedule can run on them. With enrolled hosts, the caller checks for missing scouts. */
 export async function resolveLocalScouts(
   { scenario: { timetable }, text }: PreparedRun,
   { scout, proxy, nodes }: { readonly scout: readonly string[]; readonly proxy?: ProxyFlag; readonly nodes: number },
   file: string,
+  hasEnrolledHosts = false,
 ): Promise<Result<KnownHost[]>> {
   const hosts = readLocalHosts(scout, proxy);
   if (!hosts.ok) return hosts;
@@ -102,10 +108,15 @@ export async function resolveLocalScouts(
     hosts.value.map((host) => ({ ...host, isHere: 'yes' })),
     { text, file },
   );
-  const problems = [
-    ...planProblems,
-    ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => planProblems.every((each) => each.key !== key)),
-  ];
+  const missing = missingHostProblems(
+    timetable,
+    hosts.value.map((host) => hostLabelsOf(host.file)),
+    nodes,
+    file,
+  );
+  const problems = hasEnrolledHosts
+    ? planProblems.filter(({ code }) => code !== 'QUILT_FAULT_NOBODY')
+    : [...planProblems, ...missing.filter(({ key }) => planProblems.every((each) => each.key !== key))];
   return problems.length === 0 ? hosts : fail(...problems);
 }
 

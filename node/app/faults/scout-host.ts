@@ -57,6 +57,14 @@ export function readScoutHost(source: string | ScoutFile = MONITOR_ONLY, overrid
   return problems.length === 0 ? ok({ ...file.value, labels, labelCommands: Object.fromEntries(commands) }) : fail(...problems);
 }
 
+export interface HostLabels {
+  readonly labels: Labels;
+  /** The names of the labels whose values come from commands. */
+  readonly commandLabels: string[];
+}
+
+export const hostLabelsOf = ({ labels, labelCommands }: ScoutFile): HostLabels => ({ labels, commandLabels: Object.keys(labelCommands) });
+
 /** Returns the addresses at which other hosts may reach this one. */
 export const hostAddresses = (): string[] =>
   Object.values(networkInterfaces())

@@ -3,6 +3,8 @@
 import type { ExitName } from '../../base/errors.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
+import type { HostsFlag } from '../enrollment/host-list.ts';
+import type { RemoteScouts } from '../enrollment/remote-scouts.ts';
 import type { GateFlags, RunGate } from '../history/gate-flags.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import type { Extras } from '../options/extras.ts';
@@ -16,7 +18,7 @@ import type { LaunchHost } from './host.ts';
 import type { InstanceFlags } from './instance-mix.ts';
 import type { LaunchLayout } from './layout.ts';
 
-export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, SwarmFlags {
+export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;
@@ -52,6 +54,7 @@ export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' |
   readonly runtimePath: string;
   readonly extras: Extras;
   readonly gate: RunGate;
+  readonly remoteScouts: RemoteScouts;
   readonly openConsole: OpenConsole;
   readonly controlled: ControlledRun | undefined;
   readonly artifacts: ArtifactsOptions | undefined;

@@ -33,6 +33,8 @@ export interface SeedInit
 export interface Seed extends ComposedNode {
   readonly swarm: SwarmSecrets;
   readonly ticket: string;
+  /** The multiaddrs at which this machine reaches the node. Empty with a committee. */
+  readonly localAddresses: readonly string[];
 }
 
 export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
@@ -59,7 +61,8 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     await composed.value.exited;
     return ticket;
   }
-  return ok({ ...composed.value, swarm, ticket: ticket.value });
+  const localAddresses = node.announce.length > 0 ? node.listen : composed.value.addresses();
+  return ok({ ...composed.value, swarm, ticket: ticket.value, localAddresses });
 }
 
 /** Saves the ticket for a console or `status` on another computer. It contains the swarm key, so only the owner may read it. */

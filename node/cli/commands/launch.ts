@@ -18,6 +18,8 @@ import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../
 import { err } from '../../adapters/terminal.ts';
 import { definedHeaderVariables, openOutputs, outFileProblems, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
 import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
+import { hostsOption } from '../../app/enrollment/host-list.ts';
+import { openRemoteScoutsBesideTicket } from '../../app/enrollment/remote-scouts.ts';
 import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
@@ -117,6 +119,8 @@ export async function launch(
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const providerProblems = await validateWithProviders(clouds.value, requests, flags);
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
+  const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario.timetable, file);
+  if (!remoteScouts.ok) return finishWithProblems(remoteScouts.problems);
   for (const note of roles.notes) err(note);
   const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
   if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
@@ -153,9 +157,10 @@ export async function launch(
       runFolder: started.value,
       runtimePath: runtime.value,
       extras,
+      remoteScouts: remoteScouts.value,
     },
     isInterrupted,
-  );
+  ).finally(remoteScouts.value.close);
 }
 
 /** Returns the arguments that the run folder records, so that the launch can be repeated. */
@@ -360,8 +365,13 @@ async function startSeed(launchContext: LaunchContext, { version }: Program, rol
     artifacts: launchContext.artifacts,
     outputs: launchContext.outputs,
   });
-  if (seed.ok) saveTicket(runFolder, seed.value);
-  return seed;
+  if (!seed.ok) return seed;
+  saveTicket(runFolder, seed.value);
+  const invited = await launchContext.remoteScouts.invite(seed.value);
+  if (invited.ok) return seed;
+  seed.value.node.signal('now');
+  await seed.value.exited;
+  return invited;
 }
 
 const requestContext = ({ clouds, runId, flags, lifeMs, extras }: LaunchContext, { sha256 }: Program): LaunchRequestContext => ({
@@ -408,6 +418,7 @@ export function command(argv: readonly string[] = []): Command {
     .addOption(maxCostOption())
     .option('--yes', 'accept the estimated cost without prompting')
     .addOption(runFolderOption())
+    .addOption(hostsOption())
     .addHelpText('after', `\nOnly the instances of --on, --mix, --seed-on and the committee are created, up\nto ${INSTANCES_MAX} in total.`)
     .action((file: string, flags: RawLaunchFlags) => startWith(flags, (extras) => launch(file, flags, extras, argv)));
   for (const option of [...instanceOptions(), ...layoutOptions(), coordinatorTimeoutOption(), ...gateOptions()]) cli.addOption(option);

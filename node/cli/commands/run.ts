@@ -8,8 +8,11 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isConnectionRefused } from '../../adapters/connection-probe.ts';
 import { err, errLines } from '../../adapters/terminal.ts';
 import { localOutputArgs, openOutputs, sharedPortProblem } from '../../app/compose/outputs.ts';
-import { resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
+import { type HostsFlag, hostsOption } from '../../app/enrollment/host-list.ts';
+import { exitOfAbsence, hostsFor, openRemoteScouts, type RemoteScouts } from '../../app/enrollment/remote-scouts.ts';
+import { missingHostProblems, resolveLocalScouts, scoutArgs, waitForScouts } from '../../app/faults/local-scouts.ts';
 import { type ProxyFlag, proxyOption } from '../../app/faults/proxy-flag.ts';
+import { hostLabelsOf } from '../../app/faults/scout-host.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
@@ -45,7 +48,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { isAddress } from '../../scenario/quick.ts';
 
-export interface RawRunFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
+export interface RawRunFlags extends RunFlags, GateFlags, HostsFlag, Pick<SwarmFlags, 'coordinatorTimeout'> {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
@@ -68,6 +71,7 @@ interface LocalRun {
 interface CheckedRun extends LocalRun {
   readonly flags: Flags;
   readonly hosts: readonly KnownHost[];
+  readonly remote: RemoteScouts;
 }
 
 /** Extra validity of the ticket beyond the run's time limit. */
@@ -94,7 +98,10 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   const refusedProblem = isAddress(file) ? await checkTargetListening(prepared) : null;
   if (refusedProblem !== null) return finishWithProblems([refusedProblem]);
   const flags: Flags = { ...rawFlags, nodes: rawFlags.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
-  const hosts = await resolveLocalScouts(prepared, flags, file);
+  const { timetable } = prepared.scenario;
+  const enrolled = hostsFor({ hosts: flags.hosts ?? (flags.scout.length > 0 || flags.proxy !== undefined ? [] : undefined) }, timetable);
+  if (!enrolled.ok) return finishWithProblems(enrolled.problems);
+  const hosts = await resolveLocalScouts(prepared, flags, file, enrolled.value.length > 0);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
   if (tooSmall !== null) {
@@ -102,14 +109,21 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
-  return runSwarm({ ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
+  const remote = await openRemoteScouts(enrolled.value, {
+    hosts: flags.hosts,
+    lacking: (labels) =>
+      missingHostProblems(timetable, [...hosts.value.map((host) => hostLabelsOf(host.file)), ...labels], flags.nodes, file),
+  });
+  if (!remote.ok) return finishWithProblems(remote.problems);
+  const checked = { ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value, remote: remote.value };
+  return runSwarm(checked).finally(remote.value.close);
 }
 
 /** If so, the nodes must be able to elect a new coordinator. */
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
-async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: CheckedRun): Promise<void> {
+async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, drive }: CheckedRun): Promise<void> {
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
@@ -142,18 +156,20 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: C
   }
   scouts.sendTicket(seed.value.ticket);
   const exitedScout = await waitForScouts(scouts, seed.value.node, clock);
+  const invited = exitedScout === undefined ? await remote.invite(seed.value) : null;
   if (isInterrupted()) {
     await endChildren();
     await leaveEarly(seed.value, flags);
     return dropRunFolder(folder);
   }
-  if (exitedScout !== undefined) {
-    errLines(`${exitedScout.name} exited before it joined:\n${exitedScout.output().trimEnd()}`);
+  if (!invited?.ok) {
+    if (exitedScout !== undefined) errLines(`${exitedScout.name} exited before it joined:\n${exitedScout.output().trimEnd()}`);
     seed.value.node.signal('now');
     await Promise.all([endChildren(), seed.value.exited]);
     dropRunFolder(folder);
+    if (invited !== null) return finishWithProblems(invited.problems, exitOfAbsence(invited.problems));
     return finish(
-      (['faultNotReverted', 'storageFailed'] as const).find((exit) => EXIT[exit] === exitedScout.exitCode()) ?? 'badConfiguration',
+      (['faultNotReverted', 'storageFailed'] as const).find((exit) => EXIT[exit] === exitedScout?.exitCode()) ?? 'badConfiguration',
     );
   }
   saveTicket(folder, seed.value);
@@ -263,6 +279,7 @@ export function command(argv: readonly string[] = []): Command {
       [],
     )
     .addOption(proxyOption())
+    .addOption(hostsOption())
     .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
       const problems = onceFlagProblems(parsed);
       if (problems.length > 0) return finishWithProblems(problems);

@@ -4,13 +4,14 @@
 // healed.
 
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { err } from '../../adapters/terminal.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { localContainerAccess } from '../../app/container-access.ts';
+import { type AgentLink, proxiesOfAgent, seedsThrough, sparingAgent } from '../../app/enrollment/agent-link.ts';
 import { healHostLeftovers, journalFolder, openCommandLabels, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { openHostProxies } from '../../app/faults/host-proxies.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
@@ -21,6 +22,7 @@ import { finish, finishWithProblems, nameValue, runCommand } from '../../app/fin
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
 import { formatDuration } from '../../base/duration.ts';
+import { ok } from '../../base/errors.ts';
 import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
@@ -33,6 +35,7 @@ interface Flags extends OutputFlags {
   readonly data?: string;
   readonly journal?: string;
   readonly withParent?: true;
+  readonly agent?: AgentLink;
 }
 
 function printOutcome(subject: string, { is, ...details }: FaultOutcome, touched: readonly string[] = [], isInstant = false): void {
@@ -40,7 +43,7 @@ function printOutcome(subject: string, { is, ...details }: FaultOutcome, touched
 }
 
 /** Returns false if a fault remains or the journal cannot be read. */
-async function healBeforeJoining(journal: string | undefined): Promise<boolean> {
+export async function healBeforeJoining(journal: string | undefined): Promise<boolean> {
   const leftovers = await healHostLeftovers(journal, (name, wait) => err(healingWaitText(name, wait)));
   if (!leftovers.ok) {
     finishWithProblems(leftovers.problems);
@@ -102,7 +105,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const file = host.value;
   const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   for (const line of scoutHostLines(file)) err(line);
-  const proxies = await openHostProxies(file, flags.journal ?? journalFolder(), err);
+  const proxies = flags.agent === undefined ? await openHostProxies(file, flags.journal ?? journalFolder(), err) : ok(proxiesOfAgent());
   if (!proxies.ok) return finishWithProblems(proxies.problems);
   const meters = openHostMeters({
     file,
@@ -118,6 +121,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   err(`joining swarm ${swarmId}; data in ${dataFolder}`);
   const composed = await composeNode({
     ...settingsOf(ticket.value),
+    seeds: seedsThrough(flags.agent, ticket.value.seeds),
     dataFolder,
     runFolder: join(dataFolder, 'report'),
     listen: [],
@@ -131,7 +135,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
     outputs: outputs.value,
     host: {
       ownSeries: meters.take,
-      scout: { executor: executor, addresses: hostAddresses(), commandLabels: openCommandLabels(file, err) },
+      scout: { executor: sparingAgent(flags.agent, executor), addresses: hostAddresses(), commandLabels: openCommandLabels(file, err) },
     },
   });
   if (!composed.ok) return finishWithProblems(composed.problems);
@@ -161,6 +165,7 @@ export function command(): Command {
       'folder that records active faults and how to undo them (default: $QUILT_JOURNAL, or the folder that heal reads)',
     )
     .option('--with-parent', 'undo all faults and exit when standard input closes (used by run)')
+    .addOption(new Option('--agent <link>').argParser((text): AgentLink => JSON.parse(text)).hideHelp())
     .action(scout);
   for (const option of outputOptions()) cli.addOption(option);
   return cli;

@@ -8,6 +8,8 @@ import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { openOutputs, outFileProblems } from '../../app/compose/outputs.ts';
 import { makeSwarm } from '../../app/control/operator.ts';
+import { type HostsFlag, hostsOption } from '../../app/enrollment/host-list.ts';
+import { exitOfAbsence, openRemoteScoutsBesideTicket } from '../../app/enrollment/remote-scouts.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
@@ -29,7 +31,7 @@ import { makeFolder } from '../../runtime/make-folder.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { plural } from '../../stats/units.ts';
 
-interface Flags extends RunFlags, GateFlags, SwarmFlags {
+interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly expectNodes: number;
   readonly seeds: number;
   readonly listen: string;
@@ -58,6 +60,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
+  const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario.timetable, flags.scenario ?? '');
+  if (!remote.ok) return finishWithProblems(remote.problems);
   const isInterrupted = holdSignals();
   const swarm = makeSwarm();
   const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
@@ -93,9 +97,16 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     dropFolder();
     return finishWithProblems(seed.problems);
   }
+  const invited = await remote.value.invite(seed.value);
   if (isInterrupted()) {
-    await leaveEarly(seed.value, flags);
+    await Promise.all([remote.value.close(), leaveEarly(seed.value, flags)]);
     return dropFolder();
+  }
+  if (!invited.ok) {
+    seed.value.node.signal('now');
+    await Promise.all([remote.value.close(), seed.value.exited]);
+    dropFolder();
+    return finishWithProblems(invited.problems, exitOfAbsence(invited.problems));
   }
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
@@ -103,6 +114,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
+  await remote.value.close();
   finish(await gate.value(exit, runFolder));
 }
 
@@ -139,6 +151,7 @@ export function command(): Command {
     .option('--scenario <file>', 'scenario to run when the expected nodes have joined')
     .addOption(labelOption().default({}))
     .addOption(maxCostOption())
+    .addOption(hostsOption())
     .action((flags: Flags) => startWith(flags, (extras) => serve(flags, extras)));
   for (const option of gateOptions()) cli.addOption(option);
   return addRunFlags(cli, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
