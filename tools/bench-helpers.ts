@@ -11,7 +11,7 @@ export interface BenchOptions {
   /** For benchmarks that repeat pairs of runs: the number of pairs, and how many of them run at the same time. */
   pairs?: number;
   concurrency?: number;
-  /** For `fault-safety`: the trials of each fault, the seed of their moments, and comma-separated selections. */
+  /** For `fault-safety` and `launch-k8s`: the number of trials, the seed of their moments, and comma-separated selections. */
   trials?: number;
   seed?: number;
   fault?: string;

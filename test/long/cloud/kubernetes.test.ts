@@ -112,7 +112,7 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
     const ended = async () => (await cluster.api.request<Status>('GET', path)).status.containerStatuses?.[0]?.state.terminated;
     const { exitCode } = await pollFor('the launcher to exit', ended, TIMEOUT_MS);
     const log = await cluster.api.request<string>('GET', `${path}/log`);
-    expectPassed(exitCode, /^\{$[\s\S]*^\}$/m.exec(log)?.[0] ?? '', log);
+    expectPassed(exitCode, /^\{.*/m.exec(log)?.[0] ?? '', log);
     await cluster.api.request('DELETE', path);
     await expectNothingLeft(namespace);
   });
