@@ -117,7 +117,8 @@ export async function launchPods(
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {
   if (signal.aborted) return { instances: [], errors: [] };
-  const created = await api.call<Job>('createJob', '', jobManifest(request));
+  const ageMs = Math.max(0, request.wallMsMax - (request.expiresWallMs - components.wallNowMs()));
+  const created = await api.call<Job>('createJob', '', jobManifest(request, ageMs));
   if (!created.ok) return { instances: [], errors: created.problems };
   const jobs = created.value === null ? await api.list<Job>('listJobs', selectorOf(request.runId, request.orderId)) : null;
   if (jobs?.ok === false) return { instances: [], errors: jobs.problems };

@@ -17,6 +17,8 @@ const USER_ID = 65_532;
 export const GRACE_S = 30;
 /** A finished Job stays this long, so that the launcher can read why its pods failed. */
 const TIME_TO_LIVE_S = 60;
+/** Time for the controllers to start the Job, and to delete it and what it owns. */
+const CONTROLLERS_S = 10;
 /** The archive and the extracted program. */
 const PROGRAM_GB = 1;
 
@@ -93,7 +95,8 @@ function podTemplateOf(request: CloudLaunchRequest): object {
   };
 }
 
-export function jobManifest(request: CloudLaunchRequest): object {
+/** `ageMs` is the part of the request's lifetime that has passed. */
+export function jobManifest(request: CloudLaunchRequest, ageMs = 0): object {
   const lifeS = request.wallMsMax / 1000;
   return {
     apiVersion: 'batch/v1',
@@ -106,7 +109,7 @@ export function jobManifest(request: CloudLaunchRequest): object {
       // A pod that ends is not replaced, and does not end the others.
       backoffLimitPerIndex: 0,
       // Early enough that the objects are gone when the run expires.
-      activeDeadlineSeconds: Math.ceil(Math.max(lifeS / 2, lifeS - GRACE_S - TIME_TO_LIVE_S)),
+      activeDeadlineSeconds: Math.ceil(Math.max(lifeS / 2, lifeS - ageMs / 1000 - GRACE_S - TIME_TO_LIVE_S - CONTROLLERS_S)),
       ttlSecondsAfterFinished: TIME_TO_LIVE_S,
       template: podTemplateOf(request),
     },
