@@ -66,7 +66,7 @@ describe('a launch in Kubernetes', () => {
     const size = { cpu: '4', memory: '3Gi' };
     const spec = { automountServiceAccountToken: false, containers: [{ resources: { requests: size, limits: size } }] };
     expect(jobs).toMatchObject([
-      { spec: { completionMode: 'Indexed', activeDeadlineSeconds: 510, ttlSecondsAfterFinished: 60, template: { spec } } },
+      { spec: { completionMode: 'Indexed', activeDeadlineSeconds: 500, ttlSecondsAfterFinished: 60, template: { spec } } },
     ]);
     expect(JSON.stringify(jobs)).not.toMatch(/the-ticket|suspend/);
   });
