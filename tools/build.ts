@@ -37,11 +37,12 @@ const separateEntries: readonly Entry[] = [
   ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
   ['node/app/media/demuxer-main.ts', 'demuxer.mjs'],
 ];
-/** The entries of one list share their code as chunks, which keeps the package small. */
+/** These share no chunks, because a chunk of a dynamically imported CommonJS package loses its named exports. */
 const onDemandEntries: readonly Entry[] = [
   ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
 ];
+/** These share their code as chunks, which keeps the package small. */
 const nodeEntries: readonly Entry[] = [
   ['node/runtime/worker/worker.ts', 'worker.mjs'],
   ['node/app/statistics-main.ts', 'statistics.mjs'],
@@ -235,8 +236,9 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
     minifySyntax: true,
-    // The SDKs shorten their variables to keep the package small. Keeping the function names would cost a scout 8 MB.
-    ...(isOnDemand && { minifyIdentifiers: true, keepNames: true }),
+    // The SDKs and the scout shorten their names to keep the package small. Keeping function names would cost a scout 8 MB.
+    minifyIdentifiers: isOnDemand || isScout,
+    keepNames: isOnDemand,
     lineLimit: 160,
     legalComments: 'linked',
     logLevel: 'warning',
@@ -251,7 +253,7 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
 
 await buildLibrary(join(distPath, 'library'), [cheaperPackages]);
 for (const entry of separateEntries) await bundleEntries([entry], false);
-await bundleEntries(onDemandEntries, true);
+await bundleEntries(onDemandEntries, false);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
 await bundleEntries(nodeEntries, true);
 out(`built in ${wallNowMs() - startedMs} ms`);
