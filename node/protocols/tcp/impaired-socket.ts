@@ -199,12 +199,12 @@ class ImpairedSocket extends Duplex {
   }
 
   /** Unlike the timeout of Node's sockets, this one is not restarted by traffic. Zero cancels it. */
-  setTimeout(ms: number): this {
+  readonly setTimeout: (ms: number) => this = (ms) => {
     const { clock } = this.#link;
     if (this.#timeout !== null) clock.cancel(this.#timeout);
     this.#timeout = ms === 0 ? null : clock.at(clock.nowMs() + ms, () => this.emit('timeout'));
     return this;
-  }
+  };
 }
 
 /** The result has the part of a socket's interface that TLS and the HTTP and WebSocket clients use. It delivers 'data' events. */
