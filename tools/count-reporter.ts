@@ -3,7 +3,7 @@
 // count always agrees with the exit code.
 
 import { stripVTControlCharacters } from 'node:util';
-import type { Reporter, TestModule, TestRunEndReason } from 'vitest/node';
+import type { Reporter, TestCase, TestModule, TestRunEndReason, TestSuite } from 'vitest/node';
 
 export interface Counts {
   passed: number;
@@ -51,6 +51,11 @@ function failureLine(name: string, { message = 'did not finish', diff = '', stac
   return `${name}${frame === undefined ? '' : ` (line ${frame.line})`}: ${error.slice(0, ERROR_CHARS_MAX)}`;
 }
 
+/** Vitest leaves a test pending if two of the suites around it are skipped. */
+function isInSkippedSuite({ parent }: TestCase | TestSuite): boolean {
+  return parent.type === 'suite' && (parent.options.mode === 'skip' || isInSkippedSuite(parent));
+}
+
 function costOf(testModule: TestModule): FileCost {
   const { setupDuration, collectDuration, duration } = testModule.diagnostic();
   const { processorMs = null, programs = [] } = testModule.meta() as { processorMs?: number; programs?: string[] };
@@ -83,9 +88,9 @@ export function countReporter(): CountReporter {
       const result = test.result();
       const name = `${testModule.relativeModuleId} > ${test.fullName}`;
       if (result.state === 'passed') counts.passed++;
-      else if (result.state === 'skipped') {
+      else if (result.state === 'skipped' || isInSkippedSuite(test)) {
         counts.skipped++;
-        skips.push(skipLine(name, result.note));
+        skips.push(skipLine(name, 'note' in result ? result.note : undefined));
       } else fail(name, result.errors?.[0]);
     }
   };

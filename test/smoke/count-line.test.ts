@@ -54,6 +54,13 @@ describe('the count line', () => {
     ]);
   });
 
+  it('counts a test in a skipped suite of a skipped suite as skipped', async () => {
+    const { line } = await countOf({
+      'a.test.ts': `it('one', () => {}); describe.skip('outer', () => { describe.skip('inner', () => { it('two', () => {}); }); });`,
+    });
+    expect(line).toBe('1 passed, 0 failed, 1 skipped');
+  });
+
   it('counts a file that does not load as one failure', async () => {
     const { line } = await countOf({ 'a.test.ts': `it('one', () => {});`, 'b.test.ts': `throw new Error('part missing');` });
     expect(line).toBe('1 passed, 1 failed');

@@ -42,14 +42,16 @@ export default function setup(): (() => void) | undefined {
   if (process.env[BUILD_FOLDER_VARIABLE] !== undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-build-'));
   process.env[BUILD_FOLDER_VARIABLE] = folder;
-  // Code under test must not contact the metadata service of the test machine or use its owner's Google credentials.
+  // Code under test must not contact the metadata service of the test machine or use its owner's Google credentials or cluster.
   Object.assign(process.env, {
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1',
     GCE_METADATA_HOST: '127.0.0.1:1',
     GOOGLE_APPLICATION_CREDENTIALS: '',
     CLOUDSDK_CONFIG: folder,
+    KUBECONFIG: join(folder, 'no-kubeconfig'),
   });
+  delete process.env.KUBERNETES_SERVICE_HOST;
   // Compilation is a fifth of the cost of a process in a short run.
   process.env.NODE_COMPILE_CACHE = join(folder, 'compiled');
   // One worker per node is sufficient and saves a sixth of the cost of a short run. Tests that need more set the count

@@ -91,7 +91,7 @@ afterAll(async () => {
 describe('before a launch', () => {
   it('lists the registered providers with their problems', async () => {
     const rows = await json<CloudRow[]>('clouds');
-    expect(rows.map(({ name }) => name)).toEqual(['local', 'aws', 'gce', 'openstack', 'rackspace', 'ssh']);
+    expect(rows.map(({ name }) => name)).toEqual(['local', 'aws', 'gce', 'k8s', 'openstack', 'rackspace', 'ssh']);
     expect(rows[0]).toMatchObject({ problem: null, hasSpot: false, regions: [] });
     expect(rows.find(({ name }) => name === 'aws')?.regions).toContainEqual(expect.objectContaining({ region: 'us-east-1' }));
     expect(rows.find(({ name }) => name === 'ssh')?.problem).toMatchObject({ code: 'QUILT_SSH_HOSTS', hint: expect.any(String) });
