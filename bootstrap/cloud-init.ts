@@ -100,6 +100,8 @@ fi
 const WGET = 'wget --quiet --timeout=30 --continue --output-document="$2" "$1"';
 /** Slim images have neither curl nor wget. This download does not resume. */
 const PYTHON_FETCH = `python3 -I -c 'import shutil, sys, urllib.request as r; sys.tracebacklimit = 0; shutil.copyfileobj(r.urlopen(sys.argv[1], timeout=30), open(sys.argv[2], "wb"))' "$1" "$2"`;
+/** It needs less CPU than tar with GNU gzip. The archive is verified, so no filter may refuse its symbolic links. */
+const PYTHON_EXTRACT = `python3 -I -c 'import sys, tarfile; sys.tracebacklimit = 0; t = tarfile.open("bundle.tar.gz", copybufsize=1 << 18); t.extraction_filter = lambda member, _: member; t.extractall()'`;
 
 /** What runs the script: a cloud instance, an existing host, or a container, which ends when the script does. */
 type Platform = 'instance' | 'host' | 'container';
@@ -180,7 +182,7 @@ wanted=${shellQuote(bundleSha256)}
 hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
 ${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init, platform)}
 log 'bundle downloaded and verified'
-tar -xzf bundle.tar.gz || { log 'cannot extract the bundle'; exit 1; }
+${platform === 'container' ? PYTHON_EXTRACT : 'tar -xzf bundle.tar.gz'} || { log 'cannot extract the bundle'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
 ${beforeJoinSteps(init)}log 'joining'
 ./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce &

@@ -24,10 +24,10 @@ import {
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Transform } from 'node:stream';
+import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import { createGzip } from 'node:zlib';
+import { gzip } from 'node:zlib';
 import { childEnvironment } from '../../node/adapters/environment.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { packFolder, unpackInto } from './tar-archive.ts';
@@ -185,6 +185,36 @@ async function stageExtra({ folder, revision }: BundleExtra, to: string): Promis
   }
 }
 
+const GZIP_MEMBER_BYTES = 4 * 1024 * 1024;
+/** The size of Node's thread pool. */
+const GZIP_CONCURRENCY = 4;
+
+/** Cuts a stream at fixed offsets, so that the pieces do not depend on how it was read. */
+async function* piecesOf(stream: Readable): AsyncGenerator<Buffer> {
+  let [piece, filled] = [Buffer.allocUnsafe(GZIP_MEMBER_BYTES), 0];
+  for await (const bytes of stream as AsyncIterable<Buffer>) {
+    for (let offset = 0; offset < bytes.length; ) {
+      const copied = bytes.copy(piece, filled, offset);
+      offset += copied;
+      filled += copied;
+      if (filled < piece.length) continue;
+      yield piece;
+      [piece, filled] = [Buffer.allocUnsafe(GZIP_MEMBER_BYTES), 0];
+    }
+  }
+  if (filled > 0) yield piece.subarray(0, filled);
+}
+
+/**
+ * Compresses on several cores: a gzip file may be a series of members (RFC 1952, 2.2). Their headers have no timestamp, so
+ * the output is reproducible. Level 6 would take three times as long to save a tenth of the size, while the user waits.
+ */
+const compress = (stream: Readable): Readable =>
+  Readable.from(piecesOf(stream), { highWaterMark: 1 }).map(
+    (piece: Buffer) => promisify(gzip)(piece, { level: 1, chunkSize: GZIP_MEMBER_BYTES }),
+    { concurrency: GZIP_CONCURRENCY },
+  );
+
 async function writeArchive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
   mkdirSync(dirname(resolve(outPath)), { recursive: true });
   const partialPath = `${outPath}.part`;
@@ -197,10 +227,8 @@ async function writeArchive(staging: string, outPath: string): Promise<Result<Pr
       done(null, bytes);
     },
   });
-  // The gzip header has no timestamp, so the output is reproducible. Level 6 would take three times as long to save a
-  // tenth of the size, while the user waits for the launch.
   try {
-    await pipeline(await packFolder(staging), createGzip({ level: 1 }), hashingStream, createWriteStream(partialPath, { mode: 0o644 }));
+    await pipeline(compress(await packFolder(staging)), hashingStream, createWriteStream(partialPath, { mode: 0o644 }));
   } catch (error) {
     rmSync(partialPath, { force: true });
     return fail({

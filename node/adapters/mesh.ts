@@ -147,7 +147,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     isConnected: (peer) => openConnection(context, peer) !== undefined,
     dial: (peer, addresses) => dial(context, peer, addresses),
   });
-  void seeds.ensureConnected();
+  void seeds.connectFirst((ms) => new Promise((resolve) => setTimeout(() => resolve(host.status === 'started'), ms).unref()));
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();

@@ -3,7 +3,7 @@
 // rejected.
 
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import {
   chmodSync,
   existsSync,
@@ -68,6 +68,13 @@ describe('the program bundle', () => {
     expect(readFileSync(secondBundle.path).length).toBe(secondBundle.sizeBytes);
     writeFileSync(pathOf('dist', 'worker.mjs'), 'another worker\n');
     expect((await packed('three.tar.gz')).sha256).not.toBe(firstBundle.sha256);
+  });
+
+  it('keeps the content of a file that spans several gzip members', async () => {
+    const runtime = Buffer.alloc(9_000_000, randomBytes(1009));
+    writeFileSync(pathOf('runtime'), runtime);
+    const { path } = await packed('large.tar.gz');
+    expect(spawnSync('tar', ['-xzOf', path, './runtime/node'], { maxBuffer: 2 * runtime.length }).stdout.equals(runtime)).toBe(true);
   });
 
   it.skipIf(long.isMissing)(long.title('contains the console page and is identical after a rebuild'), { timeout: 180_000 }, async () => {

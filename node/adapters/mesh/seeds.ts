@@ -9,6 +9,8 @@ import { NO_ADDRESS, peerOf } from './dial.ts';
 
 /** A relayed node needs reservations on two seeds, and nodes that each keep only one seed can form disconnected groups. */
 const SEED_CONNECTIONS = 3;
+/** A seed often starts at the same time as this node. These retries last until the first sweep. */
+const FIRST_RETRIES = { count: 12, pauseMs: 400 };
 
 export interface SeedConnectorInit {
   readonly self: NodeId;
@@ -20,6 +22,8 @@ export interface SeedConnectorInit {
 
 export interface SeedConnector {
   ensureConnected(): Promise<void>;
+  /** Repeats the first round after short pauses until a seed is connected, or `pause` resolves to false. */
+  connectFirst(pause: (ms: number) => Promise<boolean>): Promise<void>;
   /** Returns the problem of the last failed dial in the most recent round. */
   problem(): Problem | null;
 }
@@ -33,7 +37,7 @@ export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConn
   let isDialing = false;
   let problem: Problem | null = rankedSeeds.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
 
-  return {
+  const connector: SeedConnector = {
     async ensureConnected() {
       const disconnectedSeeds = rankedSeeds.filter((peer) => !isConnected(peer));
       const dialCount = Math.min(SEED_CONNECTIONS, rankedSeeds.length) - (rankedSeeds.length - disconnectedSeeds.length);
@@ -51,6 +55,14 @@ export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConn
       problem = failure;
       isDialing = false;
     },
+    async connectFirst(pause) {
+      await connector.ensureConnected();
+      for (let retry = 0; retry < FIRST_RETRIES.count; retry++) {
+        if (rankedSeeds.length === 0 || rankedSeeds.some(isConnected) || !(await pause(FIRST_RETRIES.pauseMs))) return;
+        await connector.ensureConnected();
+      }
+    },
     problem: () => problem,
   };
+  return connector;
 }

@@ -44,7 +44,7 @@ export const STRAGGLER_MS = 120_000;
 const JOIN_MS_MAX = 120_000;
 const POLL_MS = 100;
 /** Pause between attempts, by provider. Processes and pods start much faster than virtual machines. */
-const retryMsOf = (cloud: string): number => ({ local: POLL_MS, k8s: 500 })[cloud] ?? 3000;
+const retryMsOf = (cloud: string): number => ({ local: POLL_MS, k8s: 200 })[cloud] ?? 3000;
 
 /** `context.lifeMs` is the committee's lifetime. `waitMs` is the time limit for the instances to boot and receive the program. */
 export async function committeeRequests(

@@ -196,3 +196,14 @@ describe('a peer behind a tunnel', () => {
     expect(await launcher.mesh.dial(pod.mesh.self, ['/ip4/127.0.0.1/tcp/1'])).toEqual({ ok: true, value: null });
   });
 });
+
+it.each([
+  ['until a seed that starts late is connected', 3, 3],
+  ['for a limited time', Number.POSITIVE_INFINITY, 13],
+])('repeats the first dial without waiting for a sweep, %s', async (_, succeedsAt, expected) => {
+  let dials = 0;
+  const dial = async () => (++dials >= succeedsAt ? ok(null) : fail({ code: 'QUILT_DIAL_REFUSED', message: '' }));
+  const connector = createSeedConnector({ self: 'node', seeds: ['/dns/a/tcp/1/p2p/a'], isConnected: () => dials >= succeedsAt, dial });
+  await connector.connectFirst(async () => true);
+  expect(dials).toBe(expected);
+});
