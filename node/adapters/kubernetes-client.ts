@@ -1,7 +1,7 @@
 // A small client of the Kubernetes API: JSON requests and port forwarding. The official library reads the kubeconfig and
 // authenticates (certificates, tokens, exec plugins, OIDC). It is large, so this module is loaded only by dynamic import.
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { delimiter, join } from 'node:path';
@@ -20,12 +20,14 @@ export interface KubernetesClientInit {
 
 const REQUEST_MS_MAX = 30_000;
 
-/** Merges the files as kubectl does: missing ones are skipped, and the first definition of a name wins. */
+const isEmptyFile = (path: string): boolean => statSync(path).size === 0 && !statSync(path).isFIFO();
+
+/** Merges the files as kubectl does: missing or empty files and incomplete entries are skipped, and the first definition of a name wins. */
 function loadKubeconfig(paths: readonly string[]): KubeConfig {
   const merged = new KubeConfig();
-  for (const path of paths.filter(existsSync)) {
+  for (const path of paths.filter((each) => existsSync(each) && !isEmptyFile(each))) {
     const file = new KubeConfig();
-    file.loadFromFile(path);
+    file.loadFromFile(path, { onInvalidEntry: 'filter' });
     merged.clusters.push(...file.clusters);
     merged.users.push(...file.users);
     merged.contexts.push(...file.contexts);
@@ -59,15 +61,14 @@ export function openKubernetesClient({ environment, context }: KubernetesClientI
   const server = config.getCurrentCluster()?.server;
   if (server === undefined || !URL.canParse(server))
     return invalid(`the context '${name}' names no cluster with a valid server URL`, 'check it with kubectl config view');
+  const authenticated = createAuthenticator(config);
   return ok({
     context: isInPod ? null : name,
     namespace: selected.namespace?.trim() || 'default',
     server,
-    request: (method, path, body) => authenticated(config, (options) => send(`${server}${path}`, { ...options, method }, body)),
+    request: (method, path, body) => authenticated((options) => send(`${server}${path}`, { ...options, method }, body)),
     portForward: (namespace, pod, port) =>
-      authenticated(config, (options) =>
-        forward(`${server}/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`, options),
-      ),
+      authenticated((options) => forward(`${server}/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`, options)),
   });
 }
 
@@ -76,18 +77,24 @@ const noResponse = (reason: string, error: unknown): KubernetesResponse<never> =
   return { ok: false, status: { code: 0, reason, message: message || code } };
 };
 
-/** Credentials are applied to each call, so that tokens are renewed when they expire. */
-async function authenticated<T>(
-  config: KubeConfig,
-  call: (options: RequestOptions) => Promise<KubernetesResponse<T>>,
-): Promise<KubernetesResponse<T>> {
-  const options: RequestOptions = { headers: {} };
-  try {
-    await config.applyToHTTPSOptions(options);
-  } catch (error) {
-    return noResponse('Unauthorized', error);
-  }
-  return call(options).catch((error) => noResponse('Unreachable', error));
+/**
+ * Credentials are applied to each call, so that tokens are renewed when they expire. Concurrent calls share one attempt,
+ * because each would start the credential plugin, which may open a browser or ask a hardware key.
+ */
+function createAuthenticator(config: KubeConfig) {
+  let pending: Promise<RequestOptions> | undefined;
+  const apply = async (): Promise<RequestOptions> => {
+    const options: RequestOptions = { headers: {} };
+    await config.applyToHTTPSOptions(options).finally(() => (pending = undefined));
+    return options;
+  };
+  return <T>(call: (options: RequestOptions) => Promise<KubernetesResponse<T>>): Promise<KubernetesResponse<T>> => {
+    pending ??= apply();
+    return pending.then(
+      (options) => call(options).catch((error) => noResponse('Unreachable', error)),
+      (error) => noResponse('Unauthorized', error),
+    );
+  };
 }
 
 async function readResponse<T>(response: IncomingMessage): Promise<KubernetesResponse<T>> {

@@ -90,7 +90,8 @@ export class FakeCluster {
   }
 }
 
-export async function startFakeKubernetes() {
+/** The kubeconfig has flaws that kubectl tolerates: a missing file, an empty file and a context without a cluster. */
+export async function startFakeKubernetes(user: object = { token: 'secret-token' }) {
   const cluster = new FakeCluster();
   const server = createServer(async (request, response) => {
     const [code, body] = cluster.respond(request, await text(request));
@@ -107,13 +108,18 @@ export async function startFakeKubernetes() {
     clusters: [
       { name: 'mock', cluster: { server: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'insecure-skip-tls-verify': true } },
     ],
-    users: [{ name: 'me', user: { token: 'secret-token' } }],
-    contexts: [{ name: CONTEXT, context: { cluster: 'mock', user: 'me', namespace: 'load' } }],
+    users: [{ name: 'me', user }],
+    contexts: [
+      { name: CONTEXT, context: { cluster: 'mock', user: 'me', namespace: 'load' } },
+      { name: 'stale', context: { cluster: '' } },
+    ],
     'current-context': CONTEXT,
   };
   writeFileSync(join(folder, 'config'), JSON.stringify(kubeconfig));
+  writeFileSync(join(folder, 'empty'), '');
   const progress: string[] = [];
-  const environment = (name: string) => (name === 'KUBECONFIG' ? `${join(folder, 'missing')}:${join(folder, 'config')}` : undefined);
+  const environment = (name: string) =>
+    name === 'KUBECONFIG' ? ['missing', 'empty', 'config'].map((file) => join(folder, file)).join(':') : undefined;
   const components: CloudComponents = {
     environment,
     openKubernetes: async (context) => openKubernetesClient({ environment, context }),
