@@ -2,7 +2,10 @@
 // tests the objects that a launch creates, the reasons why pods do not start, and port forwarding.
 
 import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/k8s/index.ts';
@@ -10,8 +13,8 @@ import { CONTEXT, type FakeCluster, startFakeKubernetes } from '../support/cloud
 import { until } from '../support/until.ts';
 import { cloudCompliance } from './cloud.ts';
 
-async function open() {
-  const mock = await startFakeKubernetes();
+async function open(user?: object) {
+  const mock = await startFakeKubernetes(user);
   const opened = await cloudType.create(mock.components);
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return { ...mock, cloud: opened.value };
@@ -77,7 +80,7 @@ describe('a launch in Kubernetes', () => {
   });
   it.each([
     ['pods "a" is forbidden: exceeded quota: q', (message: string) => ({ failedCreate: message }), 'quota', 'raise the quota', 5],
-    ['admission webhook "gate" denied the request', (message: string) => ({ failedCreate: message }), 'invalid', 'this policy admits', 5],
+    ['admission webhook "gate" denied the request', (message: string) => ({ failedCreate: message }), 'invalid', 'the cluster admits', 5],
     [
       'Back-off pulling image "nope"',
       (message: string) => pending({ containerStatuses: [{ state: { waiting: { reason: 'ImagePullBackOff', message } } }] }),
@@ -123,6 +126,57 @@ describe('a launch in Kubernetes', () => {
     const outcome = opened.ok && (await opened.value.launch(request, new AbortController().signal));
     expect(outcome).toMatchObject({ instances: [{ state: 'running' }, { state: 'running' }], errors: [] });
     expect(progress).toEqual(['k8s .: 2 of 2 pods cannot be scheduled: Insufficient cpu (waiting up to 45 s for this to change)']);
+  });
+
+  it('keeps waiting after one refusal while the pods of a large Job are being created', async () => {
+    const { cluster, components, close } = await startFakeKubernetes();
+    onTestFinished(close);
+    cluster.failedCreate = 'Operation cannot be fulfilled on resourcequotas "q": the object has been modified';
+    const { jobs, pods } = cluster.objects;
+    async function sleep(): Promise<void> {
+      cluster.nowMs += 1000;
+      const { name = '', labels = {} } = jobs[0]?.metadata ?? {};
+      const annotations = { 'batch.kubernetes.io/job-completion-index': String(pods.length) };
+      pods.push({ metadata: { name, uid: 'pod', labels: { ...labels, 'job-name': name }, annotations }, status: { phase: 'Running' } });
+    }
+    const opened = await cloudType.create({ ...components, sleep });
+    const outcome = opened.ok && (await opened.value.launch({ ...request, count: 10 }, new AbortController().signal));
+    expect(outcome).toMatchObject({ instances: { length: 10 }, errors: [] });
+  });
+
+  async function withPodSpec(text: string) {
+    const { cluster, components, close } = await startFakeKubernetes();
+    onTestFinished(close);
+    const opened = await cloudType.create({ ...components, environment: (name) => (name === 'QUILT_K8S_POD_SPEC' ? text : undefined) });
+    if (!opened.ok) throw new Error('the provider did not open');
+    return { cluster, cloud: opened.value };
+  }
+
+  it('adds the fields of QUILT_K8S_POD_SPEC to its own', async () => {
+    const { cluster, cloud } = await withPodSpec('{"nodeSelector":{"pool":"load"},"tolerations":[{"key":"load"}]}');
+    await cloud.launch(request, new AbortController().signal);
+    const spec = { nodeSelector: { pool: 'load', 'kubernetes.io/os': 'linux' }, tolerations: [{ key: 'load' }], restartPolicy: 'Never' };
+    expect(cluster.objects.jobs).toMatchObject([{ spec: { template: { spec } } }]);
+  });
+
+  it.each([
+    ['pool=load', 'not valid JSON'],
+    ['[]', 'not an object'],
+    ['{"securityContext":{"runAsUser":0}}', 'securityContext.runAsUser is set by the launch'],
+    ['{"containers":[]}', 'containers is set by the launch'],
+  ])('refuses QUILT_K8S_POD_SPEC=%s', async (text, words) => {
+    const { cloud } = await withPodSpec(text);
+    expect(await cloud.validate(request)).toMatchObject([{ cause: 'invalid', message: expect.stringContaining(words) }]);
+  });
+
+  it('starts a credential plugin once for concurrent calls', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'quilt-plugin-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const script = `echo started >>"$0"; echo '{ "status": { "token": "secret-token" } }'`;
+    const { cloud, close } = await open({ exec: { command: 'sh', args: ['-c', script, join(folder, 'log')] } });
+    onTestFinished(close);
+    expect(await cloud.validate(request)).toEqual([]);
+    expect(readFileSync(join(folder, 'log'), 'utf8')).toBe('started\n');
   });
 
   it('names a missing permission, namespace or context before it creates anything', async () => {

@@ -8,12 +8,20 @@ import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, pars
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
-import { GRACE_S, jobManifest, jobNameOf } from './manifests.ts';
+import { GRACE_S, isMapping, type JobRequest, jobManifest, jobNameOf } from './manifests.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** A Secret holds at most 1 MiB. */
 const USER_DATA_BYTES_MAX = 1_000_000;
 const DELETE_POLL_MS = 500;
+const POD_SPEC_REMEDY = 'give a JSON object with fields to add to the pod spec, such as {"nodeSelector":{"pool":"load"}}';
+
+/** Adds the settings of the environment. Throws unless QUILT_K8S_POD_SPEC is a JSON object. */
+function toJobRequest(request: CloudLaunchRequest, { environment }: CloudComponents): JobRequest {
+  const podFields: unknown = JSON.parse(environment('QUILT_K8S_POD_SPEC') || '{}');
+  if (!isMapping(podFields)) throw new Error('it is not an object');
+  return { ...request, podFields, image: request.image ?? (environment('QUILT_K8S_IMAGE') || null) };
+}
 
 function validateRequest({ region, machineTypes, markets, address, count, userData }: CloudLaunchRequest): CloudError[] {
   const [machineType = ''] = machineTypes;
@@ -27,9 +35,15 @@ function validateRequest({ region, machineTypes, markets, address, count, userDa
   return rules.filter(([holds]) => !holds).map(([, message, hint]) => kubernetesError(region, 'invalid', message, hint));
 }
 
-/** Finds a missing namespace, and quotas and policies that apply to Jobs. Those that apply to pods show only in the launch. */
-async function dryRun(api: NamespaceApi, request: CloudLaunchRequest): Promise<readonly CloudError[]> {
-  const created = await api.call('createJob', '?dryRun=All', jobManifest(request));
+/** Finds a missing namespace, unknown fields, and quotas and policies for Jobs. Those for pods show only in the launch. */
+async function dryRun(api: NamespaceApi, request: CloudLaunchRequest, components: CloudComponents): Promise<readonly CloudError[]> {
+  let manifest: object;
+  try {
+    manifest = jobManifest(toJobRequest(request, components));
+  } catch (error) {
+    return [kubernetesError(api.region, 'invalid', `invalid QUILT_K8S_POD_SPEC: ${(error as Error).message}`, POD_SPEC_REMEDY)];
+  }
+  const created = await api.call('createJob', '?dryRun=All&fieldValidation=Strict', manifest);
   return created.ok ? [] : created.problems;
 }
 
@@ -88,7 +102,7 @@ const findingOf = (name: string, detail: string, [error]: readonly CloudError[])
 
 const accountOf = ({ client, namespace }: NamespaceApi): string => `${client.server} (namespace ${namespace})`;
 
-async function check(api: NamespaceApi): Promise<CloudFinding[]> {
+async function check(api: NamespaceApi, components: CloudComponents): Promise<CloudFinding[]> {
   const denied = await api.review(PERMISSIONS);
   const findings = [
     findingOf('context', `${api.client.context ?? 'the service account of this pod'} at ${accountOf(api)}`, []),
@@ -97,7 +111,7 @@ async function check(api: NamespaceApi): Promise<CloudFinding[]> {
   if (denied.length > 0) return findings;
   const ids = { runId: 'check', orderId: 'doctor', expiresWallMs: 0, region: api.region, zones: [], image: null, userData: '' };
   const size = { machineTypes: [POD_TYPE_DEFAULT], count: 1, markets: [], address: 'none', meshPort: 0, wallMsMax: 600_000 } as const;
-  return [...findings, findingOf('job', 'a dry run of the Job was accepted', await dryRun(api, { ...ids, ...size }))];
+  return [...findings, findingOf('job', 'a dry run of the Job was accepted', await dryRun(api, { ...ids, ...size }, components))];
 }
 
 async function openNamespace(components: CloudComponents, region: string): Promise<Outcome<NamespaceApi>> {
@@ -129,10 +143,6 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
   }
   const query = <T>(region: string, work: (api: NamespaceApi) => Promise<Result<T>>): Promise<Result<T>> =>
     inNamespace<Result<T>>(region, (errors) => fail(...errors), work);
-  const withImage = (request: CloudLaunchRequest): CloudLaunchRequest => ({
-    ...request,
-    image: request.image ?? (components.environment('QUILT_K8S_IMAGE') || null),
-  });
   return {
     hasConsistentList: true,
     async validate(request, earlier = []) {
@@ -145,7 +155,7 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
         async (api) => {
           const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
           const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
-          return denied.length > 0 ? denied : dryRun(api, withImage(request));
+          return denied.length > 0 ? denied : dryRun(api, request, components);
         },
       );
     },
@@ -154,7 +164,7 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
       inNamespace(
         request.region,
         (errors) => ({ instances: [], errors }),
-        (api) => launchPods(api, withImage(request), components, signal),
+        (api) => launchPods(api, toJobRequest(request, components), components, signal),
       ),
     list: ({ region, runId }) =>
       query(region, async (api) => {
@@ -189,7 +199,12 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
           : ok(await openTunnel(api, pod.metadata.name, port));
       }),
     account: (region) => query(region, async (api) => ok(accountOf(api))),
-    check: (region) => inNamespace(region, (errors) => [findingOf('context', '', errors)], check),
+    check: (region) =>
+      inNamespace(
+        region,
+        (errors) => [findingOf('context', '', errors)],
+        (api) => check(api, components),
+      ),
   };
 }
 

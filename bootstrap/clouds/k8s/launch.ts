@@ -4,7 +4,7 @@
 import type { CloudComponents, CloudError, CloudErrorCause, CloudLaunchRequest, LaunchOutcome } from '../../cloud.ts';
 import { causeOfRefusal, type Job, type KubernetesEvent, kubernetesError, type NamespaceApi, REMEDIES } from './api.ts';
 import { endOf, explain, type JobIndex, listIndexes, selectorOf } from './listing.ts';
-import { jobManifest, jobNameOf, secretManifest } from './manifests.ts';
+import { type JobRequest, jobManifest, jobNameOf, secretManifest } from './manifests.ts';
 
 /** Polls slow down as the wait grows, because each one lists all pods of the Job. */
 const POLL_MS = { first: 250, last: 5000 };
@@ -75,6 +75,7 @@ async function awaitPods(
   const startedMs = wallNowMs();
   const untilMs = startedMs + joinMsMax * PENDING_SHARE;
   const firstSeenMs = new Map<string, number>();
+  const announced = new Set([NOT_STARTED]);
   for (;;) {
     const [listed, warnings] = await Promise.all([listIndexes(api, runId, orderId), latestWarnings(api)]);
     if (!listed.ok) return { instances: [], errors: listed.problems, isAmbiguous: true };
@@ -91,12 +92,15 @@ async function awaitPods(
       const { message, cause, hint, patienceMs = Number.POSITIVE_INFINITY } = group[0] as Obstacle;
       const error = kubernetesError(api.region, cause, `${group.length} of ${count} pods ${outcome}: ${message}`, hint);
       errors.push(error);
-      const sinceMs = firstSeenMs.get(outcome) ?? wallNowMs();
+      // The wait restarts whenever pods get past the obstacle: a large Job creates its pods long after one refusal.
+      const state = `${group.length} ${outcome}`;
+      const sinceMs = firstSeenMs.get(state) ?? wallNowMs();
       const leftMs = Math.min(untilMs, sinceMs + patienceMs) - wallNowMs();
       isWaiting ||= leftMs > 0;
-      if (leftMs > 0 && !firstSeenMs.has(outcome) && outcome !== NOT_STARTED)
+      if (leftMs > 0 && !announced.has(outcome))
         onProgress?.(`${error.message} (waiting up to ${Math.ceil(leftMs / 1000)} s for this to change)`);
-      firstSeenMs.set(outcome, sinceMs);
+      announced.add(outcome);
+      firstSeenMs.set(state, sinceMs);
     }
     if (!isWaiting || signal.aborted) {
       const instances = listed.value.filter((_, index) => obstacles[index] === null).map(({ instance }) => instance);
@@ -112,7 +116,7 @@ async function awaitPods(
  */
 export async function launchPods(
   api: NamespaceApi,
-  request: CloudLaunchRequest,
+  request: JobRequest,
   components: CloudComponents,
   signal: AbortSignal,
 ): Promise<LaunchOutcome> {

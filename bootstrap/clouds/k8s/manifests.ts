@@ -22,6 +22,26 @@ const CONTROLLERS_S = 10;
 /** The archive and the extracted program. */
 const PROGRAM_GB = 1;
 
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface JobRequest extends CloudLaunchRequest {
+  /** The user's additions to the pod spec, such as `tolerations`. */
+  readonly podFields: Fields;
+}
+
+export const isMapping = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Merges mappings recursively. Throws if `added` would replace a value, because the launch depends on each of its own. */
+function addFields(own: Fields, added: Fields, path = ''): Fields {
+  const merged = { ...own };
+  for (const [key, value] of Object.entries(added)) {
+    const present = own[key];
+    if (present !== undefined && !(isMapping(present) && isMapping(value))) throw new Error(`${path}${key} is set by the launch`);
+    merged[key] = present === undefined ? value : addFields(present as Fields, value as Fields, `${path}${key}.`);
+  }
+  return merged;
+}
+
 export const jobNameOf = ({ runId, orderId }: CloudLaunchRequest): string => `quilt-${runId}-${orderId}`;
 
 const labelsOf = ({ runId, orderId, expiresWallMs, machineTypes: [machineType = ''] }: CloudLaunchRequest): Record<string, string> => ({
@@ -52,9 +72,10 @@ function containerOf({ image, machineTypes: [machineType = ''], dataGB }: CloudL
   };
 }
 
-function podTemplateOf(request: CloudLaunchRequest): object {
+function podTemplateOf(request: CloudLaunchRequest): { metadata: object; spec: Fields } {
   const isCommittee = request.bundlePort !== undefined;
   const group = { [TAG_KEYS.run]: request.runId, 'app.kubernetes.io/component': isCommittee ? 'committee' : 'load' };
+  const peersIn = (topologyKey: string): object => ({ topologyKey, labelSelector: { matchLabels: group } });
   return {
     metadata: {
       // A sidecar proxy would be measured with the target, and would keep the pod running after its node has left.
@@ -72,12 +93,13 @@ function podTemplateOf(request: CloudLaunchRequest): object {
       terminationGracePeriodSeconds: GRACE_S,
       // The pods run this computer's Node binary.
       nodeSelector: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': process.arch === 'x64' ? 'amd64' : process.arch },
-      topologySpreadConstraints: ['kubernetes.io/hostname', 'topology.kubernetes.io/zone'].map((topologyKey) => ({
-        topologyKey,
-        maxSkew: 1,
-        whenUnsatisfiable: 'ScheduleAnyway',
-        labelSelector: { matchLabels: group },
-      })),
+      topologySpreadConstraints: [{ ...peersIn('kubernetes.io/hostname'), maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway' }],
+      // Zones are not a second constraint, because the scheduler ignores all constraints on nodes that lack the label of one.
+      affinity: {
+        podAntiAffinity: {
+          preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: peersIn('topology.kubernetes.io/zone') }],
+        },
+      },
       securityContext: {
         runAsNonRoot: true,
         runAsUser: USER_ID,
@@ -95,8 +117,9 @@ function podTemplateOf(request: CloudLaunchRequest): object {
   };
 }
 
-/** `ageMs` is the part of the request's lifetime that has passed. */
-export function jobManifest(request: CloudLaunchRequest, ageMs = 0): object {
+/** `ageMs` is the part of the request's lifetime that has passed. Throws if `podFields` conflicts with the pod spec. */
+export function jobManifest(request: JobRequest, ageMs = 0): object {
+  const { metadata, spec } = podTemplateOf(request);
   const lifeS = request.wallMsMax / 1000;
   return {
     apiVersion: 'batch/v1',
@@ -111,7 +134,7 @@ export function jobManifest(request: CloudLaunchRequest, ageMs = 0): object {
       // Early enough that the objects are gone when the run expires.
       activeDeadlineSeconds: Math.ceil(Math.max(lifeS / 2, lifeS - ageMs / 1000 - GRACE_S - TIME_TO_LIVE_S - CONTROLLERS_S)),
       ttlSecondsAfterFinished: TIME_TO_LIVE_S,
-      template: podTemplateOf(request),
+      template: { metadata, spec: addFields(spec, request.podFields) },
     },
   };
 }
