@@ -77,7 +77,8 @@ export const explain = ({ reason, message }: { readonly reason?: string | undefi
   [reason, message?.trim()].filter(Boolean).join(': ');
 
 const LOG_TAIL_LINES = 4;
-const BOOT_REMEDY = 'the image needs glibc, sh, GNU coreutils and python3, and network policies must let the pods reach the swarm';
+const BOOT_REMEDY =
+  'the image needs glibc, libstdc++, sh, GNU coreutils and python3, and network policies must let the pods reach the swarm';
 
 /** Returns Kubernetes' account of why an instance has ended, and the remedy. */
 export function endOf({ job, pod }: JobIndex): { readonly message: string; readonly hint: string } {
