@@ -19,7 +19,7 @@ const EXCLUDED_METRICS = /^host_(cpu_core|load|memory_available|disk_read|disk_w
 const TRACKED_METRICS = new Map(
   HOST_METRICS.filter(({ name }) => !EXCLUDED_METRICS.test(name)).map((declaration) => [declaration.name, declaration]),
 );
-const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
+const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric', 'proxy'];
 
 export interface HostTrack extends HostMetricInfo {
   /** Index of the track's sum in a point. Its sample count is at the next index. */

@@ -29,11 +29,12 @@ const UNITS: Readonly<Record<HitUnit, { readonly format: (count: number) => stri
   'cpu-ms': { format: (ms) => `${formatMs(ms)} CPU`, check: 'check the CPU limit of the cgroup' },
   connections: {
     format: counted('connection', 'connections'),
-    check: "check that the clients use the proxy's port during the fault, and that the proxy can reach its upstream",
+    check:
+      "check that the clients use the proxy's port during the fault, with new connections for `refuse`, and that the proxy can reach its upstream",
   },
   requests: {
     format: counted('request', 'requests'),
-    check: "check that the clients send HTTP/1.1 to the proxy's port, because it cannot return a status inside TLS or HTTP/2",
+    check: "check that the clients send HTTP/1.1 without TLS to the proxy's port, and that the proxy can reach its upstream",
   },
 };
 

@@ -2,8 +2,9 @@
 // scenario are required, because a fault that did not happen proves nothing. Manual faults are not required, and
 // neither are the later rounds of a search, whose purpose is to find where the service fails.
 
-import { mayBeBroken } from '../../core/fault-injection.ts';
+import { type Injection, mayBeBroken } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
+import { formatElapsed } from '../../stats/units.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
@@ -18,6 +19,7 @@ export type FaultCode =
   | 'fault-not-applied'
   | 'fault-unconfirmed'
   | 'fault-forced-kill'
+  | 'fault-ended-early'
   | 'fault-uncounted'
   | 'fault-refused'
   | 'fault-missed'
@@ -68,6 +70,16 @@ function whyNotApplied({ atMs, skipped, miss, hosts }: InjectionSummary): string
   return skipped?.why ?? (refusingHost === undefined ? 'no host confirmed it' : `${refusingHost.name}: ${refusingHost.why}`);
 }
 
+/** Describes the hosts that healed the fault before its time was up. A removal is a miss instead. */
+function earlyEndsOf(injection: Injection): string[] {
+  return injection.hosts.flatMap(({ name, why, hits, appliedSwarmMs, healedSwarmMs }) => {
+    if (why === '' || hits?.isRemoved === true || appliedSwarmMs === null || healedSwarmMs === null) return [];
+    const lastedMs = healedSwarmMs - appliedSwarmMs;
+    if (lastedMs + WINDOW_MS > injection.forMs) return [];
+    return `${injectionName(injection)} on ${name} after ${formatElapsed(lastedMs)} of ${formatElapsed(injection.forMs)} (${why})`;
+  });
+}
+
 /** Returns undefined for a run without faults and scouts. */
 export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
@@ -109,6 +121,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const kills = plays.flatMap((injection) =>
     injection.hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${killed} (${injectionName(injection)} on ${name})`)),
   );
+  const earlyEnds = facts.end === 'completed' ? (facts.plays ?? []).filter(isRequired).flatMap(earlyEndsOf) : [];
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
   const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
@@ -131,6 +144,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
       kills,
       (list) => `a service may have lost data: ${list}; allow it more time with stopTimeout in scout.yaml`,
     ),
+    'fault-ended-early': sentenceFor(earlyEnds, (list) => `scheduled fault ended early: ${list}`),
     'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
     'fault-missed': sentenceFor(others.filter(({ miss }) => miss !== undefined).map(withReason), (list) => `fault not applied: ${list}`),
     'fault-not-recovered': sentenceFor(

@@ -30,6 +30,8 @@ const REPEATED_NOTES: ReadonlySet<string> = new Set([
   'fault-unconfirmed',
   'fault-search',
   'fault-forced-kill',
+  'fault-ended-early',
+  'proxy-errors',
   'fault-not-recovered',
   'stream-degraded',
   'remarks',

@@ -1,8 +1,12 @@
 // Builds the summary and timeline data for the hosts that scouts monitored.
 
+import { formatCount, plural } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
 import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, secondsReported, sortedTracks } from '../aggregate/host-tracks.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { HostColumn, HostSummary } from '../schemas/impact-types.ts';
+import { tagValuesOf } from './redirect-notes.ts';
 
 const CHARTED =
   /^(host_(cpu|memory|pressure|cgroup_(cpu|memory)|net_(in|out)|disk_(busy|used)|exporter_(value|count)|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
@@ -45,4 +49,27 @@ export function hostColumns(hostTracks: HostTracks, keys: readonly number[], ste
       const { slot: _, ...statistic } = track;
       return { ...statistic, values: keys.map((key) => meanOfTrack(hostTracks, track, key * stepMs, (key + 1) * stepMs)) };
     });
+}
+
+const PROXY_ERRORS = [
+  ['host_proxy_unreachable', 'could not reach its upstream for'],
+  ['host_proxy_dropped', 'reached its own limits and dropped'],
+] as const;
+
+/** No fault asked for these resets, but clients cannot tell them from a failure of the target or from a fault. */
+export function proxyErrorsText(aggregate: Aggregate): string {
+  const texts = PROXY_ERRORS.flatMap(([metric, text]) =>
+    tagValuesOf(aggregate, metric, 'proxy', {})
+      .sort()
+      .flatMap((proxy) => {
+        const [failed = 0, accepted = 0] = [metric, 'host_proxy_accepted'].map((name) => {
+          const found = selectMetric(aggregate, name, { proxy });
+          return found?.kind === 'counter' ? found.sum : 0;
+        });
+        return failed === 0
+          ? []
+          : `the proxy ${proxy} ${text} ${formatCount(failed)} of ${plural(Math.max(failed, accepted), 'connection')}`;
+      }),
+  );
+  return texts.length === 0 ? '' : `${texts.join(', ')}; the output of the scout has the cause`;
 }

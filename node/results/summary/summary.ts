@@ -33,7 +33,7 @@ import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
 import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './script-notes.ts';
 import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
-import { hostsSummary } from './summary-hosts.ts';
+import { hostsSummary, proxyErrorsText } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
 import { browserNotes, lostTransportTexts, webrtcSummary } from './summary-webrtc.ts';
@@ -374,6 +374,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...teardownFacts(facts),
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),
+    proxyErrors: proxyErrorsText(aggregate),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     orders: scaleCommandsText(facts.orders ?? [], durationMs),
     remarks: [...warmUpNotes(warmUpMs), ...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],

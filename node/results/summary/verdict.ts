@@ -107,6 +107,8 @@ export interface VerdictFacts {
   readonly faultsNotReverted: number;
   /** Undefined in runs without faults and scouts. */
   readonly faults?: FaultReasons | undefined;
+  /** Description of the connections that fault proxies could not forward, or empty if there were none. */
+  readonly proxyErrors?: string;
   /** Whether a steady state was evaluated. */
   readonly hasSteady?: boolean;
   /** Description of the operator commands that changed the load, or empty if there were none. */
@@ -477,6 +479,8 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
       [teardownFailures > 0 && `${plural(teardownFailures, 'meeting')} could not be torn down`, teardownProblem].filter(Boolean).join('; '),
   },
   faultRow('fault-forced-kill'),
+  faultRow('fault-ended-early'),
+  textRow('proxy-errors', 'pass', ({ proxyErrors }) => proxyErrors ?? ''),
   textRow('meetings-left', 'pass', ({ meetingsLeft }) => meetingsLeft ?? ''),
   {
     code: 'one-node',

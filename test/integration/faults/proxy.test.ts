@@ -107,6 +107,21 @@ it('passes on a reset, and counts and names an unreachable upstream', async () =
   expect(messages).toEqual([expect.stringMatching(/^the proxy store cannot reach 127.0.0.1:\d+: connect ECONNREFUSED/)]);
 });
 
+it('counts no hits until an upstream that has only been unreachable is reached', async () => {
+  const { proxy, server, open, add } = await startProxy();
+  const refusedHits = async (): Promise<number> => {
+    const fault = add({ refuse: true });
+    await once(open().resume(), 'error');
+    fault.heal();
+    return fault.hits;
+  };
+  server.close();
+  await once(open().resume(), 'error');
+  expect(await refusedHits()).toBe(0);
+  await once(server.listen(proxy.definition.upstream), 'listening');
+  expect([await ask(open()), await refusedHits()]).toEqual(['ping', 1]);
+});
+
 it('applies, counts and heals faults through the journal', async () => {
   const { listen, upstream } = await startUpstream();
   const journal = mkdtempSync(join(tmpdir(), 'quilt-proxy-'));

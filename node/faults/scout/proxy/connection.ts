@@ -14,6 +14,7 @@ export interface ConnectionInit extends Pick<ShapedStreamInit, 'clock' | 'random
   readonly pickStatus: () => number | null;
   /** `otherProtocol` is set if the connection cannot take an HTTP status. */
   readonly onRead: (direction: Direction, bytes: number, otherProtocol: string | null) => void;
+  readonly onConnect: () => void;
   readonly onUnreachable: (error: Error) => void;
   readonly onClose: (connection: ProxyConnection) => void;
 }
@@ -150,12 +151,13 @@ export class ProxyConnection {
   }
 
   #watchSockets(upstream: Socket): void {
-    const { clock, onUnreachable, onClose } = this.#init;
+    const { clock, onConnect, onUnreachable, onClose } = this.#init;
     let isConnected = false;
     const cancelTimeout = clock.at(clock.nowMs() + CONNECT_MS_MAX, () => upstream.destroy(new Error('the connection timed out')));
     upstream.once('close', cancelTimeout).once('connect', () => {
       isConnected = true;
       cancelTimeout();
+      onConnect();
     });
     upstream.on('error', (error) => {
       if (isConnected) return;

@@ -29,6 +29,7 @@ export class FaultProxy {
   readonly #reportedAtMs = new Map<string, number>();
   readonly #budget = { queuedBytes: 0 };
   readonly #jitterRng = createRng(0);
+  #hasReachedUpstream = false;
 
   constructor(name: string, definition: ProxyDefinition, clock: Pick<HostClock, 'nowMs' | 'at'>, report: (message: string) => void) {
     this.name = name;
@@ -48,7 +49,12 @@ export class FaultProxy {
   }
 
   /** Applies the fault to open and new connections. Returns a function that removes it. */
-  add(fault: ProxyFault): () => void {
+  add(requested: ProxyFault): () => void {
+    // If the upstream has failed every attempt, the clients have no dependency to lose, and the fault proves nothing.
+    const onHit = (): void => {
+      if (this.#hasReachedUpstream || this.totals.unreachable === 0) requested.onHit();
+    };
+    const fault = { ...requested, onHit };
     this.#faults.set(fault, { rng: createRng(fault.seed), seen: 0 });
     for (const connection of this.#connections) if (this.#selects(fault)) connection.add(fault);
     return () => {
@@ -101,6 +107,9 @@ export class FaultProxy {
       onRead: (direction, bytes, otherProtocol) => {
         this.totals[direction] += bytes;
         if (otherProtocol !== null && this.#faults.size > 0) this.#checkStatusFaults(otherProtocol);
+      },
+      onConnect: () => {
+        this.#hasReachedUpstream = true;
       },
       onUnreachable: (error) => {
         this.totals.unreachable++;

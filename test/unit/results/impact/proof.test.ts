@@ -53,6 +53,31 @@ describe('the hits of a fault', () => {
     expect(summarySchema.parse(summary).faults?.plays[0]?.hosts[0]?.killed).toBe(killed);
   });
 
+  it.each([
+    [33, ["scheduled fault ended early: store on db0 after 3 s of 10 s (the scout's lease was not renewed)"]],
+    [40, []],
+  ])('do not hide that it was healed at %i s', (healedS, messages) => {
+    const injection = onHosts([packets(9)]);
+    const hosts = [{ ...injection.hosts[0]!, healedSwarmMs: T0_MS + healedS * 1000, why: "the scout's lease was not renewed" }];
+    const { verdict } = summaryOf(healthy, { plays: [{ ...injection, hosts }] });
+    expect(verdict.reasons.filter(({ code }) => code === 'fault-ended-early').map(({ message }) => message)).toEqual(messages);
+  });
+
+  it('do not hide the connections that each proxy could not forward', () => {
+    const scout = windowsOf('db', (second, statistics) => {
+      for (const proxy of second === 20 ? ['api', 'cache'] : []) {
+        const tagged = statistics.tagged({ host: 'db0', proxy });
+        tagged.counter('host_proxy_accepted').add(10);
+        tagged.counter('host_proxy_unreachable').add(proxy === 'cache' ? 4 : 0);
+      }
+      return {};
+    });
+    const { verdict, hosts } = summaryOf([...healthy, ...scout], { plays: [onHosts([{ unit: 'connections', count: 6 }])] });
+    expect(verdict.reasons[0]?.message).toMatch(/^the proxy cache could not reach its upstream for 4 of 10 connections;/);
+    const accepted = hosts?.[0]?.figures.filter(({ metric }) => metric === 'host_proxy_accepted');
+    expect(accepted?.map(({ service }) => service)).toEqual(['api', 'cache']);
+  });
+
   it('do not fail the run for a manual fault', () => {
     const { verdict } = summaryOf(healthy, { plays: [onHosts([packets(0)], { isByHand: true })] });
     expect([verdict.exitCode, verdict.reasons[0]?.code]).toEqual([0, 'fault-missed']);
