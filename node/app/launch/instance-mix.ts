@@ -143,12 +143,17 @@ function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: 
 
 /** Returns the instances as swarm members, for shard placement. `defaultCores` applies to types of unknown size. */
 export function plannedMembersOf(requests: readonly LaunchRequest[], types: readonly string[], defaultCores: number): RosterMember[] {
+  const counts = new Map<string, number>();
   return requests.flatMap((request) => {
+    // Several requests can name the same region, and the assignment tells nodes apart by name.
+    const place = `${request.cloud} ${request.region}`;
+    const before = counts.get(place) ?? 0;
+    counts.set(place, before + request.count);
     const cores = vcpusOf(currentPrices().get(request.cloud), request.machineTypes) ?? defaultCores;
     const labels = { vendor: request.cloud, region: request.region };
     const capabilities = { types, cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
     return Array.from({ length: request.count }, (_, index) => {
-      const node = `${request.cloud} ${request.region} ${index + 1}`;
+      const node = `${place} ${before + index + 1}`;
       return { node, voter: true, role: 'load', capabilities };
     });
   });

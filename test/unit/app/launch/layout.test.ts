@@ -182,6 +182,11 @@ describe('--min-nodes', () => {
     expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
   });
 
+  it('numbers the planned instances of a region across its machine types', () => {
+    const members = plannedMembersOf(requestsOf('aws:us-east-1:c5.2xlarge=1 aws:us-east-1:c6i.4xlarge=2'), [], 1);
+    expect(members.map(({ node }) => node)).toEqual(['aws us-east-1 1', 'aws us-east-1 2', 'aws us-east-1 3']);
+  });
+
   it('is checked in a plan for identical nodes', async () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     const equal = { nodes: 1, cores: 4 };
