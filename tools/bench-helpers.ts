@@ -17,6 +17,14 @@ export interface BenchOptions {
   fault?: string;
   service?: string;
   interrupt?: string;
+  /** For `soak` and `conference-20k`: the duration, and the size of the share in place of a search for it. */
+  minutes?: number;
+  meetings?: number;
+  /** For `peers`: its comma-separated rows, their rounds, whether to install missing peers, and a file for the chart. */
+  rows?: string;
+  rounds?: number;
+  install?: boolean;
+  chart?: string;
 }
 
 export interface BenchResult {

@@ -54,10 +54,12 @@ async function runInProcess(name: string, options: BenchOptions): Promise<number
 }
 
 /** Runs a benchmark in a child process. Returns whether it succeeded in time. */
-async function runInChild(name: string, { quick, ...counts }: BenchOptions): Promise<boolean> {
-  const flags = Object.entries(counts).map(([flag, count]) => `--${flag}=${count}`);
-  const args = [fileURLToPath(import.meta.url), '--here', name, ...flags, ...(quick ? ['--quick'] : [])];
-  const minutes = quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
+async function runInChild(name: string, options: BenchOptions): Promise<boolean> {
+  const flags = Object.entries(options).flatMap(([flag, value]) =>
+    value === false ? [] : [`--${flag}${value === true ? '' : `=${value}`}`],
+  );
+  const args = [fileURLToPath(import.meta.url), '--here', name, ...flags];
+  const minutes = options.quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
   const { status, signal } = spawnSync(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
     timeout: minutes * 60_000,
@@ -76,6 +78,12 @@ async function main(): Promise<number> {
       concurrency: { type: 'string' },
       trials: { type: 'string' },
       seed: { type: 'string' },
+      minutes: { type: 'string' },
+      meetings: { type: 'string' },
+      rounds: { type: 'string' },
+      install: { type: 'boolean' },
+      rows: { type: 'string' },
+      chart: { type: 'string' },
       fault: { type: 'string' },
       service: { type: 'string' },
       interrupt: { type: 'string' },
@@ -88,12 +96,12 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, here, fault, service, interrupt, ...texts } = values;
+  const { quick, here, fault, service, interrupt, rows, chart, install, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
-    err('--pairs, --concurrency, --trials and --seed must be positive integers');
+    err('--pairs, --concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
-  const selections = { ...(fault && { fault }), ...(service && { service }), ...(interrupt && { interrupt }) };
+  const selections = Object.fromEntries(Object.entries({ fault, service, interrupt, rows, chart, install }).filter(([, value]) => value));
   const options = { quick, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
   if (first === undefined) return list(names);

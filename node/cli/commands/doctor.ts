@@ -6,72 +6,16 @@
 //
 // Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
 
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { childEnvironment, isCi } from '../../adapters/environment.ts';
-import { err, out, print } from '../../adapters/terminal.ts';
-import { type DoctorFinding, findExecutable, runDoctorChecks } from '../../app/doctor/checks.ts';
+import { isCi } from '../../adapters/environment.ts';
+import { out, print } from '../../adapters/terminal.ts';
+import { type DoctorFinding, runDoctorChecks } from '../../app/doctor/checks.ts';
 import { checkClouds, hasFailedCheck, minimumPermissionsText, printCloudReports } from '../../app/doctor/clouds.ts';
+import { installPackages } from '../../app/doctor/install.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactsOption, openVerifiedStore, s3Options } from '../../app/options/artifact-store.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
-
-const INSTALL_MINUTES_MAX = 5;
-const CONDA_FOLDER = '/usr/local/lib/quilt-swarm-tests';
-const PROGRAM_FOLDER = '/usr/local/bin';
-
-function aptGet(...args: string[]): boolean {
-  // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
-  const aptArgs = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];
-  err(`doctor: apt-get ${aptArgs.join(' ')}`);
-  const { status } = spawnSync('apt-get', aptArgs, {
-    stdio: ['ignore', 2, 2],
-    env: childEnvironment({ DEBIAN_FRONTEND: 'noninteractive' }),
-    timeout: INSTALL_MINUTES_MAX * 60_000,
-  });
-  return status === 0;
-}
-
-/** Whether apt has an installation candidate for every package. A fresh container has no package lists. */
-function areKnownToApt(names: readonly string[]): boolean {
-  const { stdout } = spawnSync('apt-cache', ['policy', ...names], { encoding: 'utf8', env: childEnvironment({ LC_ALL: 'C' }) });
-  return (stdout ?? '').match(/Candidate: (?!\(none\))/g)?.length === names.length;
-}
-
-/** Skips man pages on a single-use test machine, because indexing them takes longer than installing most packages. */
-const SKIP_MAN_PAGES_ARGS = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
-
-/** Installs the packages of missing components. After a failure, the findings still show the component as missing. */
-function install(missing: readonly DoctorFinding[], isSingleUseMachine: boolean): void {
-  const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
-  if (packages.length === 0) return;
-  if (findExecutable('apt-get') === undefined || process.getuid?.() !== 0) {
-    err(`doctor: cannot install here (needs root and apt-get): ${packages.join(' ')}`);
-    return;
-  }
-  if (!areKnownToApt(packages)) aptGet('update');
-  const installArgs = ['--no-install-recommends', ...(isSingleUseMachine ? SKIP_MAN_PAGES_ARGS : [])];
-  if (!aptGet('install', ...installArgs, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
-}
-
-/** Installs each package into its own folder, and links its program into the PATH. */
-function installFromCondaForge(missing: readonly DoctorFinding[]): void {
-  for (const name of missing.flatMap(({ condaPackage }) => condaPackage ?? [])) {
-    if (findExecutable('micromamba') === undefined || process.getuid?.() !== 0) {
-      err(`doctor: cannot install here (needs root and micromamba): ${name}`);
-      continue;
-    }
-    const prefix = join(CONDA_FOLDER, name);
-    const args = ['create', '-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge', name];
-    err(`doctor: micromamba ${args.join(' ')}`);
-    const run = (program: string, words: readonly string[]): boolean =>
-      spawnSync(program, words, { stdio: ['ignore', 2, 2], timeout: INSTALL_MINUTES_MAX * 60_000 }).status === 0;
-    if (!run('micromamba', args) || !run('ln', ['-s', join(prefix, 'bin', name), join(PROGRAM_FOLDER, name)]))
-      err(`doctor: could not install ${name} from conda-forge`);
-  }
-}
 
 function stateOf({ isOk, isRequired }: DoctorFinding): string {
   if (isOk) return 'ok';
@@ -131,11 +75,10 @@ async function doctor(options: Options): Promise<void> {
   const forTests = options.forTests === true;
   let findings = await runDoctorChecks(forTests);
   if (options.install === true && findings.some(({ isOk }) => !isOk)) {
-    install(
+    installPackages(
       findings.filter(({ isOk }) => !isOk),
       forTests && isCi(),
     );
-    installFromCondaForge(findings.filter(({ isOk }) => !isOk));
     findings = await runDoctorChecks(forTests);
   }
   const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);

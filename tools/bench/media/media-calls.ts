@@ -26,7 +26,8 @@ const RAMP_S = 4;
 /** Time for the calls to settle after the ramp. */
 const SETTLE_MS = 1_500;
 const LOADS = [500, 1_000, 2_000];
-const LOADS_QUICK = [1_000];
+/** The load of a quick run and of the `peers` benchmark. */
+const CALLS = 1_000;
 
 /** One generator's measurement at steady state. */
 interface SteadyResult {
@@ -129,6 +130,11 @@ async function verifyExtrapolation(harness: BenchHarness, extrapolated: number, 
   }
 }
 
+export const contendersOf = (harness: BenchHarness, seconds: number, calls = CALLS): Contender[] => [
+  contender('quilt sip', calls, () => measureWorker(harness, calls, seconds, 'shared')),
+  contender('SIPp', calls, () => measureSipp(harness, calls, seconds)),
+];
+
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 4] : [3, 8];
@@ -138,9 +144,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     // One port per call costs more. Loads above its own extrapolation are skipped, because calls that go silent measure
     // nothing.
     let ownPortsCallsPerCore = quick ? 0 : Number.POSITIVE_INFINITY;
-    for (const calls of quick ? LOADS_QUICK : LOADS) {
-      const contenders = [contender('quilt sip', calls, () => measureWorker(harness, calls, seconds, 'shared'))];
-      contenders.push(contender('SIPp', calls, () => measureSipp(harness, calls, seconds)));
+    for (const calls of quick ? [CALLS] : LOADS) {
+      const contenders = contendersOf(harness, seconds, calls);
       const isOwnRun = ownPortsCallsPerCore > calls;
       if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => measureWorker(harness, calls, seconds, 'own')));
       else if (!quick)

@@ -7,15 +7,37 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { describeCores, withBenchHarness } from './harness/harness.ts';
+import { type BenchHarness, describeCores, withBenchHarness } from './harness/harness.ts';
 import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './harness/ladder.ts';
+import type { Contender } from './harness/rounds.ts';
 
 export const about = "endpoints at 230 kbit/s each way that one core sustains with statistics, against the old stack's 7.5";
 
 const BASELINE_ENDPOINTS_PER_CORE = 7.5;
-const GOAL = 1_500;
+export const GOAL = 2_500;
+const STEP = 250;
 const STEPS = [500, 1_000, 1_500, 1_750, 2_000, 2_250, 2_500, 3_000];
 const STEPS_QUICK = [750, 1_500];
+
+/** Each round starts at the result of the previous one, and goes up or down to the largest count that is sustained. */
+export function contenderOf(harness: BenchHarness, seconds: number): Contender {
+  let endpoints = GOAL;
+  return {
+    name: 'quilt engine',
+    async run() {
+      let best: LadderStep | null = null;
+      for (let hasFailed = false; endpoints > 0 && !(hasFailed && best !== null); ) {
+        const step = await runStep(harness, endpoints, seconds);
+        out(ladderRow(step));
+        if (isSustained(step)) best = step;
+        else hasFailed = true;
+        endpoints += isSustained(step) ? STEP : -STEP;
+      }
+      endpoints = best?.endpoints ?? STEP;
+      return { figure: best?.endpoints ?? 0, words: `${best?.cores.toFixed(2)} core, lateness p99 ${best?.latenessMsP99.toFixed(1)} ms` };
+    },
+  };
+}
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 4 : 8;

@@ -73,6 +73,12 @@ function baseline(harness: BenchHarness, seconds: number, rate: number, gatherUs
   };
 }
 
+/** The `peers` benchmark compares the sustainable rate with C's best case. */
+export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
+  engine(harness, seconds, PACED_PER_S),
+  baseline(harness, seconds, PACED_PER_S, GATHER_US),
+];
+
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 2] : [5, 6];
   out(`${STREAMS} streams to one port; ${describeCores()}`);

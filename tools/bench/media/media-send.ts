@@ -74,16 +74,17 @@ function baseline(harness: BenchHarness, seconds: number, name: string, rate: nu
   };
 }
 
+export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
+  engine(harness, seconds),
+  baseline(harness, seconds, 'C, flat out', 0),
+];
+
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
   return withBenchHarness(async (harness) => {
-    const contenders = [
-      engine(harness, seconds),
-      baseline(harness, seconds, 'C, flat out', 0),
-      baseline(harness, seconds, 'C, same pace', STREAMS * 50),
-    ];
+    const contenders = [...contendersOf(harness, seconds), baseline(harness, seconds, 'C, same pace', STREAMS * 50)];
     const [figure, best] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number, number];
-    return { figure, unit: 'packets/CPU-second', baseline: best, reach: 0.85, reachIs: 'ratio', better: 'higher' };
+    return { figure, unit: 'packets/CPU-second', baseline: best, reach: 0.95, reachIs: 'ratio', better: 'higher' };
   });
 }

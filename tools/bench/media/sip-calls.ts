@@ -61,15 +61,14 @@ function sipp(harness: BenchHarness, seconds: number): Contender {
   };
 }
 
+export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [stack(harness, seconds), sipp(harness, seconds)];
+
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 5] : [5, 8];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
   return withBenchHarness(async (harness) => {
-    const [figure, baseline] = (await alternate([stack(harness, seconds), sipp(harness, seconds)], rounds, 'calls/CPU-second')) as [
-      number,
-      number,
-    ];
-    return { figure, unit: 'calls/CPU-second', baseline, reach: 0.7, reachIs: 'ratio', better: 'higher' };
+    const [figure, baseline] = (await alternate(contendersOf(harness, seconds), rounds, 'calls/CPU-second')) as [number, number];
+    return { figure, unit: 'calls/CPU-second', baseline, reach: 1, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -10,6 +10,7 @@ import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { ROOM } from '../../lab/janus/configuration.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { describeCores, root, sleep } from './harness/harness.ts';
+import { alternate, type Contender, type Measurement } from './harness/rounds.ts';
 import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/janus-participants.ts';
 
 export const about = 'WebRTC participants per core at Janus, against node-datachannel';
@@ -21,29 +22,26 @@ const RAMP_S = 4;
 /** With fewer packets received, the measured load would not be the stated one. */
 const RECEIVED_FRACTION_MIN = 0.95;
 
-function perCore(label: string, count: number, cores: number, receivedFraction: number): number {
-  out(
-    `${label}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedFraction).toFixed(1)} % of the packets arrived`,
-  );
-  if (receivedFraction < RECEIVED_FRACTION_MIN) throw new Error('this machine cannot run both Janus and this many participants');
-  return count / cores;
+function perCore(count: number, cores: number, receivedFraction: number): Measurement {
+  const words = `${count} use ${cores.toFixed(3)} cores, ${(100 * receivedFraction).toFixed(1)} % of the packets arrived`;
+  if (receivedFraction < RECEIVED_FRACTION_MIN) throw new Error(`this machine cannot run both Janus and this many participants: ${words}`);
+  return { figure: count / cores, words };
 }
 
 const measureEndpoints = (
-  label: string,
   { count, packetsPerS }: typeof ECHO_LOAD,
   seconds: number,
   groupsAt: (url: string) => object,
-): Promise<number> =>
+): Promise<Measurement> =>
   withJanus(async (harness, janus) => {
     const worker = await startParticipants(harness, janus, groupsAt(janus.url));
     await sleep((RAMP_S + 2 + seconds / 2) * 1000);
     const { cpuSeconds, elapsedMs, tally, taints } = await measureDeltas(worker, seconds);
     for (const line of [...taints, ...new Set(tally.errors.map(({ cause }) => cause))]) out(`  ${line}`);
-    return perCore(label, count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
+    return perCore(count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
   });
 
-const measureLibrary = (seconds: number): Promise<number> =>
+const measureLibrary = (seconds: number): Promise<Measurement> =>
   withJanus(async (harness, { url }) => {
     const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
     const sample = async () => {
@@ -56,23 +54,32 @@ const measureLibrary = (seconds: number): Promise<number> =>
     await sleep(seconds * 1000);
     const after = await sample();
     const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
-    return perCore('node-datachannel', LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHO_LOAD.packetsPerS));
+    return perCore(LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHO_LOAD.packetsPerS));
   });
+
+const measureParticipants = (seconds: number): Promise<Measurement> =>
+  measureEndpoints(ECHO_LOAD, seconds, (url) => ({
+    people: groupOf(ECHO_LOAD.count, RAMP_S, { janus: { url, plugin: 'echotest' }, publish: STEADY }),
+  }));
+
+const measureSubscribers = (seconds: number): Promise<Measurement> =>
+  measureEndpoints(SUBSCRIBER_LOAD, seconds, (url) => {
+    const janus = { url, plugin: 'videoroom', room: ROOM };
+    return {
+      speaker: groupOf(1, 1, { janus, publish: { profile: 'camera-720p', audio: false, video: { adaptive: false } }, subscribe: 0 }),
+      audience: groupOf(SUBSCRIBER_LOAD.count, RAMP_S, { janus, publish: 'viewer', subscribe: 1 }),
+    };
+  });
+
+export const contendersOf = (seconds: number): Contender[] => [
+  { name: 'quilt webrtc', run: () => measureParticipants(seconds) },
+  { name: 'node-datachannel', run: () => measureLibrary(seconds) },
+];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
   const seconds = quick ? 5 : 15;
-  const figure = await measureEndpoints('participants', ECHO_LOAD, seconds, (url) => ({
-    people: groupOf(ECHO_LOAD.count, RAMP_S, { janus: { url, plugin: 'echotest' }, publish: STEADY }),
-  }));
-  const baseline = await measureLibrary(seconds);
-  if (!quick)
-    await measureEndpoints('subscribers to 1.4 Mbit/s (goal 150)', SUBSCRIBER_LOAD, seconds, (url) => {
-      const janus = { url, plugin: 'videoroom', room: ROOM };
-      return {
-        speaker: groupOf(1, 1, { janus, publish: { profile: 'camera-720p', audio: false, video: { adaptive: false } }, subscribe: 0 }),
-        audience: groupOf(SUBSCRIBER_LOAD.count, RAMP_S, { janus, publish: 'viewer', subscribe: 1 }),
-      };
-    });
-  return { figure, unit: 'participants/core', baseline, reach: 600, better: 'higher' };
+  const subscribers = quick ? [] : [{ name: 'subscribers to 1.4 Mbit/s', run: () => measureSubscribers(seconds) }];
+  const [figure, baseline] = (await alternate([...contendersOf(seconds), ...subscribers], 1, 'per core')) as [number, number];
+  return { figure, unit: 'participants/core', baseline, reach: 4, reachIs: 'ratio', better: 'higher' };
 }

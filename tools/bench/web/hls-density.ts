@@ -1,87 +1,92 @@
 // Benchmark `hls-density`: the number of viewers that one core of the generator sustains, with all metrics on. The
-// stream is live, at 1 Mbit/s in two-second segments, from nginx on the same machine. The baseline makes the same
-// requests with undici, with fewer viewers. Only the CPU time of the generator's process is counted.
+// stream is live, at 1 Mbit/s in two-second segments, from nginx on another core. The baseline makes the same requests
+// with undici. Only the CPU time of the generator's process is counted.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../../bench-helpers.ts';
-import { startStandaloneWorker } from '../shared/one-worker.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { measureDeltas } from '../media/harness/deltas.ts';
+import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from '../media/harness/harness.ts';
+import { startLoadedWorker } from '../media/harness/loaded-worker.ts';
+import { alternate, type Contender, type Measurement } from '../media/harness/rounds.ts';
 import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
 
 export const about = 'viewers of a 1 Mbit/s stream per core, compared with reading the bodies with undici';
 
 const BPS = 1_000_000;
-/**
- * nginx needs as much CPU for TLS as the viewers do. With more viewers, two cores are still catching up with the ramp
- * during the measurement.
- */
-const SECURE_VIEWERS = 1000;
-const RAMP_S = 10;
-const bodiesPath = fileURLToPath(new URL('hls-density/bodies.ts', import.meta.url));
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+/** undici cannot run many more on one core, nor can nginx serve many more over TLS. */
+const VIEWERS = 1_000;
+const RAMP_S = 6;
+const SETTLE_MS = 3_000;
+/** With fewer of the due segments, the measured load would not be the stated one. */
+const SEGMENTS_FRACTION_MIN = 0.9;
 
-async function coresOf(pid: number, forMs: number): Promise<number> {
-  const [startMs, before] = [monotonicNowMs(), cpuSecondsOf(pid)];
-  await sleep(forMs);
-  return (1000 * (cpuSecondsOf(pid) - before)) / (monotonicNowMs() - startMs);
+function perCore(cores: number, segmentsPerS: number, note = ''): Measurement {
+  const fraction = segmentsPerS / (VIEWERS / SEGMENT_S);
+  const words = `${VIEWERS} viewers at ${cores.toFixed(3)} core, ${(100 * fraction).toFixed(0)} % of the segments${note}`;
+  if (fraction < SEGMENTS_FRACTION_MIN) throw new Error(`the viewers fell behind: ${words}`);
+  return { figure: VIEWERS / cores, words };
 }
 
-async function measurePlayers(port: number, scheme: string, viewers: number, forMs: number, http2 = false): Promise<number> {
-  const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${RAMP_S}s` }, { hold: '10m' }] };
-  const behavior = { url: `${scheme}://127.0.0.1:${port}/live.m3u8`, insecureTls: true, http2 };
-  const worker = await startStandaloneWorker({ name: 'hls', groups: { viewers: { type: 'hls', load, behavior } } }, [`127.0.0.1:${port}`]);
-  let [played, stalled, segments] = [0, 0, 0];
-  worker.onDelta(({ series }) => {
-    for (const { metric, data } of series) {
-      if (metric === 'hls_stalled' && data.kind === 'rate') [played, stalled] = [played + data.total - data.pass, stalled + data.pass];
-      if (metric === 'hls_load_share' && data.kind === 'trend') segments += data.count;
-    }
-  });
+const players = (harness: BenchHarness, seconds: number, origin: string, http2 = false): Contender => ({
+  name: `quilt hls, ${new URL(origin).protocol}${http2 ? ' HTTP/2' : ''}`,
+  async run() {
+    const load = { endpoints: VIEWERS, shape: [{ ramp: '100%', over: `${RAMP_S}s` }, { hold: '10m' }] };
+    const behavior = { url: `${origin}/live.m3u8`, insecureTls: true, http2 };
+    const scenarioText = JSON.stringify({ name: 'hls', groups: { viewers: { type: 'hls', load, behavior } } });
+    const worker = await startLoadedWorker(harness, { scenarioText, targets: [new URL(origin).host] });
+    await sleep(RAMP_S * 1000 + SETTLE_MS);
+    const { cpuSeconds, elapsedMs, tally } = await measureDeltas(worker, seconds);
+    await worker.stop('SIGKILL');
+    const { pass, total } = tally.rate('hls_stalled');
+    const note = `, playback stalled ${((100 * pass) / total).toFixed(2)} % of the time`;
+    return perCore((1000 * cpuSeconds) / elapsedMs, (1000 * tally.count('hls_load_share')) / elapsedMs, note);
+  },
+});
+
+const undici = (harness: BenchHarness, seconds: number, origin: string): Contender => ({
+  name: 'undici',
+  async run() {
+    const program = harness.start('generator', process.execPath, [
+      `${root}tools/bench/web/hls-density/bodies.ts`,
+      VIEWERS,
+      origin,
+      SEGMENT_S * 1000,
+    ]);
+    const sample = async () => {
+      program.child.stdin?.write('\n');
+      return { segments: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
+    };
+    await sleep(RAMP_S * 1000 + SETTLE_MS);
+    const before = await sample();
+    await sleep(seconds * 1000);
+    const after = await sample();
+    await program.stop('SIGKILL');
+    const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
+    return perCore(perS('cpuSeconds'), perS('segments'));
+  },
+});
+
+export async function withContenders<T>(
+  seconds: number,
+  work: (contenders: Contender[], harness: BenchHarness, stream: LiveStream) => Promise<T>,
+): Promise<T> {
+  const stream = await startLiveStream(BPS);
+  const origin = `http://${HOST}:${stream.httpPort}`;
   try {
-    await sleep(RAMP_S * 1000 + 3000);
-    [played, stalled, segments] = [0, 0, 0];
-    const cores = await coresOf(worker.pid, forMs);
-    const due = (viewers * forMs) / 1000 / SEGMENT_S;
-    const perCore = viewers / cores;
-    out(
-      `${scheme}${http2 ? ', HTTP/2' : ''}: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(perCore)} per core; ${segments} of ${Math.round(due)} segments, ` +
-        `playback stalled ${((100 * stalled) / (played + stalled)).toFixed(2)} % of the time`,
+    return await withBenchHarness((harness) =>
+      work([players(harness, seconds, origin), undici(harness, seconds, origin)], harness, stream),
     );
-    return perCore;
-  } finally {
-    await worker.close();
-  }
-}
-
-async function measureBaseline(port: number, viewers: number, forMs: number): Promise<number> {
-  const child = spawn(process.execPath, [bodiesPath, String(viewers), `http://127.0.0.1:${port}`, String(SEGMENT_S * 1000)], {
-    stdio: 'ignore',
-  });
-  await once(child, 'spawn');
-  try {
-    await sleep(5000);
-    const cores = await coresOf(child.pid as number, forMs);
-    out(`undici: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(viewers / cores)} per core`);
-    return viewers / cores;
-  } finally {
-    child.kill('SIGKILL');
-  }
-}
-
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  if (!existsSync('/usr/sbin/nginx')) throw new Error('nginx is not installed: apt-get install nginx-light');
-  const stream: LiveStream = await startLiveStream(BPS);
-  const forMs = quick ? 5000 : 20_000;
-  try {
-    const perCore = await measurePlayers(stream.httpPort, 'http', quick ? 1000 : 3000, forMs);
-    if (!quick) for (const http2 of [false, true]) await measurePlayers(stream.httpsPort, 'https', SECURE_VIEWERS, forMs, http2);
-    const baseline = await measureBaseline(stream.httpPort, 500, forMs);
-    return { figure: perCore, unit: 'viewers/core', baseline, reach: 5000, better: 'higher' };
   } finally {
     await stream.close();
   }
+}
+
+export function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds] = quick ? [1, 4] : [3, 10];
+  out(describeCores());
+  return withContenders(seconds, async (contenders, harness, { httpsPort }) => {
+    const secure = quick ? [] : [false, true].map((http2) => players(harness, seconds, `https://${HOST}:${httpsPort}`, http2));
+    const [figure, baseline] = (await alternate([...contenders, ...secure], rounds, 'viewers/core')) as [number, number];
+    return { figure, unit: 'viewers/core', baseline, reach: 3, reachIs: 'ratio', better: 'higher' };
+  });
 }

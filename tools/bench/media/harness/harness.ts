@@ -63,6 +63,9 @@ export function describeCores(): string {
   return `pinned: generator on CPU ${cpuSets.generator}, peer on ${cpuSets.peer}`;
 }
 
+/** Returns the prefix that runs a command on its side's CPUs. */
+export const pinnedTo = (side: Side): string[] => (cpuSets === null ? [] : [tasksetPath, '-c', cpuSets[side]]);
+
 /** Pins all threads of a process that was started elsewhere. */
 export function pinProcess(side: Side, pid: number): void {
   if (cpuSets !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', cpuSets[side], String(pid)]);
@@ -87,7 +90,7 @@ function build(name: CBaseline, folder: string): string {
  * the child's PID is the command's.
  */
 function wrapCommand(side: Side, command: string, args: readonly (string | number)[]): string[] {
-  return killedWithParent([...(cpuSets === null ? [] : [tasksetPath, '-c', cpuSets[side]]), command, ...args.map(String)]);
+  return killedWithParent([...pinnedTo(side), command, ...args.map(String)]);
 }
 
 /** Buffers the child's output lines until they are requested. */

@@ -4,24 +4,37 @@
 import { out } from '../../../../node/adapters/terminal.ts';
 import { quantile } from '../../../bench-helpers.ts';
 
-export interface Contender {
-  readonly name: string;
-  /** Takes one measurement. Returns the value to compare and a short description. */
-  readonly run: () => Promise<{ readonly figure: number; readonly words: string }>;
+/** The value to compare, and a short description. */
+export interface Measurement {
+  readonly figure: number;
+  readonly words: string;
 }
 
-/** Returns the median of each contender, in order. Prints every round. */
-export async function alternate(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[]> {
-  const width = Math.max(...contenders.map(({ name }) => name.length));
+export interface Contender {
+  readonly name: string;
+  readonly run: () => Promise<Measurement>;
+}
+
+const widthOf = (contenders: readonly Contender[]): number => Math.max(...contenders.map(({ name }) => name.length));
+
+/** Returns the values of each contender, in order. Prints every round. */
+export async function interleave(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[][]> {
+  const width = widthOf(contenders);
   const values: number[][] = contenders.map(() => []);
   for (let round = 0; round < rounds; round++) {
-    for (const [index, { name, run }] of contenders.entries()) {
-      const { figure, words: detail } = await run();
+    for (const [index, contender] of contenders.entries()) {
+      const { figure, words: detail } = await contender.run();
       values[index]?.push(figure);
-      out(`  ${name.padEnd(width)} ${Math.round(figure).toString().padStart(9)} ${unit}; ${detail}`);
+      out(`${`  ${contender.name.padEnd(width)} ${Math.round(figure).toString().padStart(9)} ${unit}`.trimEnd()}; ${detail}`);
     }
   }
-  const medians = values.map((each) => quantile(each, 0.5));
+  return values;
+}
+
+/** Like `interleave`, but prints and returns the medians. */
+export async function alternate(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[]> {
+  const width = widthOf(contenders);
+  const medians = (await interleave(contenders, rounds, unit)).map((each) => quantile(each, 0.5));
   for (const [index, { name }] of contenders.entries()) {
     const ratio = (medians[index] as number) / (medians[0] as number);
     out(

@@ -1,5 +1,6 @@
 // A live HLS stream served by nginx: a playlist that is rewritten for each segment, and one file that is served for all
-// segment names. nginx sends from memory, so that the server's cost does not mask that of the viewers.
+// segment names. nginx sends from memory, so that the server's cost does not mask that of the viewers. It also
+// serves a small response at /hello, and its counters at /status.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +9,9 @@ import { createServer } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { findExecutable } from '../../../../node/app/doctor/checks.ts';
 import { selfSigned } from '../../../self-signed.ts';
+import { pinnedTo } from '../../media/harness/harness.ts';
 
 export const SEGMENT_S = 2;
 const WINDOW = 6;
@@ -37,11 +40,14 @@ http {
   server {
     listen 127.0.0.1:${http} backlog=8192; listen 127.0.0.1:${https} ssl http2 backlog=8192;
     root ${folder}/www;
+    location = /hello { return 200 'hello'; }
+    location = /status { stub_status; }
     location ~ \\.ts$ { rewrite ^ /segment break; }
   }
 }`;
 
 export async function startLiveStream(bps: number): Promise<LiveStream> {
+  if (findExecutable('nginx') === undefined) throw new Error('nginx is not installed: apt-get install nginx-light');
   const folder = mkdtempSync('/dev/shm/quilt-hls-');
   const www = join(folder, 'www');
   mkdirSync(www);
@@ -61,7 +67,8 @@ export async function startLiveStream(bps: number): Promise<LiveStream> {
   };
   write();
   const writing = setInterval(write, 100);
-  const server = spawn('nginx', ['-p', folder, '-c', join(folder, 'nginx.conf')], { stdio: ['ignore', 'inherit', 'inherit'] });
+  const [command = '', ...args] = [...pinnedTo('peer'), 'nginx', '-p', folder, '-c', join(folder, 'nginx.conf')];
+  const server = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit'] });
   await once(server, 'spawn');
   return {
     httpPort,

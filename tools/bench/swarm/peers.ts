@@ -1,0 +1,41 @@
+// Benchmark `peers`: the density of quilt-swarm against the best known program for each kind of work, in one table.
+// Each comparison alternates its programs for five rounds, and reports medians and ranges. `--rows NAME,NAME` selects
+// comparisons, `--rounds N` sets the rounds, `--install` installs missing peers, and `--chart FILE` writes an SVG chart.
+// The result is the number of rows that reach their goal.
+
+import { writeFileSync } from 'node:fs';
+import { out } from '../../../node/adapters/terminal.ts';
+import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { installPackages } from '../../../node/app/doctor/install.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { describeCores } from '../media/harness/harness.ts';
+import { chartOf } from './peers/chart.ts';
+import { COMPARISONS, PACKAGES } from './peers/comparisons.ts';
+import { isReached, type Row, tableOf } from './peers/table.ts';
+
+export const about = 'density against SIPp, C, node-datachannel, undici, k6 and wrk, in one table';
+export const minutesMax = 60;
+
+export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, install, chart }: BenchOptions): Promise<BenchResult> {
+  const selected = (selection?.split(',') ?? (quick ? ['sip-calls'] : Object.keys(COMPARISONS))).map((name) => {
+    const comparison = COMPARISONS[name];
+    if (comparison === undefined) throw new Error(`no such row: ${name}; available: ${Object.keys(COMPARISONS).join(', ')}`);
+    return { name, ...comparison };
+  });
+  const missing = () => [...new Set(selected.flatMap(({ needs }) => needs))].filter((program) => findExecutable(program) === undefined);
+  if (install === true)
+    installPackages(
+      missing().map((program) => PACKAGES[program]),
+      false,
+    );
+  if (missing().length > 0) throw new Error(`not found: ${missing().join(', ')}; --install gets them from Debian and conda-forge`);
+  out(describeCores());
+  const rows: Row[] = [];
+  for (const { name, measure } of selected) {
+    out(name);
+    rows.push(...(await measure(rounds)));
+  }
+  out(`\n${tableOf(rows)}\n`);
+  if (chart !== undefined) writeFileSync(chart, chartOf(rows));
+  return { figure: rows.filter(isReached).length, unit: 'goals reached', baseline: null, reach: rows.length, better: 'higher' };
+}

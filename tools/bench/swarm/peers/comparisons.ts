@@ -1,0 +1,80 @@
+// The comparisons of the `peers` benchmark. Most take their programs from the benchmark of the same name.
+
+import type { Packages } from '../../../../node/app/doctor/install.ts';
+import { type BenchHarness, withBenchHarness } from '../../media/harness/harness.ts';
+import { type Contender, interleave } from '../../media/harness/rounds.ts';
+import * as mediaCalls from '../../media/media-calls.ts';
+import * as mediaDensity from '../../media/media-density.ts';
+import * as mediaReceive from '../../media/media-receive.ts';
+import * as mediaSend from '../../media/media-send.ts';
+import * as sipCalls from '../../media/sip-calls.ts';
+import * as srtpCost from '../../media/srtp-cost.ts';
+import * as webrtcDensity from '../../media/webrtc-density.ts';
+import * as hlsDensity from '../../web/hls-density.ts';
+import { memoryRows, rateContenders, withHttpLab } from './http.ts';
+import type { Row } from './table.ts';
+
+export const PACKAGES = {
+  cc: { debianPackage: 'gcc libc6-dev' },
+  janus: { debianPackage: 'janus' },
+  k6: { condaPackage: 'k6' },
+  nginx: { debianPackage: 'nginx-light' },
+  sipp: { debianPackage: 'sip-tester' },
+  wrk: { debianPackage: 'wrk' },
+} satisfies Record<string, Packages>;
+
+export interface Comparison {
+  readonly needs: readonly (keyof typeof PACKAGES)[];
+  readonly measure: (rounds: number) => Promise<Row[]>;
+}
+
+/** The measured time of each program in each round, after its warm-up. */
+const SECONDS = 4;
+
+/** The first contender is quilt-swarm. `goals` has a ratio for each of the others, by name. */
+async function compare(work: string, contenders: readonly Contender[], goals: Record<string, number>, rounds: number): Promise<Row[]> {
+  const [ours = [], ...peers] = await interleave(contenders, rounds, '');
+  return Object.entries(goals).map(([name, goal], index) => ({ work, ours, peer: { name, values: peers[index] ?? [] }, goal }));
+}
+
+const inHarness =
+  (work: string, contendersOf: (harness: BenchHarness, seconds: number) => Contender[], goals: Record<string, number>) =>
+  (rounds: number) =>
+    withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
+
+export const COMPARISONS: Readonly<Record<string, Comparison>> = {
+  'sip-calls': { needs: ['sipp'], measure: inHarness('SIP calls per CPU-second', sipCalls.contendersOf, { SIPp: 1 }) },
+  'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('Calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.5 }) },
+  'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },
+  'media-send': {
+    needs: ['cc'],
+    measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95 }),
+  },
+  'media-receive': {
+    needs: ['cc'],
+    measure: inHarness('RTP packets received per CPU-second', mediaReceive.contendersOf, { 'C with recvmmsg': 0.6 }),
+  },
+  'webrtc-density': {
+    needs: ['janus'],
+    measure: (rounds) => compare('WebRTC participants per core', webrtcDensity.contendersOf(SECONDS), { 'node-datachannel': 4 }, rounds),
+  },
+  'hls-density': {
+    needs: ['nginx'],
+    measure: (rounds) =>
+      hlsDensity.withContenders(SECONDS, (contenders) => compare('HLS viewers of 1 Mbit/s per core', contenders, { undici: 3 }, rounds)),
+  },
+  'http-pinned': {
+    needs: ['nginx', 'k6', 'wrk'],
+    measure: (rounds) =>
+      withHttpLab((lab) => compare('HTTP requests per second on one core', rateContenders(lab, SECONDS), { k6: 6, wrk: 0.7 }, rounds)),
+  },
+  'http-memory': { needs: ['nginx', 'k6'], measure: (rounds) => withHttpLab((lab) => memoryRows(lab, 0.5, rounds)) },
+  'media-density': {
+    needs: ['cc'],
+    measure: (rounds) =>
+      withBenchHarness(async (harness) => {
+        const [ours = []] = await interleave([mediaDensity.contenderOf(harness, SECONDS)], rounds, '');
+        return [{ work: 'Endpoints of 230 kbit/s each way that one core sustains', ours, peer: null, goal: mediaDensity.GOAL }];
+      }),
+  },
+};

@@ -1,0 +1,151 @@
+// The HTTP comparisons of the `peers` benchmark. They measure whole programs as a user starts them: a build of
+// quilt-swarm with its default numbers of nodes and workers, k6 and wrk. All request the same small response from
+// nginx, which runs on another core and counts the requests.
+//
+// k6 discards the response bodies, as its guide for large tests advises. wrk has one thread and records only latency.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { cpuSecondsOf } from '../../../bench-helpers.ts';
+import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../../lab/swarm-harness.ts';
+import { type BenchHarness, HOST, pinnedTo, withBenchHarness } from '../../media/harness/harness.ts';
+import { type Contender, interleave } from '../../media/harness/rounds.ts';
+import { startLiveStream } from '../../web/hls-density/stream.ts';
+import type { Row } from './table.ts';
+
+const CONNECTIONS = 50;
+const WARM_UP_MS = 3_000;
+const MEMORY_LOAD = { users: 2_000, thinkS: 1 };
+/** Long enough for the heaps to reach their size. */
+const MEMORY_WARM_UP_MS = 15_000;
+
+interface HttpLab {
+  readonly swarm: SwarmHarness;
+  readonly harness: BenchHarness;
+  readonly url: string;
+  /** Returns the number of requests that nginx has received. */
+  readonly requests: () => Promise<number>;
+}
+
+interface Load {
+  readonly users: number;
+  readonly thinkS: number;
+}
+
+interface Generator {
+  readonly pids: () => number[];
+  readonly stop: () => Promise<void>;
+}
+
+export async function withHttpLab<T>(work: (lab: HttpLab) => Promise<T>): Promise<T> {
+  const nginx = await startLiveStream(8);
+  const origin = `http://${HOST}:${nginx.httpPort}`;
+  const requests = async (): Promise<number> => Number(/^ \d+ \d+ (\d+)/m.exec(await (await fetch(`${origin}/status`)).text())?.[1]);
+  try {
+    return await withSwarmHarness((swarm) => withBenchHarness((harness) => work({ swarm, harness, url: `${origin}/hello`, requests })));
+  } finally {
+    await nginx.close();
+  }
+}
+
+function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load): Generator {
+  const behavior = { ...(thinkS > 0 && { think: `${thinkS}s` }), requests: [{ url }] };
+  const group = { type: 'http', load: { endpoints: users, shape: [{ step: '100%', for: '5m' }] }, behavior };
+  const file = swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
+  const run = swarm.start(['run', file, '--quiet'], { inside: pinnedTo('generator') });
+  return {
+    pids: swarm.pids,
+    async stop() {
+      if (!run.isRunning()) throw new Error(`the run ended early:\n${run.text().slice(-2000)}`);
+      for (const pid of swarm.pids()) kill(pid);
+      await run.ended;
+    },
+  };
+}
+
+function startProgram({ harness }: HttpLab, command: string, args: readonly string[]): Generator {
+  const program = harness.start('generator', command, args);
+  return { pids: () => [program.pid], stop: () => program.stop('SIGKILL') };
+}
+
+function startK6(lab: HttpLab, { users, thinkS }: Load): Generator {
+  const script = join(lab.harness.folder, 'script.js');
+  writeFileSync(
+    script,
+    `import http from 'k6/http';
+import { sleep } from 'k6';
+export const options = { vus: ${users}, duration: '5m', discardResponseBodies: true };
+export default function () { http.get('${lab.url}'); ${thinkS > 0 ? `sleep(${thinkS});` : ''} }`,
+  );
+  return startProgram(lab, 'k6', ['run', '--no-usage-report', '--quiet', '--address=', script]);
+}
+
+/** Returns the request rate and the CPU usage of a generator after its warm-up. */
+async function measureRate(lab: HttpLab, start: () => Generator, warmUpMs: number, seconds: number) {
+  const idle = await lab.requests();
+  const generator = start();
+  // Every reading of the counter is a request itself.
+  let readings = 0;
+  await until('the generator sends requests', async () => ((await lab.requests()) > idle + ++readings ? true : null), []);
+  await sleep(warmUpMs);
+  const read = async () => ({
+    requests: await lab.requests(),
+    cpuSeconds: generator.pids().reduce((sum, pid) => sum + cpuSecondsOf(pid), 0),
+    atS: monotonicNowMs() / 1000,
+  });
+  const before = await read();
+  await sleep(seconds * 1000);
+  const after = await read();
+  const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
+  return { generator, requestsPerS: perS('requests'), cores: perS('cpuSeconds') };
+}
+
+export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
+  const load = { users: CONNECTIONS, thinkS: 0 };
+  const starters = {
+    'quilt-swarm': () => startQuilt(lab, load),
+    k6: () => startK6(lab, load),
+    wrk: () => startProgram(lab, 'wrk', ['-t1', `-c${CONNECTIONS}`, '-d5m', lab.url]),
+  };
+  return Object.entries(starters).map(([name, start]) => ({
+    name,
+    async run() {
+      const { generator, requestsPerS, cores } = await measureRate(lab, start, WARM_UP_MS, seconds);
+      await generator.stop();
+      return { figure: requestsPerS, words: `${cores.toFixed(2)} core` };
+    },
+  }));
+}
+
+const megabytesOf = (pids: readonly number[], field: 'Pss' | 'Rss'): number =>
+  pids.reduce(
+    (sum, pid) => sum + Number(new RegExp(`^${field}: +(\\d+)`, 'm').exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]),
+    0,
+  ) *
+  (1024 / 1e6);
+
+/** Returns the sum of the processes' resident sets, and of their proportional sets, which count a shared page once. */
+export async function memoryRows(lab: HttpLab, goal: number, rounds: number): Promise<Row[]> {
+  const contenderOf = (name: string, start: typeof startK6): Contender & { readonly proportional: number[] } => ({
+    name,
+    proportional: [],
+    async run() {
+      const { generator, requestsPerS } = await measureRate(lab, () => start(lab, MEMORY_LOAD), MEMORY_WARM_UP_MS - 4_000, 4);
+      const pids = generator.pids();
+      const [resident, proportional] = [megabytesOf(pids, 'Rss'), megabytesOf(pids, 'Pss')];
+      await generator.stop();
+      if (requestsPerS < (0.9 * MEMORY_LOAD.users) / MEMORY_LOAD.thinkS)
+        throw new Error(`${name} sent only ${requestsPerS} requests per second`);
+      this.proportional.push(proportional);
+      return { figure: resident, words: `${pids.length} processes, proportional set ${proportional.toFixed(0)} MB` };
+    },
+  });
+  const [quilt, k6] = [contenderOf('quilt-swarm', startQuilt), contenderOf('k6', startK6)];
+  const [ours = [], values = []] = await interleave([quilt, k6], rounds, 'MB');
+  const work = 'Memory in MB with 2,000 HTTP users';
+  return [
+    { work: `${work} (RSS)`, ours, peer: { name: 'k6', values }, goal, isLowerBetter: true },
+    { work: `${work} (PSS)`, ours: quilt.proportional, peer: { name: 'k6', values: k6.proportional }, goal, isLowerBetter: true },
+  ];
+}
