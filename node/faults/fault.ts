@@ -38,6 +38,8 @@ interface FaultTypeBase<Options> {
 export interface FaultScope {
   /** Names that `scout.yaml` gives to processes and units. */
   readonly processes?: readonly string[];
+  /** The one of `processes` in whose network the fault acts. */
+  readonly within?: string;
   /** `all` means any port. */
   readonly ports?: readonly number[] | 'all';
   /** Addresses, networks, host names, or nodes selected by labels. `all` means any peer. */

@@ -6,7 +6,7 @@ import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
 import { formatDuration } from '../../base/duration.ts';
 import { type Fault, hasLabels, type Labels } from '../../plan/fault-types.ts';
-import type { FaultScope, FaultType } from '../fault.ts';
+import type { FaultScope, FaultType, HostFaultType } from '../fault.ts';
 import type { ScoutFile } from './scout-file.ts';
 
 type Allow = ScoutFile['allow'];
@@ -31,7 +31,7 @@ export function policyViolationOf(file: ScoutFile, fault: Pick<Fault, 'options' 
     return `this scout does not support the options of ${type.type}: install the same version of quilt-swarm as on the swarm`;
   const scope = type.scope(options.data);
   const violations = [
-    ...processViolations(file, scope),
+    ...processViolations(file, scope, type),
     ...proxyViolations(file, scope),
     ...portViolations(allow, scope),
     ...peerViolations(allow, scope),
@@ -46,10 +46,19 @@ export function policyViolationOf(file: ScoutFile, fault: Pick<Fault, 'options' 
 export const isBelowAny = (path: string, folders: readonly string[]): boolean =>
   folders.some((folder) => posix.join(path, '/').startsWith(posix.join(folder, '/')));
 
-function processViolations({ processes: defined, allow }: ScoutFile, { processes = [] }: FaultScope): string[] {
+function processViolations(
+  { processes: defined, allow }: ScoutFile,
+  { processes = [], within }: FaultScope,
+  type: HostFaultType<unknown>,
+): string[] {
   return processes.flatMap((name) => {
     if (!Object.hasOwn(defined, name))
       return [`scout.yaml does not define the process ${name}: add it to processes and to allow.processes`];
+    const { container, pod } = defined[name]!;
+    if (name === within && (container ?? pod) === undefined)
+      return [`${name} is not a container or pod: give processes.${name} the key container or pod, or remove within`];
+    if (type.checkCluster && pod === undefined) return [`${name} does not select pods: give processes.${name} the key pod in scout.yaml`];
+    if (type.startsProcesses && pod !== undefined) return [`only the kubelet can start the containers of ${name}: use kill or delete-pod`];
     return allow.processes === 'all' || allow.processes.includes(name) ? [] : [deniedMessage(`the process ${name}`, 'processes')];
   });
 }

@@ -95,8 +95,7 @@ export async function restartChanges(
   // The change outlives a reboot, because not every service starts at boot.
   const restarting = { isAlwaysUndone: true, graceMs, confirmMs: CONFIRM_MS, outlivesBoot: true };
   const workloads = context.workloads?.get(name);
-  if (workloads?.socket === null) return faultRejection(`only the kubelet can start the containers of ${name}`, 'use kill or delete-pod');
-  if (workloads !== undefined) {
+  if (workloads?.socket) {
     const changes = await containerChanges(name, workloads.socket, workloads.all, { signal, graceMs });
     return changes.ok ? ok(changes.value.map((change) => ({ ...change, ...restarting }))) : changes;
   }

@@ -18,6 +18,8 @@ interface CountedChange {
   count: number;
   /** False if the latest reading failed, so that `count` is only a lower bound. */
   isCurrent: boolean;
+  /** Whether the change has disappeared together with the network of a container. */
+  isLost?: boolean;
 }
 
 /** Returns the sum of the pattern's groups, or NaN if it does not match. */
@@ -54,6 +56,10 @@ export class HitTally {
     return removed;
   }
 
+  get isAllLost(): boolean {
+    return this.#changes.length > 0 && this.#changes.every(({ isLost }) => isLost);
+  }
+
   endCycle(): void {
     this.#endedCycles.count += sum(this.#changes.map(({ count }) => count));
     this.#endedCycles.isComplete &&= this.#changes.every(({ isCurrent }) => isCurrent);
@@ -72,6 +78,8 @@ async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promi
   const { hits, isRemoved, on } = counted.change;
   if (hits !== undefined && 'processes' in hits && hits.processes === 'signaled') counted.count = runtime.signalLog.state.signaled.length;
   if (hits !== undefined && 'workloads' in hits) counted.count = runtime.signalLog.state.workloads?.length ?? 0;
+  // The number of a lost network may already belong to another one.
+  if (counted.isLost) return true;
   if (runtime.signal?.aborted) {
     counted.isCurrent = false;
     return true;
@@ -82,7 +90,7 @@ async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promi
     if (counted.isCurrent) {
       const count = numberIn(out, hits.pattern);
       counted.count = Math.max(counted.count, count || 0);
-      return !Number.isNaN(count);
+      return !Number.isNaN(count) || checkLost(counted);
     }
   } else if (hits !== undefined) {
     counted.count = Math.max(counted.count, readRunningTotal(hits, counted.hogPid) - counted.base || 0);
@@ -90,6 +98,12 @@ async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promi
   }
   if (isRemoved === undefined || !(await isCheckMet(isRemoved, runtime).catch(() => false))) return true;
   // A process that crashes or is replaced during the fault is a reaction of the system under test.
-  // One that is exiting has already left its network namespace.
-  return on !== undefined && (!isProcessRunning(on) || ('network' in isRemoved && networkOf(on.pid) !== isRemoved.network));
+  return checkLost(counted) || (on !== undefined && !isProcessRunning(on));
+}
+
+/** Takes a change that is no longer in place. A process that is exiting has already left its network namespace. */
+function checkLost(counted: CountedChange): boolean {
+  const { on, isRemoved = {} } = counted.change;
+  counted.isLost = on !== undefined && 'network' in isRemoved && networkOf(on.pid) !== isRemoved.network;
+  return counted.isLost;
 }

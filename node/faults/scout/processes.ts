@@ -83,13 +83,23 @@ export const processStatusField = (pid: number, field: string): string =>
 export const isProcessStopped = (found: FoundProcess): boolean =>
   isProcessRunning(found) && processStatusField(found.pid, 'State').startsWith('T');
 
+/** `field` is a signal mask of /proc/PID/status. */
+const hasSignal = (pid: number, field: string, signal: number): boolean =>
+  ((BigInt(`0x0${processStatusField(pid, field)}`) >> BigInt(signal - 1)) & 1n) === 1n;
+
+/** The first process of a PID namespace gets only the signals that it handles or waits for (pid_namespaces(7)). */
+export const isShieldedFrom = (signal: NodeJS.Signals, { pid }: FoundProcess): boolean =>
+  signal !== 'SIGKILL' &&
+  namespacePidsOf(pid).at(-1) === 1 &&
+  !['SigCgt', 'SigBlk'].some((field) => hasSignal(pid, field, constants.signals[signal])) &&
+  !readTextOrEmpty(`/proc/${pid}/wchan`).includes('sigtimedwait');
+
 /**
  * A process stops only once it is scheduled and its disk I/O has completed. Until then, it is not resumed either, and
  * neither is one that runs only to exit.
  */
 export function isProcessResumed(found: FoundProcess): boolean {
-  const isPending = (signal: number): boolean =>
-    ((BigInt(`0x0${processStatusField(found.pid, 'ShdPnd')}`) >> BigInt(signal - 1)) & 1n) === 1n;
+  const isPending = (signal: number): boolean => hasSignal(found.pid, 'ShdPnd', signal);
   // SIGSTOP is read first, because it stops being pending when the state changes.
   if (isPending(constants.signals.SIGSTOP)) return false;
   const [state = '', , , , , , flags] = statFieldsOf(found.pid);

@@ -211,6 +211,7 @@ export class Watchdog {
   async #takeReading(signal: AbortSignal): Promise<void> {
     const removed = await this.#tally.read({ ...this.#init.runtime, signal, signalLog: this.#signalLog });
     if (removed !== null) this.#endAsRemoved(this.#describe(removed));
+    else if (this.#tally.isAllLost) this.end('it ended early, because the container or pod has stopped and its network is gone');
   }
 
   async #takeLastReading(): Promise<void> {

@@ -6,8 +6,9 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
+import { isShieldedFrom } from '../scout/processes.ts';
 
 const options = withShortForm(
   'process',
@@ -29,7 +30,12 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   async changes({ process, signal }, context) {
     const selected = targetProcessesOf(process, context);
     if (!selected.ok) return selected;
-    const { what, target } = selected.value;
+    const { what, target, all } = selected.value;
+    if (context.workloads?.has(process) && all.every((each) => isShieldedFrom(`SIG${signal}`, each)))
+      return faultRejection(
+        `${what} would ignore SIG${signal}, because the main process of a container gets only the signals that it handles`,
+        'use KILL, or run the container with --init',
+      );
     return ok([
       {
         what,

@@ -12,9 +12,12 @@ import { planFaults } from '../../../node/app/plan/fault-plan.ts';
 import type { HostChange, HostFaultType } from '../../../node/faults/fault.ts';
 import { performAction } from '../../../node/faults/scout/actions.ts';
 import type { Pod } from '../../../node/faults/scout/containers/kubernetes-api.ts';
-import { isInside } from '../../../node/faults/scout/containers/workloads.ts';
+import { isInside, workloadOfPod } from '../../../node/faults/scout/containers/workloads.ts';
+import { policyViolationOf } from '../../../node/faults/scout/fault-policy.ts';
 import { changesOf } from '../../../node/faults/scout/fault-targets.ts';
 import { FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { busyMsOf, workingSetBytes } from '../../../node/faults/scout/meters/cgroup.ts';
+import { containerCgroups } from '../../../node/faults/scout/meters/workloads.ts';
 import { isInContainer, trySignal } from '../../../node/faults/scout/processes.ts';
 import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
 import { undoAll } from '../../../node/faults/scout/undo.ts';
@@ -31,6 +34,7 @@ const PROCESSES = {
   prefix: { container: 'we' },
   api: { pod: { labels: { app: 'api' } } },
   named: { pod: 'api-0' },
+  plain: { comm: 'nginx' },
 };
 
 let folder: string;
@@ -102,6 +106,32 @@ it.each([
   expect(() => scoutFileOf({ processes: { entry } })).toThrow(message);
 });
 
+it.each([
+  ['delete-pod', 'db', 'db does not select pods'],
+  ['restart', 'api', 'only the kubelet can start the containers of api'],
+  ['crash-loop', 'api', 'only the kubelet can start the containers of api'],
+  ['dns', { within: 'plain' }, 'plain is not a container or pod'],
+])('the file alone refuses %s of %j', (type, options, message) => {
+  expect(policyViolationOf(fileOf({ ports: 'all', peers: 'all' }), faultOf(type, options), types.get(type)!)).toContain(message);
+});
+
+it('reads the cgroup v2 of the whole container, not that of its main process', () => {
+  const scope = `/machine.slice/libpod-${ID}.scope`;
+  const files: Record<string, string> = {
+    '/proc/7/cgroup': `0::${scope}/container/init.scope\n`,
+    '/proc/self/mountinfo': '30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n',
+    [`/sys/fs/cgroup${scope}/cpu.stat`]: 'usage_usec 2500000\nuser_usec 2000000\n',
+    [`/sys/fs/cgroup${scope}/memory.current`]: '9000\n',
+    [`/sys/fs/cgroup${scope}/memory.stat`]: 'anon 5000\ninactive_file 3000\n',
+  };
+  const { cpuacct, memory } = containerCgroups(
+    { read: (path) => files[path] ?? '', usedFraction: () => 0, descriptorCount: () => 0 },
+    7,
+    ID,
+  );
+  expect([busyMsOf(cpuacct), workingSetBytes(memory)]).toEqual([2500, 6000]);
+});
+
 describe('containers', () => {
   it.each([
     ['prefix', {}, /no running container has the name we:/],
@@ -151,6 +181,20 @@ describe('containers', () => {
     await expect(changeOf('crash-loop', 'db')).rejects.toThrow('db is removed when it stops');
   });
 
+  it.each([ID, 'db'])('refuses to stop one whose network another has joined as %s', async (owner) => {
+    containers.push(mockContainer('e', 'sidecar', { hostConfig: { NetworkMode: `container:${owner}` } }));
+    await expect(changeOf('restart', 'db')).rejects.toThrow('sidecar uses the network of db');
+    expect((await changeOf('pause', 'db')).what).toBe('db (container db)');
+    expect((await changeOf('restart', 'web', { maxContainers: 2 })).what).toBe('web (containers web-1, web-2)');
+  });
+
+  it('refuses a signal after which the restart policy would start it', async () => {
+    const options = { process: 'db', signal: 'INT' };
+    expect((await changeOf('restart', options)).what).toBe('db (container db)');
+    containers[0] = mockContainer('a', 'db', { hostConfig: { RestartPolicy: { Name: 'always' } } });
+    await expect(changeOf('restart', options)).rejects.toThrow('the restart policy of db');
+  });
+
   it.skipIf(process.platform !== 'linux')('selects again at the injection, and heals from the journal without the watchdog', async () => {
     const journal = new FaultJournal(join(folder, 'journal'));
     const executor = openHostFaultExecutor(fileOf(), journal.folder);
@@ -181,6 +225,15 @@ describe('containers', () => {
 describe('pods', () => {
   const pods = [mockPod('api-0', { isReady: false }), mockPod('api-1'), mockPod('api-2')];
 
+  it('counts sidecars, but other init containers only by name', () => {
+    const { metadata, status } = mockPod('api-0', { containerId: ID });
+    const [setup, proxy] = ['b'.repeat(64), 'c'.repeat(64)];
+    const initContainerStatuses = Object.entries({ setup, proxy }).map(([name, id]) => ({ name, containerID: `cri-o://${id}` }));
+    const spec = { initContainers: [{ name: 'setup' }, { name: 'proxy', restartPolicy: 'Always' }] };
+    const pod = { metadata, spec, status: { ...status, initContainerStatuses } };
+    expect([workloadOfPod(pod).containerIds, workloadOfPod(pod, 'setup').containerIds]).toEqual([[ID, proxy], [setup]]);
+  });
+
   it('takes a share of the pods, Ready ones first', async () => {
     const { make } = await changeOf('evict-pod', { pod: 'api', count: '50%', gracePeriod: '5s' }, { maxPods: 2 }, pods);
     const all = expect.arrayContaining(['api-1', 'api-2'].map((name) => ({ name, namespace: 'shop', uid: `uid-of-${name}` })));
@@ -193,7 +246,6 @@ describe('pods', () => {
     ['delete-pod', { pod: 'api', count: 4 }, pods, 'api has only 3 pods'],
     ['delete-pod', 'api', [mockPod('bare', { owner: '' })], 'no controller would replace the pod bare'],
     ['delete-pod', 'named', [mockPod('api-0')], 'would have another name'],
-    ['delete-pod', 'db', pods, 'db does not select pods'],
     ['kill', 'api', [mockPod('far', { containerId: ID })], 'no process of api (far) is visible on this host'],
   ])('refuses %s of %j', async (type, options, all, message) => {
     await expect(changeOf(type, options, {}, all)).rejects.toThrow(message);

@@ -2,7 +2,7 @@
 // BusyBox from the PATH. The containers' only network is their own loopback interface.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -105,13 +105,13 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
     expect([serves(hit), inside(hit, 'nft', 'list', 'tables').stdout]).toEqual([true, '']);
   });
 
-  it('heals a queue whose container is gone', async () => {
+  it('ends a fault whose container is gone', async () => {
     start('extra');
     const injection = await applied('bandwidth', { rate: '1Mbit', interfaces: 'lo', within: 'extra' });
     expect(inside('extra', 'tc', 'qdisc', 'show').stdout).toContain('htb');
     podman('rm', '--force', '--time=0', 'extra');
-    const outcome = await injection.heal();
-    expect(outcome).toMatchObject({ is: 'healed' });
+    const outcome = await injection.last;
+    expect(outcome).toMatchObject({ is: 'healed', why: expect.stringContaining('its network is gone') });
     expect(outcome).not.toHaveProperty('hits.isRemoved');
   });
 
@@ -151,6 +151,27 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
     const scout = [process.execPath, '--input-type=module', '--eval', script, JSON.stringify(file()), journal.folder];
     const output = execFileSync('sh', ['-c', 'echo $$ > "$0"; exec "$@"', join(cgroup, 'cgroup.procs'), ...scout], { encoding: 'utf8' });
     expect(output).toContain("two matches only the scout's own container");
+  });
+
+  it('refuses a signal that the main process would ignore', async () => {
+    expect(await openExecutor().preflight(faultOf('kill', { process: 'two', signal: 'SEGV' }, 0), PEER_CONTEXT)).toContain('would ignore');
+  });
+
+  it('measures the CPU time of processes that have exited, and a pause', async () => {
+    const meters = openHostMeters({ file: file(), labels: {}, reportError: () => undefined });
+    const take = (metric: string): unknown => meters.take(1000).find((each) => each.metric === metric && each.tags.process === 'two')?.data;
+    const { folder: cgroup, version } = cgroupOf(Number(inspect('two', 'State.Pid')), 'cpuacct')!;
+    const busySeconds = (): number =>
+      Number(/\d+/.exec(readFileSync(join(cgroup, version === 1 ? 'cpuacct.usage' : 'cpu.stat'), 'utf8'))) / (version === 1 ? 1e9 : 1e6);
+    meters.take(1000);
+    await meters.settled();
+    meters.take(1000);
+    const before = busySeconds();
+    podman('exec', 'two', '/busybox', 'awk', 'BEGIN { for (i = 0; i < 300000; i++); }');
+    podman('pause', 'two');
+    onTestFinished(() => void podman('unpause', 'two'));
+    expect(take('process_cpu')).toMatchObject({ max: expect.closeTo(busySeconds() - before, 2) });
+    expect(take('process_stopped')).toMatchObject({ max: 1 });
   });
 
   it('pauses the processes of a pod', async () => {

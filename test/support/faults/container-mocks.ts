@@ -12,6 +12,7 @@ export interface MockContainer {
   readonly name: string;
   readonly labels?: Record<string, string>;
   readonly isAutoRemoved?: boolean;
+  readonly hostConfig?: object;
   /** Survives every signal except SIGKILL. */
   readonly isStubborn?: boolean;
   status: string;
@@ -35,7 +36,10 @@ function replyOf(container: MockContainer, command: string): [number, object?] {
   const { id, status, starts } = container;
   if (command === 'json') {
     const State = { Status: status, StartedAt: `2026-12-26T21:16:4${starts}.781593972Z` };
-    return [200, { Id: id, State, Config: { StopSignal: '3' }, HostConfig: { AutoRemove: container.isAutoRemoved === true } }];
+    return [
+      200,
+      { Id: id, State, Config: { StopSignal: '3' }, HostConfig: { AutoRemove: container.isAutoRemoved === true, ...container.hostConfig } },
+    ];
   }
   if (command === 'pause' && status === 'paused') return improper(`"${id}" is already paused`);
   if (command === 'unpause' && status !== 'paused') return improper(`"${id}" is not paused, can't unpause`);

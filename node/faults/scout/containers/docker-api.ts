@@ -15,7 +15,7 @@ export interface ContainerSummary {
 export interface ContainerDetails {
   readonly State: { readonly Status: string; readonly StartedAt: string };
   readonly Config: { readonly StopSignal?: string | number };
-  readonly HostConfig: { readonly AutoRemove?: boolean; readonly NetworkMode?: string };
+  readonly HostConfig: { readonly AutoRemove?: boolean; readonly NetworkMode?: string; readonly RestartPolicy?: { readonly Name: string } };
 }
 
 const REQUEST_MS_MAX = 20_000;

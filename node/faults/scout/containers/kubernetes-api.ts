@@ -38,7 +38,10 @@ export interface Pod {
     readonly deletionTimestamp?: string;
     readonly ownerReferences?: readonly { readonly kind: string; readonly controller?: boolean }[];
   };
-  readonly spec: { readonly hostNetwork?: boolean; readonly terminationGracePeriodSeconds?: number };
+  readonly spec: {
+    readonly terminationGracePeriodSeconds?: number;
+    readonly initContainers?: readonly { readonly name: string; readonly restartPolicy?: string }[];
+  };
   readonly status: {
     readonly phase?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];

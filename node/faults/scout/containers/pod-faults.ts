@@ -2,6 +2,7 @@
 // API alone, so the scout can be on any machine.
 
 import { z } from 'zod';
+import { assert } from '../../../base/assert.ts';
 import { formatDuration } from '../../../base/duration.ts';
 import { ok } from '../../../base/errors.ts';
 import { hashString } from '../../../base/rng.ts';
@@ -61,7 +62,7 @@ async function changeOf(
 ): Promise<HostChange> {
   const { pod: name, gracePeriod, readyWithin } = fault;
   const written = file.processes[name]?.pod;
-  if (written === undefined) throw new Error(`${name} does not select pods: give processes.${name} the key pod in scout.yaml`);
+  assert(written !== undefined, 'the entry was checked against scout.yaml');
   const cluster = await openCluster(access, file.kubernetes?.context);
   const selector = { ...written, namespace: written.namespace ?? cluster.namespace };
   const matches = await listPods(cluster, selector);

@@ -52,9 +52,11 @@ export function isInside({ id, containerIds }: Workload, cgroups: string, mounti
 export const containsScout = (workload: Workload): boolean =>
   isInside(workload, readTextOrEmpty('/proc/self/cgroup'), readTextOrEmpty('/proc/self/mountinfo'));
 
-export function workloadOfPod({ metadata, status }: Pod, container?: string): Workload {
+/** An init container ends by design, so it counts only if it is a sidecar or is named. */
+export function workloadOfPod({ metadata, spec, status }: Pod, container?: string): Workload {
+  const isTemporary = (name: string) => spec.initContainers?.some((each) => each.name === name && each.restartPolicy !== 'Always');
   const containerIds = [...(status.containerStatuses ?? []), ...(status.initContainerStatuses ?? [])]
-    .filter(({ name }) => container === undefined || name === container)
+    .filter(({ name }) => (container === undefined ? !isTemporary(name) : name === container))
     .flatMap(({ containerID }) => /[\da-f]{64}$/.exec(containerID ?? '')?.[0] ?? []);
   return { name: metadata.name, id: metadata.uid, containerIds };
 }

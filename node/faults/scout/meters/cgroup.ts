@@ -6,7 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { clampedRatio, type KernelReader, type Meter } from './meter.ts';
 import { numberAfter, parseMounts } from './proc-text.ts';
 
-interface Cgroup {
+export interface Cgroup {
   readonly isVersion2: boolean;
   readonly read: (file: string) => string;
 }
@@ -43,6 +43,10 @@ export function coresMax(cgroup: Cgroup): number {
   return Number(quota) / Number(period);
 }
 
+/** In cgroup v1, this takes a cgroup of the controller cpuacct. */
+export const busyMsOf = (cgroup: Cgroup): number =>
+  cgroup.isVersion2 ? numberAfter(cgroup.read('cpu.stat'), 'usage_usec ') / 1e3 : readNumber(cgroup, 'cpuacct.usage') / 1e6;
+
 function cpuLimitMeter(kernel: KernelReader): Meter | null {
   const enclosing = enclosingCgroups(kernel, 'cpu');
   const index = enclosing.findIndex((each) => isLimit(coresMax(each)));
@@ -53,9 +57,7 @@ function cpuLimitMeter(kernel: KernelReader): Meter | null {
   return ({ level, delta: counterDelta, elapsedMs }) => {
     const counts = cgroup.read('cpu.stat');
     const delta = (name: string): number => counterDelta(name, numberAfter(counts, `${name} `));
-    const usedMs = cgroup.isVersion2
-      ? delta('usage_usec') / 1e3
-      : counterDelta('cpuacct', readNumber(accountingCgroup, 'cpuacct.usage')) / 1e6;
+    const usedMs = counterDelta('cgroup busy', busyMsOf(cgroup.isVersion2 ? cgroup : accountingCgroup));
     level('host_cgroup_cpu', clampedRatio(usedMs, elapsedMs * coresMax(cgroup)));
     level('host_cgroup_throttled', clampedRatio(delta('nr_throttled'), Math.max(1, delta('nr_periods'))));
   };
@@ -63,17 +65,15 @@ function cpuLimitMeter(kernel: KernelReader): Meter | null {
 
 export const bytesMax = (cgroup: Cgroup): number => readNumber(cgroup, cgroup.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
 
+/** The memory use that Docker and Kubernetes report. */
+export const workingSetBytes = (cgroup: Cgroup): number =>
+  readNumber(cgroup, cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes') -
+  numberAfter(cgroup.read('memory.stat'), cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ');
+
 function memoryLimitMeter(kernel: KernelReader): Meter | null {
   const cgroup = enclosingCgroups(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
   if (cgroup === undefined) return null;
-  // The working set, as reported by Docker and Kubernetes.
-  const usageFile = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
-  const inactiveKey = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
-  return ({ level }) =>
-    level(
-      'host_cgroup_memory',
-      clampedRatio(readNumber(cgroup, usageFile) - numberAfter(cgroup.read('memory.stat'), inactiveKey), bytesMax(cgroup)),
-    );
+  return ({ level }) => level('host_cgroup_memory', clampedRatio(workingSetBytes(cgroup), bytesMax(cgroup)));
 }
 
 function taskLimitMeter(kernel: KernelReader): Meter | null {

@@ -3,10 +3,12 @@
 // is followed.
 
 import { sum } from '../../../stats/numbers.ts';
+import { parseCgroup } from '../cgroups.ts';
 import type { Workloads } from '../containers/workloads.ts';
 import { messageOf } from '../host-runtime.ts';
 import { networkOf } from '../network-namespaces.ts';
 import { type FoundProcess, findProcesses, isProcessRunning, isSameProcess } from '../processes.ts';
+import { busyMsOf, type Cgroup, workingSetBytes } from './cgroup.ts';
 import type { KernelReader, Meter, MeterReadings, ReportMeterError } from './meter.ts';
 import { processMeter } from './named-process.ts';
 import { parseInterfaceStats } from './proc-text.ts';
@@ -19,6 +21,40 @@ export interface WorkloadMeterInit {
 }
 
 const RESOLVE_EVERY_SAMPLES = 5;
+
+/** The oldest process of a container. */
+interface Leader extends FoundProcess {
+  readonly processCount: number;
+  readonly cgroups: Readonly<Record<'cpuacct' | 'memory' | 'freezer', Cgroup>>;
+}
+
+/** The process may be in a descendant of the container's cgroup. The files of a cgroup that the scout cannot see are empty. */
+export function containerCgroups(kernel: KernelReader, pid: number, id: string): Leader['cgroups'] {
+  const [memberships, mountinfo] = [kernel.read(`/proc/${pid}/cgroup`), kernel.read('/proc/self/mountinfo')];
+  const open = (controller: string): Cgroup => {
+    const cgroup = parseCgroup(memberships, mountinfo, controller);
+    const folder = new RegExp(`^.*${id}[^/]*`).exec(cgroup?.folder ?? '')?.[0];
+    return { isVersion2: cgroup?.version === 2, read: (file) => (folder === undefined ? '' : kernel.read(`${folder}/${file}`)) };
+  };
+  return { cpuacct: open('cpuacct'), memory: open('memory'), freezer: open('freezer') };
+}
+
+/**
+ * A sum over processes misses the CPU time of short-lived ones, and counts shared memory once for each. It is therefore
+ * used only if the cgroups cannot be read.
+ */
+function withCgroupLevels(leaders: readonly Leader[], { level, delta, elapsedMs }: MeterReadings): MeterReadings['level'] {
+  const increases = leaders.map(({ pid, cgroups }) => delta(`container ${pid}`, busyMsOf(cgroups.cpuacct))).filter(Number.isFinite);
+  const bytes = sum(leaders.map(({ cgroups }) => workingSetBytes(cgroups.memory)));
+  const paused = leaders.filter(({ cgroups: { freezer } }) =>
+    /^(FROZEN|frozen 1)$/m.test(freezer.read(freezer.isVersion2 ? 'cgroup.events' : 'freezer.state')),
+  );
+  return (metric, value, tags) => {
+    if (metric === 'process_cpu' && increases.length > 0) level(metric, sum(increases) / elapsedMs, tags);
+    else if (metric === 'process_memory' && bytes > 0) level(metric, bytes, tags);
+    else level(metric, value + (metric === 'process_stopped' ? sum(paused.map(({ processCount }) => processCount)) : 0), tags);
+  };
+}
 
 /** The traffic of a container in the host's network cannot be told from the host's. */
 function measureTraffic(
@@ -44,8 +80,7 @@ function measureTraffic(
 export function workloadMeter({ name, resolve, kernel, reportError }: WorkloadMeterInit): Meter {
   /** Null until the runtime has answered, and for pods until one has been on this host. */
   let processes: FoundProcess[] | null = null;
-  /** The oldest process of each container. */
-  let leaders: FoundProcess[] = [];
+  let leaders: Leader[] = [];
   let containerIds: readonly string[] = [];
   /** Containers that have exited and have no successor yet. */
   let vacancies = 0;
@@ -67,7 +102,11 @@ export function workloadMeter({ name, resolve, kernel, reportError }: WorkloadMe
       const cgroups = kernel.read(`/proc/${pid}/cgroup`);
       return containerIds.find((id) => cgroups.includes(id));
     });
-    const current = [...byContainer].flatMap(([id, [oldest]]) => (id === undefined ? [] : (oldest ?? [])));
+    const current = [...byContainer].flatMap(([id, [oldest, ...others]]) =>
+      id === undefined || oldest === undefined
+        ? []
+        : { ...oldest, processCount: 1 + others.length, cgroups: containerCgroups(kernel, oldest.pid, id) },
+    );
     const keptCount = current.filter((each) => leaders.some((other) => isSameProcess(each, other))).length;
     vacancies += leaders.length - keptCount;
     const replacedCount = Math.min(vacancies, current.length - keptCount);
@@ -90,8 +129,9 @@ export function workloadMeter({ name, resolve, kernel, reportError }: WorkloadMe
       );
     }
     if (processes === null) return;
+    const level = withCgroupLevels(leaders.filter(isProcessRunning), readings);
     // Restarts are counted for each container, not only for the oldest process of all.
-    measureProcesses({ ...readings, count: (metric, _, tags) => readings.count(metric, restarts, tags) });
+    measureProcesses({ ...readings, level, count: (metric, _, tags) => readings.count(metric, restarts, tags) });
     restarts = 0;
     measureTraffic(name, leaders, kernel, readings);
   };

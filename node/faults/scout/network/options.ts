@@ -95,7 +95,7 @@ export interface TrafficSelection extends z.output<z.ZodObject<typeof trafficFil
 export const trafficScopeOf = ({ peers = 'all', ports, within }: TrafficSelection): FaultScope => ({
   peers,
   ports: ports ?? 'all',
-  ...(within === undefined ? {} : { processes: [within] }),
+  ...(within === undefined ? {} : { processes: [within], within }),
 });
 
 export const withinText = ({ within }: TrafficSelection): string => (within === undefined ? '' : ` within ${within}`);

@@ -1,13 +1,14 @@
 // Confines a network fault to containers or pods. Its changes are computed and made inside each one's network
 // namespace, so the host's own rules and queues are never touched.
 
+import { assert } from '../../../base/assert.ts';
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostAction, HostChange, HostCheck, HostFaultContext, HostProbe } from '../../fault.ts';
 import type { Workload, Workloads } from '../containers/workloads.ts';
 import { invisibleRejection, missingUtility } from '../fault-targets.ts';
 import { networkOf } from '../network-namespaces.ts';
 import { faultRejection } from '../process-selection.ts';
-import { allPids, findProcesses, nameOf, readTextOrEmpty } from '../processes.ts';
+import { allPids, findProcesses, nameOf, processOf, readTextOrEmpty } from '../processes.ts';
 
 type Changes = Promise<Result<readonly HostChange[]>>;
 
@@ -45,8 +46,7 @@ export async function changesWithin(
 ): Changes {
   if (within === undefined) return changesOf(context);
   const workloads = context.workloads?.get(within);
-  if (workloads === undefined)
-    return faultRejection(`${within} is not a container or pod`, `give processes.${within} the key container or pod, or remove within`);
+  assert(workloads !== undefined, 'the entry was checked against scout.yaml');
   const missing = await missingUtility(context.host, 'nsenter');
   if (missing !== null) return faultRejection(`the scout cannot enter ${within}`, missing);
   const changes = new Map<string, HostChange[]>();
@@ -72,9 +72,12 @@ export async function changesWithin(
     const result = await changesOf({ ...context, host, swarmListeners: [] });
     if (!result.ok)
       return { ...result, problems: result.problems.map((each) => ({ ...each, message: `in ${workload.name}: ${each.message}` })) };
+    // The network of a pod outlives its containers.
+    const infraPid = allPids().find((pid) => networkOf(pid) === network && INFRA_PROCESS.test(nameOf(pid)));
+    const on = infraPid === undefined ? oldest : processOf(infraPid);
     changes.set(
       network,
-      result.value.map((change) => ({ ...changeIn(network, workload, change), on: oldest })),
+      result.value.map((change) => ({ ...changeIn(network, workload, change), on })),
     );
   }
   return ok([...changes.values()].flat());
