@@ -84,6 +84,10 @@ async function workloadRefusalOf(file: ScoutFile, type: HostFaultType<unknown>, 
   }
 }
 
+/** A named context is the same cluster from any machine. */
+const isSameEverywhere = (file: ScoutFile, type: HostFaultType<unknown>): boolean =>
+  type.checkCluster !== undefined && file.kubernetes !== undefined;
+
 /** A process that is not running is no reason to refuse, because it may be started before the run. A container or pod must exist. */
 async function localRefusalOf(
   { file, isHere }: KnownHost,
@@ -97,6 +101,7 @@ async function localRefusalOf(
     const isWorkload = type.checkCluster !== undefined || selectsWorkloads(definition);
     const problem = isWorkload ? null : ambiguityOf(processTargetOf(name, definition, type.startsProcesses === true));
     const reason = isWorkload ? await workloadRefusalOf(file, type, fault) : problem && `${problem.message}: ${problem.hint}`;
+    if (isSameEverywhere(file, type)) return reason;
     if (reason !== null) return `on this machine, ${reason}${isHere === 'yes' ? '' : '; if the file is for another host, set labels.host'}`;
   }
   return null;
@@ -144,8 +149,7 @@ async function rowOf(
       (types.has(fault.type) || host.file.plugins.length > 0 ? null : unknownTypeMessage(fault.type)) ??
       policyViolationOf(host.file, longestVariant, type);
     const ambiguity = violation === null ? await localRefusalOf(host, type, fault, reach) : null;
-    // A named context is the same cluster from any machine.
-    const isCertain = host.isHere !== 'maybe' || (type.checkCluster !== undefined && host.file.kubernetes !== undefined);
+    const isCertain = host.isHere !== 'maybe' || isSameEverywhere(host.file, type);
     const refusal = violation ?? (isCertain ? ambiguity : null) ?? (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
     return { file: host.path, refusal, doubt: refusal === null ? (ambiguity ?? (others.length >= atOnce ? overlapReason : null)) : null };
   };
