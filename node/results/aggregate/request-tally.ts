@@ -21,7 +21,8 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
   const add = (metric: string | undefined, rule: RequestRule): void => {
     if (metric !== undefined) rules.set(metric, [...(rules.get(metric) ?? []), rule]);
   };
-  for (const { type, metrics } of types) {
+  // Scripts record the metrics of several protocols, whose own types describe a shared row better.
+  for (const { type, metrics } of types.toSorted((a, b) => Number(a.type === 'script') - Number(b.type === 'script'))) {
     const latencies = new Map(metrics.flatMap(({ name, requests }) => (requests === undefined ? [] : [[name, requests] as const])));
     for (const [metric, rows] of latencies) {
       // Groups and types may share a metric (`viewer` has the metrics of `hls`). Its requests are counted once, for the

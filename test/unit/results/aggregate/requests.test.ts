@@ -41,6 +41,12 @@ it('counts requests once where two types share their metrics', () => {
   expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
 });
 
+it('labels a row that a script shares with the type of its protocol', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  addSecond(aggregate, 1, (recorder) => recordRequests(recorder, 'search', 5, 20, 1));
+  expect(summarizeRequests(aggregate, [{ type: 'script', metrics: httpMetrics }, ...types], 1000)?.rows).toMatchObject([{ type: 'http' }]);
+});
+
 it('counts a request once if only some of its series overflowed', () => {
   const aggregate = createAggregate({ isWinner: () => true });
   addSecond(aggregate, 1, (recorder) => {
