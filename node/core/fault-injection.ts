@@ -19,13 +19,20 @@ export type FaultCommand =
 export const HIT_UNITS = ['packets', 'processes', 'endpoints', 'nodes', 'bytes', 'cpu-ms', 'connections', 'requests', 'pods'] as const;
 export type HitUnit = (typeof HIT_UNITS)[number];
 
+/** The reasons for which a scout heals a fault that the run still wants. Such a fault counts as removed. */
+export const WITHDRAWALS = {
+  leaving: 'this node is leaving',
+  shutdown: 'the scout is shutting down',
+  leaseExpired: "the scout's lease was not renewed",
+} as const;
+
 /** What a fault affected on one node. */
 export interface FaultHits {
   /** Null if the fault type cannot count its effect. */
   readonly unit: HitUnit | null;
   /** Null if it is unknown. */
   readonly count: number | null;
-  /** Set if something other than the swarm or its operator ended the fault early. */
+  /** Set if something other than the run or its operator ended the fault early. */
   readonly isRemoved?: boolean;
   /** The name in `scout.yaml` of the process at which the fault was aimed. */
   readonly process?: string;

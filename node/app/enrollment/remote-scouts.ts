@@ -6,10 +6,10 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
-import type { FaultSchedule } from '../../plan/fault-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
-import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { isHostMetric } from '../../stats/metrics/host-metrics.ts';
 import { missingHostProblems } from '../faults/local-scouts.ts';
 import type { HostLabels } from '../faults/scout-host.ts';
 import type { Seed } from '../run/compose-seed.ts';
@@ -43,28 +43,30 @@ const POLL_MS = 50;
 
 const NO_REMOTE_SCOUTS: RemoteScouts = { invite: async () => ok(null), close: async () => {} };
 
-const needsScouts = ({ scoutsExpected, faults, stop }: FaultSchedule): boolean =>
-  scoutsExpected > 0 ||
-  faults.some(({ actor }) => actor === 'scout') ||
-  stop?.thresholds.some(({ metric }) => HOST_METRICS.some(({ name }) => name === metric)) === true;
+export function needsScouts({ timetable, thresholds }: Pick<ValidScenario, 'timetable' | 'thresholds'>): boolean {
+  const { scoutsExpected = 0, faults = [], steady = [], stop } = timetable ?? {};
+  const conditions = [...thresholds, ...steady, ...(stop?.thresholds ?? [])];
+  return scoutsExpected > 0 || faults.some(({ actor }) => actor === 'scout') || conditions.some(({ metric }) => isHostMetric(metric));
+}
 
 const problemsOf = (results: readonly Result<unknown>[]): Problem[] => results.flatMap((result) => (result.ok ? [] : result.problems));
 const isUnreachable = ({ code }: Problem): boolean => code === 'QUILT_HOST_UNREACHABLE';
 
 /** Returns the enrolled hosts that a run uses. */
-export function hostsFor({ hosts }: HostsFlag, timetable: FaultSchedule | undefined): Result<EnrolledHost[]> {
-  const isWanted = hosts === undefined ? timetable !== undefined && needsScouts(timetable) : hosts.length > 0;
+export function hostsFor({ hosts }: HostsFlag, scenario: ValidScenario | undefined): Result<EnrolledHost[]> {
+  const isWanted = hosts === undefined ? scenario !== undefined && needsScouts(scenario) : hosts.length > 0;
   return isWanted ? selectHosts(enrollmentFolder(), hosts) : ok([]);
 }
 
 /** For `seed` and `launch`, whose load nodes are counted elsewhere. */
 export async function openRemoteScoutsBesideTicket(
   flags: HostsFlag,
-  timetable: FaultSchedule | undefined,
+  scenario: ValidScenario | undefined,
   file: string,
 ): Promise<Result<RemoteScouts>> {
-  const hosts = hostsFor(flags, timetable);
-  const lacking = (labels: readonly HostLabels[]): Problem[] => missingHostProblems(timetable, labels, Number.POSITIVE_INFINITY, file);
+  const hosts = hostsFor(flags, scenario);
+  const lacking = (labels: readonly HostLabels[]): Problem[] =>
+    missingHostProblems(scenario?.timetable, labels, Number.POSITIVE_INFINITY, file);
   return hosts.ok ? openRemoteScouts(hosts.value, { hosts: flags.hosts, lacking, isOpen: true }) : hosts;
 }
 

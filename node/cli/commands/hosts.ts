@@ -43,8 +43,12 @@ async function list(clients: readonly HostClient[], operator: string): Promise<v
   print(`operator ${operator}`);
   const rows = clients.map(async (client) => {
     const status = await client.status();
-    const state = status.ok ? `host ${client.address}: ready, ${labelsText(status.value.labels)}` : status.problems[0]?.message;
-    return [state, `  key ${client.key ?? 'not known yet'}`];
+    const key = `  key ${client.key ?? 'not known yet'}`;
+    if (!status.ok)
+      return [...status.problems.flatMap(({ message, hint }) => (hint === undefined ? message : [message, `  ${hint}`])), key];
+    const { labels, commandLabels } = status.value;
+    const fromCommands = commandLabels.map((name) => `, ${name} from a command`).join('');
+    return [`host ${client.address}: ready, ${labelsText(labels)}${fromCommands}`, key];
   });
   for (const line of (await Promise.all(rows)).flat()) print(line);
 }

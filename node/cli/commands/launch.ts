@@ -119,7 +119,7 @@ export async function launch(
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const providerProblems = await validateWithProviders(clouds.value, requests, flags);
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
-  const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario.timetable, file);
+  const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario, file);
   if (!remoteScouts.ok) return finishWithProblems(remoteScouts.problems);
   for (const note of roles.notes) err(note);
   const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');

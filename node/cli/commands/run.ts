@@ -99,7 +99,8 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   if (refusedProblem !== null) return finishWithProblems([refusedProblem]);
   const flags: Flags = { ...rawFlags, nodes: rawFlags.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
   const { timetable } = prepared.scenario;
-  const enrolled = hostsFor({ hosts: flags.hosts ?? (flags.scout.length > 0 || flags.proxy !== undefined ? [] : undefined) }, timetable);
+  const hasLocalScouts = flags.scout.length > 0 || flags.proxy !== undefined;
+  const enrolled = hostsFor({ hosts: flags.hosts ?? (hasLocalScouts ? [] : undefined) }, prepared.scenario);
   if (!enrolled.ok) return finishWithProblems(enrolled.problems);
   const hosts = await resolveLocalScouts(prepared, flags, file, enrolled.value.length > 0);
   if (!hosts.ok) return finishWithProblems(hosts.problems);

@@ -60,7 +60,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario.timetable, flags.scenario ?? '');
+  const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario, flags.scenario ?? '');
   if (!remote.ok) return finishWithProblems(remote.problems);
   const isInterrupted = holdSignals();
   const swarm = makeSwarm();

@@ -3,7 +3,7 @@
 // load ends, on a stop condition, or on the operator's command.
 
 import { hasSwarmTime } from '../../core/clock.ts';
-import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
+import { type FaultOutcome, type FaultTask, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs } from '../../core/view.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
@@ -33,7 +33,7 @@ const OPERATOR_HEAL_REASON = 'the operator requested healing';
 function stopReason(state: NodeState): string | null {
   const { chain, leave } = state;
   if (faultStateOf(state).breach !== null) return 'a stop condition was breached';
-  if (leave !== 'no') return 'this node is leaving';
+  if (leave !== 'no') return WITHDRAWALS.leaving;
   return chain.phase === 'running' ? null : 'the load has ended';
 }
 

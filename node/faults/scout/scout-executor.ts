@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
+import { type FaultOutcome, type FaultTask, type PeerContext, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
 import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
 import type { FaultExecutor } from '../scheduler/fault-executor.ts';
@@ -65,9 +65,10 @@ function withHits(ending: FinalOutcome, counted: WatchdogHits, { type, options }
   // A plug-in that declares no unit counts nothing.
   const unit = type.hitUnitOf?.(options) ?? type.hitUnit ?? null;
   const [name] = type.scope(options).processes ?? [];
+  const removal = Object.values(WITHDRAWALS).some((why) => why === ending.why) ? { isRemoved: true } : {};
   return {
     ...ending,
-    hits: { ...counted, unit, ...(unit === null ? { count: null } : {}), ...(name === undefined ? {} : { process: name }) },
+    hits: { ...counted, ...removal, unit, ...(unit === null ? { count: null } : {}), ...(name === undefined ? {} : { process: name }) },
   };
 }
 
@@ -140,7 +141,7 @@ class ScoutExecutor implements FaultExecutor {
   }
 
   async close(): Promise<void> {
-    this.#closeReason = 'the scout is shutting down';
+    this.#closeReason = WITHDRAWALS.shutdown;
     for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closeReason);
     await Promise.all(this.#jobs.values());
     try {

@@ -4,7 +4,7 @@
 // packages.
 
 import { writeFileSync } from 'node:fs';
-import type { FaultHits, FaultOutcome } from '../../core/fault-injection.ts';
+import { type FaultHits, type FaultOutcome, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
 import { preparePodRemoval } from './containers/pod-actions.ts';
@@ -58,7 +58,6 @@ interface PreparedAction {
 const READING_INTERVAL_MS = { first: 50, max: 1000 };
 /** The last reading delays the healing by at most this long. */
 const LAST_READING_MS_MAX = 1000;
-const LEASE_EXPIRED = "the scout's lease was not renewed";
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
 /** Lowering the score needs a privilege that not every scout has. */
@@ -96,7 +95,7 @@ export class Watchdog {
     else if (!this.#abortController.signal.aborted) {
       this.#leaseUntilMs = command.leaseUntilMs;
       this.#cancelLeaseTimer();
-      this.#cancelLeaseTimer = clock.at(command.leaseUntilMs, () => this.end(LEASE_EXPIRED));
+      this.#cancelLeaseTimer = clock.at(command.leaseUntilMs, () => this.end(WITHDRAWALS.leaseExpired));
     }
   }
 
@@ -153,7 +152,7 @@ export class Watchdog {
       );
       await clock.until(atMs, signal);
       const fromMs = clock.nowMs();
-      if (fromMs >= this.#leaseUntilMs) this.end(LEASE_EXPIRED);
+      if (fromMs >= this.#leaseUntilMs) this.end(WITHDRAWALS.leaseExpired);
       signal.throwIfAborted();
       journal.setBegun(tag, true);
       for (const { change, steps } of prepared) {

@@ -80,6 +80,20 @@ function earlyEndsOf(injection: Injection): string[] {
   });
 }
 
+function missingScoutsText({ nodes, end }: SummaryFacts): string {
+  const scoutsThat = (were: 'lost' | 'left'): string[] =>
+    nodes.filter(({ isScout, state }) => isScout && state === were).map(({ name }) => name);
+  const lost = sentenceFor(
+    scoutsThat('lost'),
+    (list) => `scouts were lost, perhaps with their hosts: ${list}; run \`quilt-swarm heal\` there to remove any remaining faults`,
+  );
+  const left = sentenceFor(
+    end === 'completed' ? scoutsThat('left') : [],
+    (list) => `scouts left before the end, so the metrics of their hosts are incomplete: ${list}`,
+  );
+  return [lost, left].filter(Boolean).join('; ');
+}
+
 /** Returns undefined for a run without faults and scouts. */
 export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
@@ -122,7 +136,6 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     injection.hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${killed} (${injectionName(injection)} on ${name})`)),
   );
   const earlyEnds = facts.end === 'completed' ? (facts.plays ?? []).filter(isRequired).flatMap(earlyEndsOf) : [];
-  const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
   const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
     'fault-stuck': sentenceFor(stuck, (list) => `${list} could not be healed and may still affect the target`),
@@ -156,9 +169,6 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
       losses,
       (list) => `planned node loss (${list}): the load that was missing until the takeover does not affect the verdict`,
     ),
-    'scouts-lost': sentenceFor(
-      lost,
-      (list) => `scouts were lost, perhaps with their hosts: ${list}; run \`quilt-swarm heal\` there to remove any remaining faults`,
-    ),
+    'scouts-lost': missingScoutsText(facts),
   };
 }

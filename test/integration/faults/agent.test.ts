@@ -15,10 +15,11 @@ import { revokeOperator } from '../../../node/app/enrollment/agent-folder.ts';
 import { openHostClients } from '../../../node/app/enrollment/host-client.ts';
 import { lastingKeyPath, readHostList } from '../../../node/app/enrollment/host-list.ts';
 import { parseAgentAddress } from '../../../node/app/enrollment/protocol.ts';
-import { openRemoteScouts } from '../../../node/app/enrollment/remote-scouts.ts';
+import { needsScouts, openRemoteScouts } from '../../../node/app/enrollment/remote-scouts.ts';
 import type { ScoutStart } from '../../../node/app/enrollment/scout-process.ts';
 import { daemonSetManifest, systemdUnit } from '../../../node/app/enrollment/service-files.ts';
 import { ok, type Problem, type Result } from '../../../node/base/errors.ts';
+import type { Threshold } from '../../../node/stats/threshold-syntax.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
 
 function unwrap<T>(result: Result<T>): T {
@@ -156,6 +157,16 @@ it('names an absent host, and continues without it only if it is not needed', as
   expect(lines[0]).toMatch(/^continuing without host 127.0.0.1:1: cannot be reached \(ECONNREFUSED\)/);
   expect(codesOf(await open(2))).toEqual(['QUILT_HOST_UNREACHABLE', 'QUILT_FAULT_NOBODY']);
   expect(lines.at(-1)).toMatch(/^waiting up to 30 s for host 127.0.0.1:1/);
+});
+
+it.each([
+  ['host_cpu', true],
+  ['process_restarts', true],
+  ['http_req_failed', false],
+])('uses the enrolled hosts for a condition on %s: %s', (metric, expected) => {
+  const conditions = [{ metric } as Threshold];
+  const timetable = { faults: [], steady: conditions, steadyOverMs: 5000, scoutsExpected: 0 };
+  expect([needsScouts({ thresholds: conditions }), needsScouts({ thresholds: [], timetable })]).toEqual([expected, expected]);
 });
 
 it.each([

@@ -10,6 +10,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
+import { WITHDRAWALS } from '../../../node/core/fault-injection.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
@@ -25,7 +26,7 @@ import {
 import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.ts';
 import { startWatchdog } from '../../../node/faults/scout/watchdog-process.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
-import { faultOf, inject, LONG_MS, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { faultOf, inject, LONG_MS, PEER_CONTEXT, type RunningInjection, scoutFileOf } from '../../support/faults/fault-harness.ts';
 import { until } from '../../support/until.ts';
 
 describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
@@ -96,24 +97,23 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(readdirSync(journal.folder)).toEqual([]);
   });
 
-  it.each<[string, () => unknown, string]>([
-    ['the lease expires', () => executor.renew(monotonicNowMs() + 20), 'lease'],
-    ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
-    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && executor.close(), 'scout is shutting down'],
-    ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
-  ])('is healed when %s', async (_, trigger, reason) => {
-    const { first, last } = inject(executor, PAUSE);
+  const REMOVED = { ...ONE_PROCESS, isRemoved: true };
+  it.each<[string, (injection: RunningInjection) => unknown, string, object | undefined]>([
+    ['the lease expires', () => executor.renew(monotonicNowMs() + 20), 'lease', REMOVED],
+    ['the scout leaves the run', ({ heal }) => heal(WITHDRAWALS.leaving), 'is leaving', REMOVED],
+    // The count is lost with the watchdog.
+    ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died', undefined],
+    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && executor.close(), 'is shutting down', REMOVED],
+    ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM', ONE_PROCESS],
+  ])('is healed when %s', async (_, trigger, reason, hits) => {
+    const injection = inject(executor, PAUSE);
+    const { first, last } = injection;
     expect(await first).toEqual({ is: 'applied', touched: [`mixer (sleep, process ${mixer.pid})`] });
     await until('the process is paused', () => isProcessStopped(mixer));
     const watchdog = faults()[0]!.owner!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
-    await trigger();
-    // The count is lost with the watchdog.
-    expect(await last).toEqual({
-      is: 'healed',
-      why: expect.stringContaining(reason),
-      hits: reason === 'watchdog died' ? undefined : ONE_PROCESS,
-    });
+    await trigger(injection);
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(reason), hits });
     expect([isProcessStopped(mixer), isProcessRunning(watchdog), faults()]).toEqual([false, false, []]);
   });
 

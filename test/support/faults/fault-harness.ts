@@ -36,7 +36,7 @@ export const faultOf = (type: string, options: unknown, forMs = LONG_MS): Fault 
 export interface RunningInjection {
   readonly first: Promise<FaultOutcome>;
   readonly last: Promise<FaultOutcome>;
-  heal(): Promise<FaultOutcome>;
+  heal(why?: string): Promise<FaultOutcome>;
 }
 
 let injectionCount = 0;
@@ -53,8 +53,8 @@ export function inject(executor: FaultExecutor, fault: Fault, atMs = monotonicNo
   return {
     first: first.promise,
     last: last.promise,
-    heal() {
-      executor.heal(id, 'asked');
+    heal(why = 'asked') {
+      executor.heal(id, why);
       return last.promise;
     },
   };

@@ -7,7 +7,17 @@ import { markdownText } from '../../../../node/results/outputs/markdown.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import type { Statistics } from '../../../../node/stats/stats.ts';
-import { injectionOf, loadOf, SECONDS, summaryOf, T0_MS, thresholdOf, traffic, windowsOf } from '../../../support/faults/fault-run.ts';
+import {
+  injectionOf,
+  loadOf,
+  nodeOf,
+  SECONDS,
+  summaryOf,
+  T0_MS,
+  thresholdOf,
+  traffic,
+  windowsOf,
+} from '../../../support/faults/fault-run.ts';
 
 const playOf = ({ faults }: Summary) => faults!.plays[0]!;
 const healthy = traffic('east', 1);
@@ -54,11 +64,11 @@ describe('the hits of a fault', () => {
   });
 
   it.each([
-    [33, ["scheduled fault ended early: store on db0 after 3 s of 10 s (the scout's lease was not renewed)"]],
+    [33, ['scheduled fault ended early: store on db0 after 3 s of 10 s (the operator requested healing)']],
     [40, []],
   ])('do not hide that it was healed at %i s', (healedS, messages) => {
     const injection = onHosts([packets(9)]);
-    const hosts = [{ ...injection.hosts[0]!, healedSwarmMs: T0_MS + healedS * 1000, why: "the scout's lease was not renewed" }];
+    const hosts = [{ ...injection.hosts[0]!, healedSwarmMs: T0_MS + healedS * 1000, why: 'the operator requested healing' }];
     const { verdict } = summaryOf(healthy, { plays: [{ ...injection, hosts }] });
     expect(verdict.reasons.filter(({ code }) => code === 'fault-ended-early').map(({ message }) => message)).toEqual(messages);
   });
@@ -76,6 +86,12 @@ describe('the hits of a fault', () => {
     expect(verdict.reasons[0]?.message).toMatch(/^the proxy cache could not reach its upstream for 4 of 10 connections;/);
     const accepted = hosts?.[0]?.figures.filter(({ metric }) => metric === 'host_proxy_accepted');
     expect(accepted?.map(({ service }) => service)).toEqual(['api', 'cache']);
+  });
+
+  it('do not hide that a scout left before the end', () => {
+    const { verdict } = summaryOf(healthy, { plays: [onHosts([packets(1)])], nodes: [nodeOf('east'), nodeOf('db', 'left')] });
+    const message = 'scouts left before the end, so the metrics of their hosts are incomplete: db';
+    expect([verdict.exitCode, verdict.reasons[0]]).toMatchObject([0, { code: 'scouts-lost', message }]);
   });
 
   it('do not fail the run for a manual fault', () => {
