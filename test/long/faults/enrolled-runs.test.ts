@@ -32,7 +32,7 @@ describe.skipIf(need.isMissing)(need.title('an enrolled host'), { timeout: SWARM
   afterAll(() => lab.close());
 
   it('serves one run after another, and its proxies forward in between', async () => {
-    lab.writeScenario(9);
+    lab.writeScenario(14);
     for (const count of [1, 2]) {
       await lab.start(RUN).expectExit(PASSED_OR_TAINTED, /redis-paused +\S+ +\d+ s +1 process/);
       await agent.printed('redis-paused: healed', count);

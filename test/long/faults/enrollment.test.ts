@@ -16,7 +16,7 @@ it.skipIf(need.isMissing)(
     const lab = await openEnrollmentLab();
     onTestFinished(lab.close);
     expect(FIRST_FAULT).toHaveLength(3);
-    lab.writeScenario(9);
+    lab.writeScenario(14);
     await lab.add();
     const agent = lab.start(ENROLL);
     await lab.start(RUN).expectExit(PASSED_OR_TAINTED, /redis-paused +\S+ +\d+ s +1 process/);

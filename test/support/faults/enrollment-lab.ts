@@ -89,7 +89,7 @@ export async function openEnrollmentLab(editScoutFile = (text: string): string =
       const text = scenario
         .replace('10.0.0.10', host.address)
         .replace('over: 5s }, { hold: 55s', `over: 1s }, { hold: ${holdS}s`)
-        .replace('at: 20s, for: 5s, pause: store', `at: 4s, ${fault}`);
+        .replace('at: 20s, for: 5s, pause: store', `at: 3s, ${fault}`);
       writeFileSync(join(folderOf(operator), 'redis.yaml'), `${text}steadyWindow: 2s\n`);
     },
     isStorePaused: (): boolean => /\) T /.test(readFileSync(`/proc/${store.child.pid}/stat`, 'utf8')),
