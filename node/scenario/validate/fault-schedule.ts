@@ -114,7 +114,7 @@ export function checkFaultSchedule(
     if (startMs !== null && context.loadMs !== null) checkLength(validation, fault, path, { startMs, loadMs: context.loadMs });
     const observedAtMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
     if (hasSteady && context.loadMs !== null && observedAtMs > context.loadMs) {
-      const message = 'ends too late to observe the return of the steady state, so the run will fail';
+      const message = 'ends too late to observe the return of the steady state, so the run may fail';
       validation.warnings.push({
         path,
         part: 'key',

@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { createWebSocketStream } from 'ws';
 import type { LabHost } from '../network.ts';
+import { kill } from '../swarm-harness.ts';
 
 const LISTEN = `const [, address, port] = process.argv;
 const server = require('node:net').createServer().listen(Number(port), address, () => process.send('', server, () => process.exit()));`;
@@ -39,6 +40,6 @@ export function forwardPort(socket: WebSocket, host: LabHost, port: number): voi
   child.stderr.once('data', () => send(ERROR_CHANNEL, Buffer.from(refusal)));
   void Promise.all([once(child.stdout, 'close'), once(child.stderr, 'close')]).then(() => stream.end());
   socket.on('close', () => {
-    if (child.exitCode === null && child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+    if (child.exitCode === null && child.pid !== undefined) kill(-child.pid);
   });
 }
