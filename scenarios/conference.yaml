@@ -35,7 +35,7 @@ groups:
   phones:
     type: sip
     perMeeting: 5
-    load: &load { shape: [{ ramp: 100%, over: 30s }, { hold: '${vars.hold}' }] }
+    load: &load { shape: [{ ramp: 100%, over: 30s }, { hold: '${vars.hold}' }, { ramp: 0, over: 10s }] }
     stay: ${vars.stay}
     behavior:
       server: sip:${vars.sip}

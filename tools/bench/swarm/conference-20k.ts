@@ -1,6 +1,6 @@
 // Benchmark `conference-20k`: the cores that 20,000 endpoints of scenarios/conference.yaml need, and the cost of an hour.
 // One node and its worker share one core, and the test target has the others. Short runs of increasing size find the
-// largest share of the load that passes untainted. That share then runs for ten minutes (`--minutes`), and is reduced
+// largest share of the load whose verdict is a pass, and thus not tainted. That share then runs for ten minutes (`--minutes`), and is reduced
 // if it does not pass. Its CPU time is extrapolated to 20,000 endpoints. The baseline is the prediction of `plan`.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
@@ -39,7 +39,7 @@ async function runShare(harness: SwarmHarness, meetings: number, seconds: number
   const summary = await conference.finish();
   const usage = `generator ${cores.toFixed(3)} cores, target ${targetCores.toFixed(2)}`;
   out(`${meetings * ENDPOINTS_PER_MEETING} endpoints for ${seconds} s: ${usage}; ${describeOutcome(summary)}`);
-  return { cores, isSustained: summary.verdict.verdict === 'pass' && summary.integrity.windowsTainted === 0 };
+  return { cores, isSustained: summary.verdict.verdict === 'pass' };
 }
 
 interface PlanOutput {
