@@ -1,7 +1,8 @@
 // Benchmark `conference-20k`: the cores that 20,000 endpoints of scenarios/conference.yaml need, and the cost of an hour.
 // One node and its worker share one core, and the test target has the others. Short runs of increasing size find the
-// largest share of the load whose verdict is a pass, and thus not tainted. That share then runs for ten minutes (`--minutes`), and is reduced
-// if it does not pass. Its CPU time is extrapolated to 20,000 endpoints. The baseline is the prediction of `plan`.
+// largest share of the load whose verdict is a pass, and thus not tainted; `--meetings` skips that search. The share
+// then runs for ten minutes (`--minutes`), and is reduced if it does not pass. Its CPU time is extrapolated to 20,000
+// endpoints, and compared with the prediction of `plan`.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
@@ -16,6 +17,7 @@ export const minutesMax = 60;
 const MEETINGS_ALL = 2_000;
 const MEETINGS_STEP = 10;
 const TRIAL_S = 15;
+const JOINS_PER_S = 25;
 const REGIONS = ['aws:us-east-1', 'gce:us-central1'];
 
 interface Share {
@@ -24,7 +26,12 @@ interface Share {
 }
 
 async function runShare(harness: SwarmHarness, meetings: number, seconds: number): Promise<Share> {
-  const conference = await startConference(harness, { variables: { meetings, hold: `${seconds + 10}s` }, nodes: 1, isPinned: true });
+  const conference = await startConference(harness, {
+    variables: { meetings, hold: `${seconds + 6}s` },
+    rampS: (meetings * ENDPOINTS_PER_MEETING) / JOINS_PER_S,
+    nodes: 1,
+    isPinned: true,
+  });
   const read = () => ({
     generator: conference.sample().reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
     target: conference.targetCpuSeconds(),
@@ -72,7 +79,7 @@ export const bench = ({ quick, minutes = 10, meetings: firstSize }: BenchOptions
     if (!quick && firstSize === undefined)
       while ((await runShare(harness, meetings + MEETINGS_STEP, TRIAL_S)).isSustained) meetings += MEETINGS_STEP;
     for (; meetings > 0; meetings -= MEETINGS_STEP) {
-      const { cores, isSustained } = await runShare(harness, meetings, quick ? TRIAL_S : minutes * 60);
+      const { cores, isSustained } = await runShare(harness, meetings, quick ? 5 : minutes * 60);
       if (!isSustained) continue;
       const planned = (await planOf(harness, meetings, ['--nodes', '1'])).nodes.reduce((sum, node) => sum + node.millicores, 0) / 1000;
       out(`plan predicts ${planned.toFixed(3)} cores, ${(planned / cores).toFixed(2)} times the measured value`);

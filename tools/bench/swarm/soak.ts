@@ -34,12 +34,12 @@ function growthOf(samples: readonly ProcessSample[], key: 'residentBytes' | 'des
   return percent;
 }
 
-export const bench = ({ quick, minutes = quick ? 0.5 : 180 }: BenchOptions): Promise<BenchResult> =>
+export const bench = ({ quick, minutes = quick ? 0.1 : 180 }: BenchOptions): Promise<BenchResult> =>
   withSwarmHarness(async (harness) => {
     // The hold outlasts the sampling, so that no sample sees the end of the run.
-    const variables = { meetings: MEETINGS, stay: `${STAY_S}s`, hold: `${minutes * 61 + 15}s` };
+    const variables = { meetings: MEETINGS, stay: `${STAY_S}s`, hold: `${minutes * 61 + 8}s` };
     out(`${MEETINGS * ENDPOINTS_PER_MEETING} endpoints that stay for ${STAY_S} s, for ${minutes} minutes`);
-    const conference = await startConference(harness, { variables, nodes: 2, isPinned: false });
+    const conference = await startConference(harness, { variables, rampS: 3, nodes: 2, isPinned: false });
     const samples: ProcessSample[] = [];
     for (let index = 1; index <= SAMPLES; index++) {
       await sleep((minutes * 60_000) / SAMPLES);

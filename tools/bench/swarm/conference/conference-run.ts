@@ -10,8 +10,8 @@ import { HOST, pinnedTo, residentBytesOf } from '../../media/harness/harness.ts'
 
 export const SCENARIO = join(rootPath, 'scenarios/conference.yaml');
 export const ENDPOINTS_PER_MEETING = 10;
-/** The scenario's ramp. */
-export const RAMP_S = 30;
+/** Time for the program to start, and for the calls to settle. */
+const SETTLE_S = 5;
 
 export interface ProcessSample {
   readonly pid: number;
@@ -23,6 +23,7 @@ export interface ProcessSample {
 
 export interface ConferenceInit {
   readonly variables: Readonly<Record<string, string | number>>;
+  readonly rampS: number;
   readonly nodes: number;
   /** Gives the generator one core and the target the others. */
   readonly isPinned: boolean;
@@ -54,15 +55,15 @@ async function addressesOf(target: HarnessProcess): Promise<Record<string, strin
 }
 
 /** Resolves at the end of the ramp. */
-export async function startConference(harness: SwarmHarness, { variables, nodes, isPinned }: ConferenceInit): Promise<Conference> {
+export async function startConference(harness: SwarmHarness, { variables, rampS, nodes, isPinned }: ConferenceInit): Promise<Conference> {
   const target = harness.start(['target', '--port', '0', '--sip-port', '0', '--h323-port', '0'], {
     inside: isPinned ? pinnedTo('peer') : [],
   });
-  const flags = variableFlags({ ...(await addressesOf(target)), ...variables });
+  const flags = variableFlags({ ...(await addressesOf(target)), ...variables, ramp: `${rampS}s` });
   const run = harness.start(['run', SCENARIO, '--quiet', '--nodes', String(nodes), '--workers', '1', ...flags], {
     inside: isPinned ? pinnedTo('generator') : [],
   });
-  await Promise.race([sleep((RAMP_S + 5) * 1000), run.ended]);
+  await Promise.race([sleep((rampS + SETTLE_S) * 1000), run.ended]);
   return {
     sample() {
       if (!run.isRunning()) throw new Error(`the run ended early:\n${run.text().slice(-4000)}`);
