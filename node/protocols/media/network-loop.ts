@@ -1,121 +1,162 @@
-// Schedules the passes of a network's loop. The next pass runs immediately while packets are left over, and on a timer
-// while packets arrive faster than one per millisecond or a task is due soon, so that one pass serves many. Otherwise
-// the kernel wakes the loop for a packet, and a timer for the next task. A busy process runs about 1,000 passes per
-// second (half that if it only receives), and an idle one runs none.
+// Schedules the passes of a network's loop. A wake-up costs as much as dozens of packets, so one pass should serve many.
+// Each group of sockets says how long its packets may wait. While they arrive faster than that, they are read on a
+// timer, together with the tasks where possible. Otherwise the kernel wakes the loop for a packet, and the timer for the
+// next task, so an idle process runs no passes. Kernel timestamps keep the arrival times accurate in both cases.
 
 import type { NetworkTask } from './packet-batch.ts';
 
-/** Passes closer together than this mean that packets arrive fast enough to be worth batching. */
-const CLOSE_PASSES_MS = 1;
+/** The timer fires at most this often, and a read is postponed by at most this long to share the pass of a task. */
+const TICK_MS = 1;
 /** How long to stay on the timer before trying wake-ups again. Starting and stopping the watch costs 3 µs. */
 const POLLING_MS = 20;
-/**
- * At this many packets per pass, the next pass waits an extra millisecond unless a task is due, because a wake-up costs
- * 60 µs, as much as these packets. Kernel timestamps keep the arrival times accurate.
- */
+/** At this many packets per pass, the next read waits for two ticks, because a wake-up costs as much as these packets. */
 const BUSY_PACKETS = 32;
-const BUSY_WAIT_MS = 2;
 /** Maximum sleep, after which distant due times are checked again. */
 const SLEEP_MS_MAX = 1_000;
+
+/** Sockets that are read together. */
+export interface SocketGroup {
+  /** How long a packet may wait to be read while others keep arriving. */
+  readonly delayMs: number;
+  /** The packets that the last pass received. */
+  readonly passPackets: number;
+  /** Starts or stops the kernel's wake-ups for incoming packets. Repeated calls have no effect. */
+  watch(isWatching: boolean): void;
+}
 
 export interface NetworkLoopInit {
   readonly nowMs: () => number;
   /** Receives available packets and sends queued ones. Returns true if more remain. */
   readonly work: () => boolean;
-  /** Packets sent and received so far. */
-  readonly packets: () => number;
-  /** Starts or stops the kernel's wake-ups for incoming packets. Null if the sockets deliver packets themselves. */
-  readonly watch: ((isWatching: boolean) => void) | null;
+  /** Empty if the sockets deliver packets themselves. */
+  readonly groups: readonly SocketGroup[];
 }
 
-export interface NetworkLoop {
-  readonly addTask: (task: NetworkTask) => () => void;
-  readonly wake: () => void;
-  readonly runPass: () => void;
+/** A timer that calls `NetworkLoop.onTimer` once. Starting it again replaces the previous time. */
+export interface LoopTimer {
+  start(waitMs: number): void;
+  stop(): void;
+}
+
+export class NetworkLoop {
+  readonly #nowMs: () => number;
+  readonly #work: () => boolean;
+  readonly #readers: { readonly group: SocketGroup; lastReadMs: number; pollUntilMs: number }[];
+  readonly #nodeTimer = createNodeTimer(() => this.onTimer());
+  #timer = this.#nodeTimer;
+  /** When the timer will fire (Infinity if it is stopped), and when it was last due. */
+  #timerMs = Number.POSITIVE_INFINITY;
+  #firedMs = Number.NEGATIVE_INFINITY;
+  #tasks: readonly NetworkTask[] = [];
+  #immediate: NodeJS.Immediate | null = null;
+  #isInPass = false;
+  #isWoken = false;
+  #openCount = 0;
+
+  constructor({ nowMs, work, groups }: NetworkLoopInit) {
+    this.#nowMs = nowMs;
+    this.#work = work;
+    this.#readers = groups.map((group) => ({ group, lastReadMs: Number.NEGATIVE_INFINITY, pollUntilMs: Number.NEGATIVE_INFINITY }));
+  }
+
+  get isInPass(): boolean {
+    return this.#isInPass;
+  }
+
+  addTask(task: NetworkTask): () => void {
+    this.#tasks = [...this.#tasks, task];
+    this.wake();
+    return () => {
+      this.#tasks = this.#tasks.filter((each) => each !== task);
+      this.#stopIfUnused();
+    };
+  }
+
   /** Sets the number of open sockets. With none open and no tasks, the loop lets the process exit. */
-  readonly setOpen: (count: number) => void;
+  setOpen(count: number): void {
+    this.#openCount = count;
+    this.wake();
+    this.#stopIfUnused();
+  }
+
+  /** Replaces the timer, or returns to Node's if `timer` is null. The next pass starts it. */
+  setTimer(timer: LoopTimer | null): void {
+    this.#startTimer(Number.POSITIVE_INFINITY);
+    this.#timer = timer ?? this.#nodeTimer;
+  }
+
+  wake(): void {
+    if (this.#isInPass) this.#isWoken = true;
+    else this.#immediate ??= setImmediate(this.runPass);
+  }
+
+  readonly onTimer = (): void => {
+    this.#firedMs = this.#timerMs;
+    // The timer has to be started or stopped again, whatever the next time is.
+    this.#timerMs = Number.NaN;
+    this.runPass();
+  };
+
+  readonly runPass = (): void => {
+    if (this.#isInPass) return;
+    this.#cancelImmediate();
+    this.#isInPass = true;
+    this.#isWoken = false;
+    let taskMs = Number.POSITIVE_INFINITY;
+    let hasMore = false;
+    try {
+      const startMs = this.#nowMs();
+      for (const task of this.#tasks) taskMs = Math.min(taskMs, task(startMs));
+      hasMore = this.#work();
+    } finally {
+      this.#isInPass = false;
+      if (hasMore || this.#isWoken) this.wake();
+      this.#schedule(taskMs);
+    }
+  };
+
+  #schedule(taskMs: number): void {
+    const nowMs = this.#nowMs();
+    let readMs = Number.POSITIVE_INFINITY;
+    for (const reader of this.#readers) {
+      const { delayMs, passPackets } = reader.group;
+      if (passPackets * delayMs > nowMs - reader.lastReadMs) reader.pollUntilMs = nowMs + POLLING_MS;
+      if (passPackets > 0) reader.lastReadMs = nowMs;
+      const isPolling = this.#openCount > 0 && nowMs < reader.pollUntilMs;
+      reader.group.watch(!isPolling);
+      if (isPolling) readMs = Math.min(readMs, nowMs + Math.max(delayMs, passPackets < BUSY_PACKETS ? 0 : 2 * TICK_MS));
+    }
+    // A clock that tests control may stand still, and then the last due time lies in its future.
+    const tickMs = this.#firedMs <= nowMs ? this.#firedMs + TICK_MS : nowMs + TICK_MS;
+    this.#startTimer(taskMs <= readMs + TICK_MS ? Math.max(taskMs, tickMs) : readMs, nowMs);
+  }
+
+  #startTimer(atMs: number, nowMs = 0): void {
+    if (atMs === this.#timerMs) return;
+    this.#timerMs = atMs;
+    if (atMs === Number.POSITIVE_INFINITY) this.#timer.stop();
+    else this.#timer.start(Math.min(SLEEP_MS_MAX, atMs - nowMs));
+  }
+
+  #cancelImmediate(): void {
+    if (this.#immediate !== null) clearImmediate(this.#immediate);
+    this.#immediate = null;
+  }
+
+  #stopIfUnused(): void {
+    if (this.#openCount > 0 || this.#tasks.length > 0) return;
+    this.#cancelImmediate();
+    this.#startTimer(Number.POSITIVE_INFINITY);
+  }
 }
 
-export function createNetworkLoop({ nowMs, work, packets, watch }: NetworkLoopInit): NetworkLoop {
-  let tasks: readonly NetworkTask[] = [];
-  let timer: NodeJS.Timeout | null = null;
-  let immediate: NodeJS.Immediate | null = null;
-  let isWatching = false;
-  let isInPass = false;
-  let isWoken = false;
-  let openCount = 0;
-  let lastPassMs = Number.NEGATIVE_INFINITY;
-  let pollUntilMs = Number.NEGATIVE_INFINITY;
-
-  function setWatching(shouldWatch: boolean): void {
-    if (watch === null || shouldWatch === isWatching) return;
-    isWatching = shouldWatch;
-    watch(shouldWatch);
-  }
-
-  function cancel(): void {
-    if (timer !== null) clearTimeout(timer);
-    if (immediate !== null) clearImmediate(immediate);
-    timer = null;
-    immediate = null;
-  }
-
-  function schedule(hasMore: boolean, nextMs: number, passPackets: number): void {
-    if (hasMore || isWoken) {
-      immediate = setImmediate(runPass);
-      return;
-    }
-    const nowAfterMs = nowMs();
-    let waitMs = nextMs - nowAfterMs;
-    if (openCount > 0 && watch !== null) {
-      const isPolling = nowAfterMs < pollUntilMs || waitMs <= 1;
-      setWatching(!isPolling);
-      if (isPolling) waitMs = passPackets < BUSY_PACKETS ? 1 : Math.min(waitMs, BUSY_WAIT_MS);
-    } else setWatching(false);
-    if (waitMs < Number.POSITIVE_INFINITY) timer = setTimeout(runPass, Math.min(SLEEP_MS_MAX, Math.max(1, Math.ceil(waitMs))));
-  }
-
-  function runPass(): void {
-    if (isInPass) return;
-    cancel();
-    isInPass = true;
-    isWoken = false;
-    let nextMs = Number.POSITIVE_INFINITY;
-    let hasMore = false;
-    const packetsBefore = packets();
-    try {
-      const startMs = nowMs();
-      if (startMs - lastPassMs < CLOSE_PASSES_MS) pollUntilMs = startMs + POLLING_MS;
-      lastPassMs = startMs;
-      for (const task of tasks) nextMs = Math.min(nextMs, task(startMs));
-      hasMore = work();
-    } finally {
-      isInPass = false;
-      schedule(hasMore, nextMs, packets() - packetsBefore);
-    }
-  }
-
-  function wake(): void {
-    if (isInPass) isWoken = true;
-    else if (immediate === null) immediate = setImmediate(runPass);
-  }
-
+function createNodeTimer(onFired: () => void): LoopTimer {
+  let timeout: NodeJS.Timeout | undefined;
   return {
-    runPass,
-    wake,
-    addTask(task) {
-      tasks = [...tasks, task];
-      wake();
-      return () => {
-        tasks = tasks.filter((each) => each !== task);
-        if (openCount === 0 && tasks.length === 0) cancel();
-      };
+    start(waitMs) {
+      clearTimeout(timeout);
+      timeout = setTimeout(onFired, Math.max(1, Math.ceil(waitMs)));
     },
-    setOpen(count) {
-      openCount = count;
-      if (count > 0) return wake();
-      setWatching(false);
-      if (tasks.length === 0) cancel();
-    },
+    stop: () => clearTimeout(timeout),
   };
 }

@@ -79,6 +79,11 @@ export interface PacketNetwork extends UdpNetwork {
    * the address table is full.
    */
   readonly senderAt: (offset: number) => NetAddress | null;
+  /**
+   * Sets how long the packets of `openPackets` sockets may wait to be read while they keep arriving (default 1 ms), and
+   * a pass that is due within another millisecond is awaited. Their receive times are not affected.
+   */
+  readonly setReceiveDelay: (delayMs: number) => void;
   /** Adds a task to the loop and returns a function that removes it. */
   readonly addTask: (task: NetworkTask) => () => void;
   /** Requests a pass immediately, because something became due earlier than the tasks reported. */

@@ -57,6 +57,7 @@ export function createManualNetwork(): ManualNetwork {
       tasks.add(task);
       return () => void tasks.delete(task);
     },
+    setReceiveDelay() {},
     wake() {},
     runPass() {},
     close() {},

@@ -48,14 +48,25 @@ import { IndexedTimerWheel } from './wheel.ts';
 
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */
 const SILENCE_FRAME_BYTES_MAX = 2;
-/** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
+/** How far ahead the wheel of periodic tasks is searched. */
 const TASK_HORIZON_MS = 50;
+/** A periodic task waits this long for a pass that runs anyway. */
+const TASK_SLACK_MS = 8;
+/** Statistics use the kernel's receive times, so reading late delays only the reaction to a keyframe request or a digit. */
+const RECEIVE_DELAY_MS = 4;
 /**
  * If 5% of one second's packets are this late, receivers notice the generator's scheduling, because a packet leaves
  * together with the next one. A single 30 ms stall (garbage collection, a busy shared core) affects 3% and shows only
  * in sip_rtp_send_lateness, whereas a saturated core delays most packets.
  */
 export const LATENESS_P95_MS_MAX = 20;
+
+/**
+ * Passes run on this grid. It divides the usual packet times, so that an audio stream's packets are equally late and
+ * have no jitter. A coarser grid would save wake-ups, but would send larger bursts.
+ */
+const GRID_MS = 2;
+const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
 class Engine implements MediaEngine, PacketSink {
   readonly network: PacketNetwork;
@@ -123,6 +134,7 @@ class Engine implements MediaEngine, PacketSink {
       removeStream: (id) => this.#removeStream(this.#streams[id] as EngineStream),
     };
     network.setSink(this);
+    network.setReceiveDelay(RECEIVE_DELAY_MS);
     this.#removeTask = network.addTask((passMs) => this.#pace(passMs));
   }
 
@@ -189,7 +201,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#nowMs = nowMs;
     const nextMs = this.#pacer.advance(nowMs);
     this.#tasks.advance(nowMs, this.#runTask);
-    return Math.min(nextMs, this.#tasks.quietUntilMs(TASK_HORIZON_MS));
+    return alignToGrid(Math.min(nextMs, this.#tasks.quietUntilMs(TASK_HORIZON_MS) + TASK_SLACK_MS));
   }
 
   readonly #runTask = (entry: number, dueMs: number): void => {

@@ -3,7 +3,7 @@
 // generator's own.
 
 import { createSocket, type Socket } from 'node:dgram';
-import { createNetworkLoop, type NetworkLoop } from '../network-loop.ts';
+import { NetworkLoop } from '../network-loop.ts';
 import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
@@ -37,7 +37,7 @@ export class DgramNetwork implements PacketNetwork {
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
-    this.#loop = createNetworkLoop({ nowMs, work: () => false, packets: () => this.#packetsSent, watch: null });
+    this.#loop = new NetworkLoop({ nowMs, work: () => false, groups: [] });
   }
 
   readonly address = (host: string, port: number): NetAddress => this.#addresses.intern(host, port);
@@ -68,6 +68,8 @@ export class DgramNetwork implements PacketNetwork {
   setSink(sink: PacketSink): void {
     this.#sink = sink;
   }
+
+  setReceiveDelay(): void {}
 
   counters(): UdpCounters {
     return { packetsSent: this.#packetsSent, packetsReceived: this.#packetsReceived, sendFailures: this.#failures, receiveDrops: 0 };

@@ -24,6 +24,7 @@ export interface LinuxCalls {
   getpeername(fd: number, address: number, lengthAt: number): number;
   getsockname(fd: number, address: number, lengthAt: number): number;
   setsockopt(fd: number, level: number, option: number, valueAt: number, length: number): number;
+  getsockopt(fd: number, level: number, option: number, valueAt: number, lengthAt: number): number;
   shutdown(fd: number, how: number): number;
   close(fd: number): number;
   send(fd: number, bytes: number, length: number, flags: number): number;
@@ -34,6 +35,8 @@ export interface LinuxCalls {
   epollCtl(epollFd: number, operation: number, fd: number, event: number): number;
   epollWait(epollFd: number, events: number, count: number, timeoutMs: number): number;
   clockGettime(clock: number, timespec: number): number;
+  timerfdCreate(clock: number, flags: number): number;
+  timerfdSettime(fd: number, flags: number, value: number, oldValue: number): number;
   errnoName(): string;
   /** Returns the memory address of an ArrayBuffer. */
   addressOf(buffer: ArrayBuffer): number;
@@ -76,6 +79,7 @@ function load(): LinuxCalls | null {
     getpeername: libc.func('getpeername', 'int', ['int', 'int64', 'int64']),
     getsockname: libc.func('getsockname', 'int', ['int', 'int64', 'int64']),
     setsockopt: libc.func('setsockopt', 'int', ['int', 'int', 'int', 'int64', 'uint32']),
+    getsockopt: libc.func('getsockopt', 'int', ['int', 'int', 'int', 'int64', 'int64']),
     shutdown: libc.func('shutdown', 'int', ['int', 'int']),
     close: libc.func('close', 'int', ['int']),
     send: libc.func('send', 'int64', ['int', 'int64', 'size_t', 'int']),
@@ -86,6 +90,8 @@ function load(): LinuxCalls | null {
     epollCtl: libc.func('epoll_ctl', 'int', ['int', 'int', 'int', 'int64']),
     epollWait: libc.func('epoll_wait', 'int', ['int', 'int64', 'int', 'int']),
     clockGettime: libc.func('clock_gettime', 'int', ['int', 'int64']),
+    timerfdCreate: libc.func('timerfd_create', 'int', ['int', 'int']),
+    timerfdSettime: libc.func('timerfd_settime', 'int', ['int', 'int', 'int64', 'int64']),
     errnoName: () => errnoNames.get(koffi.errno()) ?? `errno ${koffi.errno()}`,
     addressOf: (buffer) => Number(koffi.address(buffer)),
     poll: (fd, callback) => koffi.node.poll(fd, { readable: true }, callback),

@@ -80,3 +80,5 @@ export const EPOLL_EVENT_BYTES = process.arch === 'x64' ? 12 : 16;
 export const EPOLL_DATA_BYTE = process.arch === 'x64' ? 4 : 8;
 
 export const CLOCK_REALTIME = 0;
+export const CLOCK_MONOTONIC = 1;
+export const TFD_CLOEXEC = 0o2000000;

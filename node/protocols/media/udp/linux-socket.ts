@@ -45,6 +45,8 @@ export interface UdpDescriptor {
   readonly local: NetAddress;
   /** GSO was requested and is supported. Kernels before 4.18 would send the segments as one datagram. */
   readonly usesGso: boolean;
+  /** The size that the kernel granted. */
+  readonly receiveBufferBytes: number;
 }
 
 /** Throws an error with a `code` such as EADDRINUSE, EADDRNOTAVAIL, EACCES or EMFILE. */
@@ -74,7 +76,10 @@ export function openUdpDescriptor(calls: LinuxCalls, addresses: AddressTable, in
     if (calls.getsockname(fd, arena.addressOf(0), arena.addressOf(valueAt)) < 0) throw socketError(calls, 'getsockname', host, port);
     const local = readSockaddr(arena, 0, addresses.add);
     if (local < 0) throw new RangeError('the address table is full');
-    return { fd, local: addresses.at(local), usesGso: init.usesGso === true && setOption(IPPROTO_UDP, UDP_SEGMENT, 0) };
+    const usesGso = init.usesGso === true && setOption(IPPROTO_UDP, UDP_SEGMENT, 0);
+    arena.view.setUint32(valueAt, 4, true);
+    const isKnown = calls.getsockopt(fd, SOL_SOCKET, SO_RCVBUF, arena.addressOf(0), arena.addressOf(valueAt)) === 0;
+    return { fd, local: addresses.at(local), usesGso, receiveBufferBytes: isKnown ? arena.view.getInt32(0, true) : 0 };
   } catch (error) {
     calls.close(fd);
     throw error;

@@ -1,25 +1,23 @@
-// Implements UDP on Linux with direct system calls: one epoll instance for all sockets, batched recvmmsg and sendmmsg,
+// Implements UDP on Linux with direct system calls: epoll for signaling and for media sockets, batched recvmmsg and sendmmsg,
 // and kernel receive times and drop counts. Entering the kernel costs more than processing a packet (1.4 µs on a
 // virtual machine), so the design minimizes system calls. It supports thousands of sockets, up to the descriptor limit
 // (EMFILE).
 
-import { createNetworkLoop, type NetworkLoop } from '../network-loop.ts';
+import { NetworkLoop } from '../network-loop.ts';
 import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
-import { type Arena, createArena } from './arena.ts';
-import type { LinuxCalls, PollHandle } from './linux-calls.ts';
-import { socketError } from './linux-calls.ts';
-import { EPOLL_CLOEXEC, EPOLL_CTL_ADD, EPOLL_DATA_BYTE, EPOLL_EVENT_BYTES, EPOLLIN } from './linux-layout.ts';
+import { type LinuxCalls, socketError } from './linux-calls.ts';
+import { EpollGroup, EVENTS_MAX, type KernelTimer, openKernelTimer } from './linux-poll.ts';
 import { type BatchReceiver, createBatchReceiver } from './linux-receive.ts';
 import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './linux-send.ts';
 import { createSockaddrTable } from './linux-sockaddr.ts';
 import { openUdpDescriptor, type UdpDescriptor, type UdpDescriptorInit } from './linux-socket.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 
-/** Maximum number of sockets handled per pass. */
-const EVENTS_MAX = 256;
 /** Maximum number of packets received per pass before sending resumes. This is 1 to 2 ms of work. */
 const PACKETS_PER_PASS = 1_024;
+/** Buffer space that a millisecond of packets takes at one core's maximum rate. A smaller buffer has to be read sooner. */
+const BUFFER_BYTES_PER_MS = 512 * 1024;
 const MEDIA_SLOTS = 64;
 const MEDIA_SLOT_BYTES = 2_048;
 const PLAIN_SLOTS = 16;
@@ -31,6 +29,7 @@ interface OpenSocket extends UdpDescriptor {
   readonly tag: number;
   /** Null for engine sockets. */
   readonly onPacket: UdpSocketInit['onPacket'] | null;
+  readonly group: EpollGroup;
   isOpen: boolean;
   drops: number;
 }
@@ -47,7 +46,8 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #mediaReceiver: BatchReceiver;
   /** Created with the first plain socket. */
   #plainReceiver: BatchReceiver | null = null;
-  readonly #events: Arena;
+  readonly #plainGroup: EpollGroup;
+  readonly #mediaGroup: EpollGroup;
   readonly #loop: NetworkLoop;
   readonly #sockets: (OpenSocket | undefined)[] = [];
   readonly #freeIds: number[] = [];
@@ -56,8 +56,9 @@ export class LinuxNetwork implements PacketNetwork {
   #packetsSent = 0;
   #packetsReceived = 0;
   #receiveDrops = 0;
-  #epollFd = -1;
-  #pollHandle: PollHandle | null = null;
+  #timer: KernelTimer | null = null;
+  #receiveDelayMs = 1;
+  #mediaBufferBytes = Number.POSITIVE_INFINITY;
   #isFlushScheduled = false;
 
   constructor(calls: LinuxCalls, nowMs: () => number) {
@@ -77,13 +78,9 @@ export class LinuxNetwork implements PacketNetwork {
     this.#copyBatch = new CopyBatch(calls, sockaddrs, report);
     this.#mediaReceiver = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
     this.received = this.#mediaReceiver.bytes;
-    this.#events = createArena(calls, EVENTS_MAX * EPOLL_EVENT_BYTES);
-    this.#loop = createNetworkLoop({
-      nowMs,
-      work: () => this.#work(),
-      packets: () => this.#packetsSent + this.#packetsReceived,
-      watch: (isWatching) => this.#watch(isWatching),
-    });
+    this.#plainGroup = new EpollGroup(calls, this.runPass);
+    this.#mediaGroup = new EpollGroup(calls, this.runPass);
+    this.#loop = new NetworkLoop({ nowMs, work: () => this.#work(), groups: [this.#plainGroup, this.#mediaGroup] });
   }
 
   readonly address = (host: string, port: number): NetAddress => this.#addresses.intern(host, port);
@@ -106,6 +103,11 @@ export class LinuxNetwork implements PacketNetwork {
 
   setSink(sink: PacketSink): void {
     this.#sink = sink;
+  }
+
+  setReceiveDelay(delayMs: number): void {
+    this.#receiveDelayMs = delayMs;
+    this.#mediaGroup.delayMs = Math.min(delayMs, Math.max(1, this.#mediaBufferBytes / BUFFER_BYTES_PER_MS));
   }
 
   counters(): UdpCounters {
@@ -131,6 +133,8 @@ export class LinuxNetwork implements PacketNetwork {
   async openPackets(init: PacketSocketInit): Promise<PacketSocket> {
     const socket = this.#open(init, init.tag, null);
     const { fd } = socket;
+    this.#mediaBufferBytes = Math.min(this.#mediaBufferBytes, socket.receiveBufferBytes);
+    this.setReceiveDelay(this.#receiveDelayMs);
     // A stream's packets go through both batches, so each is flushed before the other is used, to keep their order.
     const rtp = this.#rtpBatch;
     const copies = this.#copyBatch;
@@ -159,21 +163,19 @@ export class LinuxNetwork implements PacketNetwork {
 
   #open(init: UdpDescriptorInit, tag: number, onPacket: UdpSocketInit['onPacket'] | null): OpenSocket {
     const calls = this.#calls;
-    if (this.#epollFd < 0) this.#epollFd = calls.epollCreate(EPOLL_CLOEXEC);
-    if (this.#epollFd < 0) throw socketError(calls, 'epoll_create1', init.host, init.port);
-    const { fd, local, usesGso } = openUdpDescriptor(calls, this.#addresses, init);
+    const descriptor = openUdpDescriptor(calls, this.#addresses, init);
     const id = this.#freeIds.pop() ?? this.#sockets.length;
-    this.#events.view.setUint32(0, EPOLLIN, true);
-    this.#events.view.setInt32(EPOLL_DATA_BYTE, id, true);
-    if (calls.epollCtl(this.#epollFd, EPOLL_CTL_ADD, fd, this.#events.addressOf(0)) < 0) {
-      const error = socketError(calls, 'epoll_ctl', init.host, init.port);
-      calls.close(fd);
-      this.#freeIds.push(id);
-      throw error;
-    }
-    const socket: OpenSocket = { fd, id, local, usesGso, tag, onPacket, isOpen: true, drops: 0 };
+    const group = onPacket === null ? this.#mediaGroup : this.#plainGroup;
+    const socket: OpenSocket = { ...descriptor, id, tag, onPacket, group, isOpen: true, drops: 0 };
     this.#sockets[id] = socket;
     this.#loop.setOpen(++this.#openCount);
+    const failedCall = group.add(socket.fd, id);
+    if (failedCall !== null) {
+      const error = socketError(calls, failedCall, init.host, init.port);
+      this.#close(socket);
+      throw error;
+    }
+    if (this.#timer === null) this.#setTimer(openKernelTimer(calls, this.#loop.onTimer));
     return socket;
   }
 
@@ -184,18 +186,21 @@ export class LinuxNetwork implements PacketNetwork {
     this.#sockets[socket.id] = undefined;
     this.#freeIds.push(socket.id);
     this.#calls.close(socket.fd);
-    this.#loop.setOpen(--this.#openCount);
-    if (this.#openCount > 0) return;
-    this.#pollHandle?.close();
-    this.#pollHandle = null;
-    this.#calls.close(this.#epollFd);
-    this.#epollFd = -1;
+    socket.group.remove();
+    if (--this.#openCount === 0) this.#setTimer(null);
+    this.#loop.setOpen(this.#openCount);
+  }
+
+  #setTimer(timer: KernelTimer | null): void {
+    this.#loop.setTimer(timer);
+    this.#timer?.close();
+    this.#timer = timer;
   }
 
   #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
     this.#copyBatch.push(socket.fd, bytes, to.index, socket.usesGso);
-    if (this.#isFlushScheduled) return;
+    if (this.#isFlushScheduled || this.#loop.isInPass) return;
     this.#isFlushScheduled = true;
     setImmediate(() => this.#flush());
   }
@@ -206,30 +211,25 @@ export class LinuxNetwork implements PacketNetwork {
     this.#copyBatch.flush();
   }
 
-  #watch(isWatching: boolean): void {
-    if (!isWatching) this.#pollHandle?.stop();
-    else if (this.#pollHandle === null) this.#pollHandle = this.#calls.poll(this.#epollFd, this.runPass);
-    else this.#pollHandle.start({ readable: true }, this.runPass);
-  }
-
   #work(): boolean {
     // Due packets are sent before receiving, and responses afterwards.
     this.#flush();
-    const hasMore = this.#receive();
+    const hasMorePlain = this.#receive(this.#plainGroup);
     this.#flush();
-    return hasMore;
+    const hasMoreMedia = this.#receive(this.#mediaGroup);
+    this.#flush();
+    return hasMorePlain || hasMoreMedia;
   }
 
-  #receive(): boolean {
-    if (this.#epollFd < 0) return false;
-    const { view } = this.#events;
-    const ready = this.#calls.epollWait(this.#epollFd, this.#events.addressOf(0), EVENTS_MAX, 0);
+  #receive(group: EpollGroup): boolean {
+    const ready = group.findReadable();
     let total = 0;
     for (let event = 0; event < ready && total < PACKETS_PER_PASS; event++) {
-      const socket = this.#sockets[view.getInt32(event * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true)];
+      const socket = this.#sockets[group.idAt(event)];
       if (socket === undefined) continue;
       total += socket.onPacket === null ? this.#receiveMedia(socket) : this.#receivePlain(socket, socket.onPacket);
     }
+    group.passPackets = total;
     this.#packetsReceived += total;
     return total >= PACKETS_PER_PASS || ready === EVENTS_MAX;
   }
