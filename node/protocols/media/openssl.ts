@@ -6,6 +6,7 @@
 import { generateKeyPairSync, randomInt } from 'node:crypto';
 import type Koffi from 'koffi';
 import { assert } from '../../base/assert.ts';
+import { read16, read32, write16, write32 } from '../../base/binary/big-endian.ts';
 import { keyedStates } from './codec/srtp-auth.ts';
 import {
   type CipherFactory,
@@ -73,7 +74,6 @@ const SIGNATURES = {
   EVP_aes_128_ctr: 'p',
   EVP_aes_128_gcm: 'p',
   EVP_CIPHER_CTX_ctrl: 'i piip',
-  EVP_CIPHER_CTX_free: 'v p',
   EVP_CIPHER_CTX_new: 'p',
   EVP_CipherFinal_ex: 'i ppp',
   EVP_CipherInit_ex: 'i pppppi',
@@ -81,6 +81,7 @@ const SIGNATURES = {
   EVP_sha256: 'p',
   i2d_X509: 'i pp',
   SHA1_Final: 'i pp',
+  SHA1_Transform: 'v pp',
   SHA1_Update: 'i ppp',
   SSL_ctrl: 'p pipp',
   SSL_CTX_ctrl: 'p pipp',
@@ -167,18 +168,28 @@ const SUFFIX = 16;
 const OUTPUT_LENGTH = 20;
 const CURSOR = 24;
 const DIGEST = 32;
-const KEY = 64;
+const KEY = 48;
+/** The second block of an HMAC's outer hash: the inner digest, and then constant padding. */
+const OUTER_BLOCK = 64;
 /** A SHA_CTX as defined in sha.h: five state words, two words of bit count, a block, and its fill level. */
-const SHA = 96;
+const SHA = 128;
 const SHA_WORDS = 24;
 const scratch = new Uint8Array(new ArrayBuffer(SHA + 4 * SHA_WORDS));
 const shaWords = new Int32Array(scratch.buffer, SHA, SHA_WORDS);
 const scratchView = new DataView(scratch.buffer);
+scratch[OUTER_BLOCK + 20] = 0x80;
+scratchView.setInt32(OUTER_BLOCK + 60, (64 + 20) * 8);
 
 // Set by `load` before any code below runs.
 let koffi: typeof Koffi;
 let c: Calls;
 let scratchAt = 0;
+/**
+ * All streams share one context per algorithm, and set their key with each IV. With hundreds of streams, expanding a key
+ * takes less time than fetching a stream's own context from memory.
+ */
+let gcmContext = 0;
+let counterContext = 0;
 let loaded: OpenSsl | string | undefined;
 
 /** Returns the library after its self-tests pass, or the reason it is unavailable. */
@@ -205,6 +216,8 @@ function load(): OpenSsl | string {
     });
     c = Object.fromEntries(calls) as Calls;
     scratchAt = addressOf(scratch);
+    gcmContext = cipherContext(c.EVP_aes_128_gcm());
+    counterContext = cipherContext(c.EVP_aes_128_ctr());
     selfTestGcm();
     selfTestCounterMode();
   } catch (error) {
@@ -272,124 +285,159 @@ function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: 
   return address;
 }
 
-// Frees each context (about 1 kB) when its holder is garbage-collected, which rules out use after free.
-const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
-
-function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
+function cipherContext(algorithm: number): number {
   const context = checkResult(c.EVP_CIPHER_CTX_new());
-  cipherContexts.register(holder, context);
-  scratch.set(key, KEY);
-  checkResult(c.EVP_CipherInit_ex(context, algorithm, 0, scratchAt + KEY, 0, 1));
+  checkResult(c.EVP_CipherInit_ex(context, algorithm, 0, 0, 0, 1));
   return context;
 }
 
-/** The IV is the salt with the SSRC and index XORed into its last ten bytes (RFC 3711, 4.1.1; RFC 7714, 8.1 and 9.1). */
-function writeIv(salt: Uint8Array, ssrc: number, index: number): void {
-  const { length } = salt;
-  scratchView.setInt32(IV, 0);
-  scratchView.setInt32(IV + length - 10, ssrc);
-  scratchView.setInt32(IV + length - 6, index / 0x1_0000);
-  scratchView.setUint16(IV + length - 2, index);
-  for (let at = 0; at < length; at++) scratch[IV + at] = (scratch[IV + at] as number) ^ (salt[at] as number);
+/** Keeps its secrets as 32-bit words in fields, because an array would cost each packet two more cache misses. */
+class AesCipher {
+  readonly #key0: number;
+  readonly #key1: number;
+  readonly #key2: number;
+  readonly #key3: number;
+  readonly #salt0: number;
+  readonly #salt1: number;
+  readonly #salt2: number;
+  readonly #salt3: number;
+
+  constructor({ cipher, salt }: SessionKeys) {
+    this.#key0 = read32(cipher, 0);
+    this.#key1 = read32(cipher, 4);
+    this.#key2 = read32(cipher, 8);
+    this.#key3 = read32(cipher, 12);
+    this.#salt0 = read32(salt, 0);
+    this.#salt1 = read32(salt, 4);
+    this.#salt2 = read32(salt, 8);
+    this.#salt3 = salt.length > 12 ? read16(salt, 12) << 16 : 0;
+  }
+
+  /** Starts a packet. The IV is the salt XORed with the four given words. */
+  protected begin(context: number, encrypts: 0 | 1, word0: number, word1: number, word2: number, word3: number): void {
+    scratchView.setInt32(KEY, this.#key0);
+    scratchView.setInt32(KEY + 4, this.#key1);
+    scratchView.setInt32(KEY + 8, this.#key2);
+    scratchView.setInt32(KEY + 12, this.#key3);
+    scratchView.setInt32(IV, this.#salt0 ^ word0);
+    scratchView.setInt32(IV + 4, this.#salt1 ^ word1);
+    scratchView.setInt32(IV + 8, this.#salt2 ^ word2);
+    scratchView.setInt32(IV + 12, this.#salt3 ^ word3);
+    c.EVP_CipherInit_ex(context, 0, 0, scratchAt + KEY, scratchAt + IV, encrypts);
+  }
 }
 
 const GCM = SRTP_SUITES.AEAD_AES_128_GCM;
 const COUNTER = SRTP_SUITES.AES_CM_128_HMAC_SHA1_80;
 
-class GcmCipher implements PacketCipher {
-  readonly #context: number;
-  readonly #salt: Uint8Array;
+class GcmCipher extends AesCipher implements PacketCipher {
   readonly #isRtcp: boolean;
 
   constructor(keys: SessionKeys, isRtcp: boolean) {
-    this.#context = cipherContext(this, c.EVP_aes_128_gcm(), keys.cipher);
-    this.#salt = keys.salt.slice(0, GCM.saltBytes);
+    super(keys);
     this.#isRtcp = isRtcp;
   }
 
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
     const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
-    writeIv(this.#salt, ssrc, index);
-    this.#crypt(1, at + start, payload - start, end - payload, suffix);
-    c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH);
-    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
+    this.#crypt(1, at + start, payload - start, end - payload, ssrc, index, suffix);
+    c.EVP_CipherFinal_ex(gcmContext, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH);
+    c.EVP_CIPHER_CTX_ctrl(gcmContext, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
   }
 
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
     const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
-    writeIv(this.#salt, ssrc, index);
-    this.#crypt(0, at + start, payload - start, end - payload, suffix);
-    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
-    if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH) === 1) return true;
+    this.#crypt(0, at + start, payload - start, end - payload, ssrc, index, suffix);
+    c.EVP_CIPHER_CTX_ctrl(gcmContext, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
+    if (c.EVP_CipherFinal_ex(gcmContext, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH) === 1) return true;
     c.ERR_clear_error();
     return false;
   }
 
-  #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, suffix: number): void {
-    const context = this.#context;
+  #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, ssrc: number, index: number, suffix: number): void {
     const outputLengthAt = scratchAt + OUTPUT_LENGTH;
-    c.EVP_CipherInit_ex(context, 0, 0, 0, scratchAt + IV, encrypts);
-    c.EVP_CipherUpdate(context, 0, outputLengthAt, at, clearBytes);
+    // Two zero bytes, the SSRC and the 48-bit index (RFC 7714, 8.1 and 9.1).
+    this.begin(gcmContext, encrypts, ssrc >>> 16, (ssrc << 16) | (index / 2 ** 32), index, 0);
+    c.EVP_CipherUpdate(gcmContext, 0, outputLengthAt, at, clearBytes);
     // For RTP, the rollover counter is only in the IV.
     if (this.#isRtcp) {
       scratchView.setInt32(SUFFIX, suffix);
-      c.EVP_CipherUpdate(context, 0, outputLengthAt, scratchAt + SUFFIX, 4);
+      c.EVP_CipherUpdate(gcmContext, 0, outputLengthAt, scratchAt + SUFFIX, 4);
     }
-    c.EVP_CipherUpdate(context, at + clearBytes, outputLengthAt, at + clearBytes, secretBytes);
+    c.EVP_CipherUpdate(gcmContext, at + clearBytes, outputLengthAt, at + clearBytes, secretBytes);
   }
 }
 
-class CounterCipher implements PacketCipher {
-  readonly #context: number;
-  readonly #hmacStates: Int32Array;
-  readonly #salt: Uint8Array;
+class CounterCipher extends AesCipher implements PacketCipher {
+  /** The SHA-1 states after the HMAC's two key blocks. */
+  readonly #inner0: number;
+  readonly #inner1: number;
+  readonly #inner2: number;
+  readonly #inner3: number;
+  readonly #inner4: number;
+  readonly #outer0: number;
+  readonly #outer1: number;
+  readonly #outer2: number;
+  readonly #outer3: number;
+  readonly #outer4: number;
 
   constructor(keys: SessionKeys) {
-    this.#context = cipherContext(this, c.EVP_aes_128_ctr(), keys.cipher);
-    this.#salt = keys.salt;
-    this.#hmacStates = keyedStates(keys.auth);
+    super(keys);
+    const { inner, outer } = keyedStates(keys.auth);
+    [this.#inner0, this.#inner1, this.#inner2, this.#inner3, this.#inner4] = inner;
+    [this.#outer0, this.#outer1, this.#outer2, this.#outer3, this.#outer4] = outer;
   }
 
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
     const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
     this.#crypt(at + payload, end - payload, ssrc, index);
-    this.#digest(at + start, end - start, suffix);
-    for (let byte = 0; byte < COUNTER.tagBytes; byte++) bytes[tagAt + byte] = scratch[DIGEST + byte] as number;
+    this.#digest(bytes, at, start, end, suffix);
+    write16(bytes, write32(bytes, write32(bytes, tagAt, shaWords[0] as number), shaWords[1] as number), (shaWords[2] as number) >>> 16);
   }
 
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
     const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
-    this.#digest(at + start, end - start, suffix);
-    let difference = 0;
-    for (let byte = 0; byte < COUNTER.tagBytes; byte++) difference |= (bytes[tagAt + byte] as number) ^ (scratch[DIGEST + byte] as number);
+    this.#digest(bytes, at, start, end, suffix);
+    const difference =
+      (read32(bytes, tagAt) ^ (shaWords[0] as number)) |
+      (read32(bytes, tagAt + 4) ^ (shaWords[1] as number)) |
+      (read16(bytes, tagAt + 8) ^ ((shaWords[2] as number) >>> 16));
     if (difference === 0) this.#crypt(at + payload, end - payload, ssrc, index);
     return difference === 0;
   }
 
   #crypt(at: number, length: number, ssrc: number, index: number): void {
-    writeIv(this.#salt, ssrc, index);
-    c.EVP_CipherInit_ex(this.#context, 0, 0, 0, scratchAt + IV, 1);
-    c.EVP_CipherUpdate(this.#context, at, scratchAt + OUTPUT_LENGTH, at, length);
+    // Four zero bytes, the SSRC, the 48-bit index and the block counter (RFC 3711, 4.1.1).
+    this.begin(counterContext, 1, 0, ssrc, index / 0x1_0000, index << 16);
+    c.EVP_CipherUpdate(counterContext, at, scratchAt + OUTPUT_LENGTH, at, length);
   }
 
-  /** OpenSSL's HMAC keeps its key states in several memory blocks, and fetching them takes longer than hashing. */
-  #digest(at: number, length: number, suffix: number): void {
-    scratchView.setInt32(SUFFIX, suffix);
+  /**
+   * Leaves the HMAC in the first five `shaWords`. OpenSSL's own HMAC keeps its key states in several memory blocks, and
+   * fetching them takes longer than hashing.
+   */
+  #digest(bytes: Uint8Array, at: number, start: number, end: number, suffix: number): void {
     const sha = scratchAt + SHA;
-    this.#restoreHmacState(0);
-    c.SHA1_Update(sha, at, length);
-    c.SHA1_Update(sha, scratchAt + SUFFIX, 4);
-    c.SHA1_Final(scratchAt + DIGEST, sha);
-    this.#restoreHmacState(5);
-    c.SHA1_Update(sha, scratchAt + DIGEST, 20);
-    c.SHA1_Final(scratchAt + DIGEST, sha);
+    // The suffix briefly replaces the bytes after the packet, which saves a call. They lie before the end of the tag.
+    const replaced = read32(bytes, end);
+    write32(bytes, end, suffix);
+    restoreShaState(this.#inner0, this.#inner1, this.#inner2, this.#inner3, this.#inner4);
+    c.SHA1_Update(sha, at + start, end + 4 - start);
+    write32(bytes, end, replaced);
+    c.SHA1_Final(scratchAt + OUTER_BLOCK, sha);
+    restoreShaState(this.#outer0, this.#outer1, this.#outer2, this.#outer3, this.#outer4);
+    c.SHA1_Transform(sha, scratchAt + OUTER_BLOCK);
   }
+}
 
-  /** Restores the state after the 512-bit key block. SHA1_Final has left the block buffer empty. */
-  #restoreHmacState(from: number): void {
-    for (let word = 0; word < 5; word++) shaWords[word] = this.#hmacStates[from + word] as number;
-    shaWords[5] = 512;
-  }
+/** Restores the state after a 512-bit key block. SHA1_Final has left the block buffer empty. */
+function restoreShaState(word0: number, word1: number, word2: number, word3: number, word4: number): void {
+  shaWords[0] = word0;
+  shaWords[1] = word1;
+  shaWords[2] = word2;
+  shaWords[3] = word3;
+  shaWords[4] = word4;
+  shaWords[5] = 512;
 }
 
 /** Lives as long as the process. */

@@ -25,7 +25,7 @@ export const ciphers = [
 
 export function createSrtpSender(key: MasterKey, factory?: CipherFactory) {
   const sender = new SrtpSender(key, factory);
-  const copying = (method: keyof SrtpSender) => (packet: Uint8Array) => {
+  const copying = (method: 'protect' | 'protectRtcp') => (packet: Uint8Array) => {
     const bytes = Buffer.concat([packet], packet.length + 20);
     return bytes.subarray(0, sender[method](bytes, 0, packet.length));
   };
@@ -34,7 +34,7 @@ export function createSrtpSender(key: MasterKey, factory?: CipherFactory) {
 
 export function createSrtpReceiver(key: MasterKey, factory?: CipherFactory) {
   const receiver = new SrtpReceiver(key, factory);
-  const copying = (method: keyof SrtpReceiver) => (packet: Uint8Array) => {
+  const copying = (method: 'unprotect' | 'unprotectRtcp') => (packet: Uint8Array) => {
     const bytes = Buffer.from(packet);
     const length = receiver[method](bytes, 0, packet.length);
     return length < 0 ? null : bytes.subarray(0, length);

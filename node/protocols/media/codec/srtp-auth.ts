@@ -89,22 +89,23 @@ function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value;
 }
 
+type Sha1State = [number, number, number, number, number];
+
 /** Returns the chaining value after the key block, which is the key XORed with `pad`. */
-function hashKeyBlock(key: Uint8Array, pad: number): Int32Array {
+function hashKeyBlock(key: Uint8Array, pad: number): Sha1State {
   const block = new Uint8Array(BLOCK_BYTES).fill(pad);
   for (const [index, byte] of key.entries()) block[index] = byte ^ pad;
   state.set(SHA1_INITIAL_STATE);
   compress(block, 0);
-  return Int32Array.from(state);
+  return [...state] as Sha1State;
 }
 
-/** Returns the five words of the inner hash state, followed by the five of the outer. */
-export const keyedStates = (key: Uint8Array): Int32Array => Int32Array.of(...hashKeyBlock(key, 0x36), ...hashKeyBlock(key, 0x5c));
+/** Returns the states of the inner and the outer hash after their key blocks. */
+export const keyedStates = (key: Uint8Array) => ({ inner: hashKeyBlock(key, 0x36), outer: hashKeyBlock(key, 0x5c) });
 
 /** `key` must be at most 64 bytes. SRTP's has 20. */
 export function createAuthenticator(key: Uint8Array): Authenticator {
-  const inner = hashKeyBlock(key, 0x36);
-  const outer = hashKeyBlock(key, 0x5c);
+  const { inner, outer } = keyedStates(key);
 
   /** Leaves the tag's words in `state`. */
   function hash(bytes: Uint8Array, start: number, end: number, suffix: number): void {

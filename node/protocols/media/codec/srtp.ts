@@ -90,18 +90,21 @@ function recordReceived(source: Source, index: number): void {
   setSeenBit(source.seen, index, 1);
 }
 
-/** The state for RTP or RTCP in one direction. */
+/** The state for RTP or RTCP in one direction. A sender or receiver is its own RTP flow, which saves a cache miss per packet. */
 class Flow {
+  #cipher: PacketCipher | null = null;
+  #uses = 0;
+  /** Most flows have one or two sources, and with thousands of flows a map lookup costs several cache misses. */
+  #newest: Source | undefined;
+  #secondNewest: Source | undefined;
+  readonly layout: (typeof SRTP_SUITES)[SrtpSuite];
   readonly #sources = new Map<number, Source>();
   /** The highest index of each evicted SSRC, oldest first. */
   evicted: Map<number, number> | null = null;
   readonly #createCipher: () => PacketCipher;
-  #cipher: PacketCipher | null = null;
-  #uses = 0;
-  /** Most flows have one source, and with thousands of flows a map lookup is a cache miss. */
-  #newest: Source | undefined;
 
   constructor(createCipher: CipherFactory, suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) {
+    this.layout = SRTP_SUITES[suite];
     this.#createCipher = () => createCipher(suite, keys, isRtcp);
   }
 
@@ -112,7 +115,8 @@ class Flow {
   }
 
   sourceOf(ssrc: number): Source | undefined {
-    return this.#newest?.ssrc === ssrc ? this.#newest : this.#sources.get(ssrc);
+    if (this.#newest?.ssrc === ssrc) return this.#newest;
+    return this.#secondNewest?.ssrc === ssrc ? this.#secondNewest : this.#sources.get(ssrc);
   }
 
   advance(ssrc: number, source: Source | undefined, index: number): void {
@@ -131,23 +135,22 @@ class Flow {
       if (highest >= 0x8000) this.evicted.set(leastRecentSsrc, highest);
       if (this.evicted.size > EVICTED_MAX) this.evicted.delete(this.evicted.keys().next().value as number);
     }
+    // The source that was just evicted must not stay cached.
+    this.#secondNewest = this.#newest && sources.get(this.#newest.ssrc);
     this.#newest = { ssrc, highest: index, lastUse: this.#uses++, seen: null, first: index };
     sources.set(ssrc, this.#newest);
   }
 }
 
 /** Each method protects the packet at bytes[start, start + length) in place and returns its new length. The buffer must have room for it. */
-export class SrtpSender {
-  readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
-  readonly #rtp: Flow;
+export class SrtpSender extends Flow {
   readonly #rtcp: Flow;
   /** One counter for all SSRCs, because a receiver only requires it to increase. */
   #rtcpIndex = 0;
 
   constructor({ suite, keyAndSalt }: MasterKey, createCipher: CipherFactory = portableCipher) {
     const keys = deriveKeys(keyAndSalt);
-    this.#layout = SRTP_SUITES[suite];
-    this.#rtp = new Flow(createCipher, suite, keys.rtp, false);
+    super(createCipher, suite, keys.rtp, false);
     this.#rtcp = new Flow(createCipher, suite, keys.rtcp, true);
   }
 
@@ -156,21 +159,21 @@ export class SrtpSender {
    * that misses the first packets may guess the wrong rollover counter (RFC 3711, 3.3.1).
    */
   protect(bytes: Uint8Array, start: number, length: number): number {
-    const { tagBytes } = this.#layout;
+    const { tagBytes } = this.layout;
     const end = start + length;
     const payload = rtpPayloadStart(bytes, start, end);
     assert(payload >= 0 && end + tagBytes <= bytes.length, 'expected an RTP packet with room for its tag');
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
-    const source = this.#rtp.sourceOf(ssrc);
-    const index = estimateIndex(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
-    this.#rtp.advance(ssrc, source, index);
-    this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
+    const source = this.sourceOf(ssrc);
+    const index = estimateIndex(source?.highest ?? this.evicted?.get(ssrc) ?? sequence, sequence);
+    this.advance(ssrc, source, index);
+    this.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
     return length + tagBytes;
   }
 
   protectRtcp(bytes: Uint8Array, start: number, length: number): number {
-    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
+    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.layout;
     const end = start + length;
     assert(
       length >= RTCP_CLEAR_BYTES && end + RTCP_INDEX_BYTES + tagBytes <= bytes.length,
@@ -186,35 +189,32 @@ export class SrtpSender {
 }
 
 /** Each method unprotects the packet at bytes[start, start + length) in place, and returns its plaintext length, or an error such as SRTP_MALFORMED. */
-export class SrtpReceiver {
-  readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
-  readonly #rtp: Flow;
+export class SrtpReceiver extends Flow {
   readonly #rtcp: Flow;
 
   constructor({ suite, keyAndSalt }: MasterKey, createCipher: CipherFactory = portableCipher) {
     const keys = deriveKeys(keyAndSalt);
-    this.#layout = SRTP_SUITES[suite];
-    this.#rtp = new Flow(createCipher, suite, keys.rtp, false);
+    super(createCipher, suite, keys.rtp, false);
     this.#rtcp = new Flow(createCipher, suite, keys.rtcp, true);
   }
 
   unprotect(bytes: Uint8Array, start: number, length: number): number {
-    const end = start + length - this.#layout.tagBytes;
+    const end = start + length - this.layout.tagBytes;
     const payload = rtpPayloadStart(bytes, start, end);
     if (payload < 0) return SRTP_MALFORMED;
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
-    const source = this.#rtp.sourceOf(ssrc);
-    const index = estimateIndex(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
+    const source = this.sourceOf(ssrc);
+    const index = estimateIndex(source?.highest ?? this.evicted?.get(ssrc) ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
-    if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
+    if (!this.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
     if (source !== undefined) recordReceived(source, index);
-    this.#rtp.advance(ssrc, source, index);
+    this.advance(ssrc, source, index);
     return end - start;
   }
 
   unprotectRtcp(bytes: Uint8Array, start: number, length: number): number {
-    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
+    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.layout;
     const end = start + length - RTCP_INDEX_BYTES - tagBytes;
     if (end - start < RTCP_CLEAR_BYTES || (bytes[start] as number) >> 6 !== 2) return SRTP_MALFORMED;
     const ssrc = read32(bytes, start + 4);
