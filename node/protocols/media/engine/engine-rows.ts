@@ -15,7 +15,7 @@ export const SEND_TYPE = 4;
 export const RECEIVE_TYPE = 5;
 /** Payload type of telephone events, or -1 if not negotiated. */
 export const DTMF_TYPE = 6;
-/** 1 for SRTP, whose packets take the slow path. */
+/** 1 for SRTP. */
 export const IS_PROTECTED = 7;
 /** 0 if incoming packets are ignored. */
 export const IS_RECEIVING = 8;

@@ -7,7 +7,6 @@ import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
 import { keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
-import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
@@ -15,7 +14,6 @@ import type { PacketDelivery } from '../impaired-path.ts';
 import { fastestCipher } from '../openssl.ts';
 import type { CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
-import { PacketScratch } from '../packet-scratch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
 import { PeerReports } from '../peer-reports.ts';
 import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
@@ -40,16 +38,13 @@ import {
   REMOTE,
 } from './engine-rows.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import { copyPacket, scratch } from './packet-copy.ts';
 import { Silence, type SilenceMode } from './silence.ts';
 
-const PACKET_BYTES_MAX = 2_048;
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
 /** A shorter media timeout counts as loss, but not as an error. */
 const MEDIA_TIMEOUT_MS = 5_000;
-
-/** SRTP and send times change a copy, so that stored payloads stay intact. */
-const scratch = new PacketScratch(PACKET_BYTES_MAX);
 
 const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
   (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
@@ -63,10 +58,10 @@ export class EngineStream implements MediaStream {
   readonly rtcp = new RtcpSession();
   readonly sendPayloadType: number;
   readonly ssrc: number;
+  readonly srtpSender: SrtpSender | null;
   readonly srtpReceiver: SrtpReceiver | null;
   readonly #shared: EngineShared;
   #quality: QualityMeter | null = null;
-  readonly #srtpSender: SrtpSender | null;
   readonly #dtmfReceiver: DtmfDetector | null;
   /** Session bandwidth, from which the RTCP interval is derived. */
   readonly #bitsPerSecond: number;
@@ -108,7 +103,7 @@ export class EngineStream implements MediaStream {
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
-    this.#srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
+    this.srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
     this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
     const { onDtmf } = init;
     this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
@@ -163,7 +158,7 @@ export class EngineStream implements MediaStream {
       sendType: this.sendPayloadType,
       receiveType: receive?.payloadTypes[0] ?? -1,
       dtmfType: this.init.dtmfPayloadType ?? -1,
-      isProtected: this.#srtpSender !== null,
+      isProtected: this.srtpSender !== null,
       isReceiving: receive !== null,
     });
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
@@ -194,7 +189,7 @@ export class EngineStream implements MediaStream {
 
   // ---- sending ----
 
-  /** Sends a script packet that cannot use the stored payload directly, because of SRTP or a send time. */
+  /** Sends a script packet that cannot use the stored payload directly, because of a send time, or of SRTP on an impaired link. */
   sendCopy(markerAndType: number, sequence: number, timestamp: number, packet: number, dueMs: number, isStamped: boolean): void {
     const script = this.init.script as PacketScript;
     if (isStamped) this.#shared.rows.set(this.id, PACKETS_TO_STAMP, (scriptPacketsPerSecond(script) * STAMP_INTERVAL_MS) / 1000 - 1);
@@ -202,18 +197,12 @@ export class EngineStream implements MediaStream {
   }
 
   #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number, isStamped = false): void {
-    const { bytes, view } = scratch;
-    bytes[0] = 0x80;
-    bytes[1] = markerAndType;
-    view.setUint16(2, sequence);
-    view.setInt32(4, timestamp);
-    view.setInt32(8, this.ssrc);
-    bytes.set(payload, RTP_HEADER_BYTES);
-    let length = RTP_HEADER_BYTES + payload.length;
+    const { bytes } = scratch;
+    let length = copyPacket(markerAndType, sequence, timestamp, this.ssrc, payload);
     const impairment = this.#impairment;
     // The generator's lateness is no delay of the target. An impaired link counts its delay from the due time.
     if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
-    if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
+    if (this.srtpSender !== null) length = this.srtpSender.protect(bytes, 0, length);
     if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
     else this.port.rtpSocket.send(scratch.head(length), this.remote);
     const { rows } = this.#shared;
@@ -421,7 +410,7 @@ export class EngineStream implements MediaStream {
 
   #sendRtcp(bytes: Uint8Array): void {
     scratch.bytes.set(bytes);
-    const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
+    const length = this.srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
     const impairment = this.#impairment;
     // A BYE bypasses the impaired link, because its port may close immediately afterwards.
     if (impairment?.up && !this.#hasSentBye) impairment.rtcpOut.carry(impairment.up, scratch.bytes, 0, length, this.#shared.nowMs());

@@ -9,11 +9,12 @@ import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-dire
 import { parseRtcp } from '../codec/rtcp.ts';
 import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
+import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
-import type { PacketScript } from '../packet-script.ts';
+import type { PacketScript, ScriptPacket } from '../packet-script.ts';
 import { QUALITY_INTERVAL_MS } from '../quality.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
@@ -43,6 +44,7 @@ import {
 } from './engine-rows.ts';
 import { EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import { copyPacket, scratch } from './packet-copy.ts';
 import { COMFORT_NOISE } from './silence.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
@@ -87,6 +89,9 @@ class Engine implements MediaEngine, PacketSink {
   readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
   readonly #streams: (EngineStream | undefined)[] = [];
   readonly #impairments: (StreamImpairment | null)[] = [];
+  /** By stream, so that a protected packet does not have to fetch its stream from memory. */
+  readonly #srtpSenders: (SrtpSender | null)[] = [];
+  readonly #srtpReceivers: (SrtpReceiver | null)[] = [];
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
@@ -171,6 +176,8 @@ class Engine implements MediaEngine, PacketSink {
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
     const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
+    this.#srtpSenders[id] = stream.srtpSender;
+    this.#srtpReceivers[id] = stream.srtpReceiver;
     this.#streamCount += 1;
     this.network.wake();
     return stream;
@@ -193,6 +200,8 @@ class Engine implements MediaEngine, PacketSink {
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
     this.#impairments[id] = null;
+    this.#srtpSenders[id] = null;
+    this.#srtpReceivers[id] = null;
     this.#freeStreams.push(id);
     this.#streamCount -= 1;
   }
@@ -227,7 +236,8 @@ class Engine implements MediaEngine, PacketSink {
     const packetsToStamp = (row[at + PACKETS_TO_STAMP] as number) - 1;
     if (packetsToStamp >= 0) row[at + PACKETS_TO_STAMP] = packetsToStamp;
     const isStamped = packetsToStamp < 0 && script.packets[packet]?.hasFiller === true;
-    if (isStamped || row[at + IS_PROTECTED] === 1)
+    const srtp = row[at + IS_PROTECTED] === 1 ? (this.#srtpSenders[id] as SrtpSender) : null;
+    if (isStamped || (srtp !== null && row[at + IS_UP_IMPAIRED] === 1))
       return (this.#streams[id] as EngineStream).sendCopy(markerAndType, sequence, timestamp, packet, this.#nowMs - lateMs, isStamped);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
@@ -239,7 +249,13 @@ class Engine implements MediaEngine, PacketSink {
       return impairment.sendStored(markerAndType, sequence, timestamp, packet, octets + RTP_HEADER_BYTES, this.#nowMs - lateMs);
     }
     const { rtpSocket } = this.#ports[row[at + PORT] as number] as EnginePort;
-    rtpSocket.push(markerAndType, sequence, timestamp, row[at + SSRC] as number, source, packet, row[at + REMOTE] as number, id);
+    const ssrc = row[at + SSRC] as number;
+    const remote = row[at + REMOTE] as number;
+    if (srtp === null) return rtpSocket.push(markerAndType, sequence, timestamp, ssrc, source, packet, remote, id);
+    const plainLength = copyPacket(markerAndType, sequence, timestamp, ssrc, (script.packets[packet] as ScriptPacket).payload);
+    const length = srtp.protect(scratch.bytes, 0, plainLength);
+    counts.bytesSent += length - plainLength;
+    rtpSocket.send(scratch.head(length), this.network.addressAt(remote));
   }
 
   unsent(id: number, code: string): void {
@@ -283,7 +299,7 @@ class Engine implements MediaEngine, PacketSink {
     const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
     let length = wireLength;
     if (row[at + IS_PROTECTED] === 1) {
-      length = this.#streams[id]?.srtpReceiver?.unprotect(bytes, offset, wireLength) ?? -1;
+      length = this.#srtpReceivers[id]?.unprotect(bytes, offset, wireLength) ?? -1;
       if (length < 0) return this.#streams[id]?.discard('auth', 0, atMs);
     }
     let payloadStart = offset + RTP_HEADER_BYTES;
