@@ -7,8 +7,6 @@ import type { NetworkTask } from './packet-batch.ts';
 
 /** The timer fires at most this often, and a read is postponed by at most this long to share the pass of a task. */
 const TICK_MS = 1;
-/** How long to stay on the timer before trying wake-ups again. Starting and stopping the watch costs 3 µs. */
-const POLLING_MS = 20;
 /** At this many packets per pass, the next read waits for two ticks, because a wake-up costs as much as these packets. */
 const BUSY_PACKETS = 32;
 /** Maximum sleep, after which distant due times are checked again. */
@@ -41,7 +39,7 @@ export interface LoopTimer {
 export class NetworkLoop {
   readonly #nowMs: () => number;
   readonly #work: () => boolean;
-  readonly #readers: { readonly group: SocketGroup; lastReadMs: number; pollUntilMs: number }[];
+  readonly #readers: { readonly group: SocketGroup; lastReadMs: number; isPolling: boolean }[];
   readonly #nodeTimer = createNodeTimer(() => this.onTimer());
   #timer = this.#nodeTimer;
   /** When the timer will fire (Infinity if it is stopped), and when it was last due. */
@@ -56,7 +54,7 @@ export class NetworkLoop {
   constructor({ nowMs, work, groups }: NetworkLoopInit) {
     this.#nowMs = nowMs;
     this.#work = work;
-    this.#readers = groups.map((group) => ({ group, lastReadMs: Number.NEGATIVE_INFINITY, pollUntilMs: Number.NEGATIVE_INFINITY }));
+    this.#readers = groups.map((group) => ({ group, lastReadMs: Number.NEGATIVE_INFINITY, isPolling: false }));
   }
 
   get isInPass(): boolean {
@@ -120,11 +118,11 @@ export class NetworkLoop {
     let readMs = Number.POSITIVE_INFINITY;
     for (const reader of this.#readers) {
       const { delayMs, passPackets } = reader.group;
-      if (passPackets * delayMs > nowMs - reader.lastReadMs) reader.pollUntilMs = nowMs + POLLING_MS;
+      const isFrequent = passPackets * delayMs > nowMs - reader.lastReadMs;
       if (passPackets > 0) reader.lastReadMs = nowMs;
-      const isPolling = this.#openCount > 0 && nowMs < reader.pollUntilMs;
-      reader.group.watch(!isPolling);
-      if (isPolling) readMs = Math.min(readMs, nowMs + Math.max(delayMs, passPackets < BUSY_PACKETS ? 0 : 2 * TICK_MS));
+      reader.isPolling = (reader.isPolling || isFrequent) && nowMs - reader.lastReadMs < delayMs && this.#openCount > 0;
+      reader.group.watch(!reader.isPolling);
+      if (reader.isPolling) readMs = Math.min(readMs, nowMs + Math.max(delayMs, passPackets < BUSY_PACKETS ? 0 : 2 * TICK_MS));
     }
     // A clock that tests control may stand still, and then the last due time lies in its future.
     const tickMs = this.#firedMs <= nowMs ? this.#firedMs + TICK_MS : nowMs + TICK_MS;

@@ -3,7 +3,7 @@
 // copies, alongside the plain interface of protocols/media/udp/udp.ts. The network also runs the loop whose passes pace, receive and send
 // for the whole process.
 
-import type { NetAddress, UdpNetwork, UdpSocket } from './udp/udp.ts';
+import type { NetAddress, UdpNetwork } from './udp/udp.ts';
 
 /** RTP payloads prepared for sending. The memory is freed with the last reference, so senders must retain the store. */
 export interface PayloadStore {
@@ -33,8 +33,8 @@ export interface PacketSocketInit {
   /** Passed to the sink with each received packet. */
   readonly tag: number;
   /**
-   * Coalesces consecutive `send` calls with the same size and address into one kernel operation where possible (UDP
-   * GSO). The wire format is unchanged, but local captures and packet filters see the coalesced packet.
+   * Coalesces packets with the same size and address into one kernel operation where possible (UDP GSO). The wire
+   * format is unchanged, but local captures and packet filters see the coalesced packet.
    */
   readonly usesGso?: boolean;
 }
@@ -43,8 +43,8 @@ export interface PacketSocket {
   readonly local: NetAddress;
   /**
    * Queues one RTP packet (version 2, no extension). `markerAndType` is the second header byte, and the other numbers
-   * are truncated to their field width. `to` is a NetAddress.index. The packet is sent at the end of the pass, or once
-   * 128 are queued.
+   * are truncated to their field width. `to` is a NetAddress.index. `packetTag` is a small integer that identifies the
+   * stream. The packet is sent by the end of the pass, after those with the same tag.
    */
   readonly push: (
     markerAndType: number,
@@ -56,8 +56,8 @@ export interface PacketSocket {
     to: number,
     packetTag: number,
   ) => void;
-  /** Copies a prebuilt packet (RTCP, SRTP) and sends it at the end of the pass. */
-  readonly send: UdpSocket['send'];
+  /** Copies a prebuilt packet (RTCP, SRTP) and queues it like `push`. Without a tag, it is sent after all earlier packets. */
+  readonly send: (bytes: Uint8Array, to: NetAddress, packetTag?: number) => void;
   /** Total packets that the kernel dropped because this socket's buffer was full. */
   readonly drops: () => number;
   readonly close: () => void;

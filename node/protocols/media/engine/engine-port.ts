@@ -80,13 +80,13 @@ export async function openEnginePort(
 }
 
 async function openOne(network: PacketNetwork, id: number, host: string, port: number): Promise<[PacketSocket, PacketSocket]> {
-  const socket = await network.openPackets({ host, port, tag: id * 2 });
+  const socket = await network.openPackets({ host, port, tag: id * 2, usesGso: true });
   return [socket, socket];
 }
 
 async function openPair(network: PacketNetwork, id: number, host: string, port: number): Promise<[PacketSocket, PacketSocket]> {
   for (let attempt = 1; ; attempt++) {
-    const first = await network.openPackets({ host, port, tag: id * 2 });
+    const first = await network.openPackets({ host, port, tag: id * 2, usesGso: true });
     if (first.local.port % 2 === 1) {
       first.close();
       if (port !== 0 || attempt === PAIR_ATTEMPTS) throw new RangeError(`no even port for RTP: ${host}:${first.local.port}`);

@@ -177,7 +177,7 @@ export class EngineStream implements MediaStream {
     if (up === null && down === null && this.#impairment === null) return;
     const { id, port } = this;
     const { rows, impairments } = this.#shared;
-    const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote);
+    const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote, id);
     const sendRtcp: PacketDelivery = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
     this.#impairment ??= new StreamImpairment({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#shared);
     this.#impairment.up = up;
@@ -204,7 +204,7 @@ export class EngineStream implements MediaStream {
     if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
     if (this.srtpSender !== null) length = this.srtpSender.protect(bytes, 0, length);
     if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
-    else this.port.rtpSocket.send(scratch.head(length), this.remote);
+    else this.port.rtpSocket.send(scratch.head(length), this.remote, this.id);
     const { rows } = this.#shared;
     rows.add(this.id, PACKETS_SENT, 1);
     rows.add(this.id, OCTETS_SENT, payload.length);

@@ -102,7 +102,7 @@ export class DgramNetwork implements PacketNetwork {
         const bytes = rtpPacket(markerAndType, sequence, timestamp, ssrc, store, payload);
         this.#send(socket, bytes, this.#addresses.at(to), packetTag);
       },
-      send: (bytes, to) => this.#send(socket, Uint8Array.from(bytes), to, -1),
+      send: (bytes, to, packetTag = -1) => this.#send(socket, Uint8Array.from(bytes), to, packetTag),
       drops: () => 0,
       close: () => this.#close(socket),
     };

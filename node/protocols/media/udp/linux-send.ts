@@ -1,6 +1,9 @@
-// Sends packets in batches of up to 128 per system call, all from one socket. An RTP batch uses two iovecs per packet,
-// a header written here and a stored payload, while a copy batch copies whole packets. Every packet that the kernel
-// rejects is reported: sendmmsg stops at the first failure, so the rest is submitted again.
+// Sends the packets of one socket in batches, with one system call for each. A packet is either a copy, or an RTP header
+// written here followed by a stored payload. Every packet that the kernel rejects is reported: sendmmsg stops at the
+// first failure, so the rest is submitted again.
+//
+// With segmentation offload (GSO), packets of equal size to one address form a train, which passes through the kernel's
+// network stack as one message and is split at the end. The packets of different streams may change places for that.
 
 import type { PayloadStore } from '../packet-batch.ts';
 import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
@@ -24,24 +27,48 @@ import {
   UDP_SEGMENT,
 } from './linux-layout.ts';
 import type { SockaddrTable } from './linux-sockaddr.ts';
+import type { UdpDescriptor } from './linux-socket.ts';
 
-/** A larger batch would save less than 1% per call, and would delay the first packet while the last is built. */
-export const BATCH_PACKETS = 128;
+/** A larger batch would delay its first packet while the last is built. */
+const BATCH_PACKETS = 512;
 /** The largest UDP payload of IPv4 (65,535 - 20 - 8). */
 export const DATAGRAM_BYTES_MAX = 65_507;
 const RTP_HEADER_BYTES = 12;
-/** Buffer for the copies of one batch: 128 ordinary packets, or one of the maximum size. */
-const COPY_BYTES = 128 * 1_500;
+/** Buffer for the headers and copies of one batch. It must hold a packet of the maximum size. */
+const COPY_BYTES = 192 * 1024;
 /**
- * Sizes of packets that can start a GSO send. Smaller ones rarely come in sequence, and larger ones may need
- * fragmentation, which GSO does not allow.
+ * Sizes of packets that can start a train. Smaller ones rarely come in sequence unless they belong to streams, and
+ * larger ones may need fragmentation, which GSO does not allow.
  */
-const GSO_SEGMENT_BYTES_MIN = 256;
-const GSO_SEGMENT_BYTES_MAX = 1_452;
-/** This many packets of the maximum size fit in one datagram. */
-const GSO_SEGMENTS_MAX = 44;
+const SEGMENT_BYTES_MIN = 256;
+const SEGMENT_BYTES_MAX = 1_452;
+/** UDP_MAX_SEGMENTS of kernels before 6.9. */
+const SEGMENTS_MAX = 64;
+/** Streams share trains only in batches of this size, so that a local capture of a small run shows single packets. */
+const SHARED_TRAINS_PACKETS_MIN = 16;
 /** Errors from a route that does not support GSO, for lack of checksum offload or with a small MTU. */
 const GSO_UNSUPPORTED_CODES = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
+const TRAIN_SLOT_BITS = 10;
+const NONE = -1;
+
+// A packet's row. Its first bytes are in the arena, and a stored payload follows them unless PAYLOAD_BYTES is 0.
+const TO = 0;
+const TAG = 1;
+const START = 2;
+const BYTES = 3;
+const PAYLOAD_LOW = 4;
+const PAYLOAD_HIGH = 5;
+const PAYLOAD_BYTES = 6;
+/** The row of the next packet in the same message. */
+const NEXT = 7;
+const ROW_INTS = 8;
+
+// Layout of the arena: message headers, control data, iovecs (two for each packet, and two for a retry), packet bytes.
+const controlWord = (message: number): number => (BATCH_PACKETS * MMSGHDR_BYTES + message * SEGMENT_CMSG_BYTES) / 4;
+const IOVEC_WORDS = IOVEC_BYTES / 4;
+const IOVS_WORD = controlWord(BATCH_PACKETS);
+const RETRY_IOVS_WORD = IOVS_WORD + 2 * BATCH_PACKETS * IOVEC_WORDS;
+const COPIES_AT = 4 * RETRY_IOVS_WORD + 2 * IOVEC_BYTES;
 
 export interface SendReport {
   /** Reports packets that the kernel accepted. */
@@ -49,123 +76,26 @@ export interface SendReport {
   readonly failed: (packetTag: number, code: string) => void;
 }
 
-export interface RtpBatch {
-  push(
-    fd: number,
-    markerAndType: number,
-    sequence: number,
-    timestamp: number,
-    ssrc: number,
-    store: PayloadStore,
-    payload: number,
-    to: number,
-    packetTag: number,
-  ): void;
-  flush(): void;
-}
-
-/** Callbacks for the results of messages, by index in the batch. */
-interface SendResults {
-  readonly onSent: (first: number, end: number) => void;
-  readonly onFailed: (index: number, code: string) => void;
-}
-
-/**
- * Submits messages [first, count) to the kernel. ENOBUFS and EAGAIN fail all remaining ones, because a full buffer
- * stays full for this pass.
- */
-function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, results: SendResults): void {
-  let at = first;
-  while (at < count) {
-    const sentCount = calls.sendmmsg(fd, base + at * MMSGHDR_BYTES, count - at, MSG_DONTWAIT);
-    if (sentCount > 0) {
-      results.onSent(at, at + sentCount);
-      at += sentCount;
-      continue;
-    }
-    const code = calls.errnoName();
-    if (code === 'EINTR') continue;
-    const end = code === 'EAGAIN' || code === 'ENOBUFS' ? count : at + 1;
-    for (; at < end; at++) results.onFailed(at, code);
-  }
-}
-
-export function createRtpBatch(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport): RtpBatch {
-  const iovsAt = BATCH_PACKETS * MMSGHDR_BYTES;
-  const headersAt = iovsAt + BATCH_PACKETS * 2 * IOVEC_BYTES;
-  const arena = createArena(calls, headersAt + BATCH_PACKETS * 16);
-  const { words, view } = arena;
-  const base = arena.addressOf(0);
-  const tags = new Int32Array(BATCH_PACKETS);
-  /** Keeps the payload memory alive at least until the kernel has read it. */
-  const stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
-  const results: SendResults = {
-    onSent: (first, end) => report.sent(end - first),
-    onFailed: (index, code) => report.failed(tags[index] as number, code),
-  };
-  let fd = -1;
-  let count = 0;
-  for (let index = 0; index < BATCH_PACKETS; index++) {
-    const iov = iovsAt + index * 2 * IOVEC_BYTES;
-    writePointer(words, index * MMSGHDR_WORDS + MSG_IOV, arena.addressOf(iov));
-    words[index * MMSGHDR_WORDS + MSG_IOVLEN] = 2;
-    writePointer(words, iov / 4, arena.addressOf(headersAt + index * 16));
-    words[iov / 4 + IOV_LEN] = RTP_HEADER_BYTES;
-  }
-
-  function flush(): void {
-    const filled = count;
-    // Reset before the call, because a failure callback may close a socket, which flushes again.
-    count = 0;
-    if (filled > 0) sendAll(calls, fd, base, 0, filled, results);
-  }
-
-  return {
-    flush,
-    push(socketFd, markerAndType, sequence, timestamp, ssrc, payloadStore, payload, to, packetTag) {
-      if (count === BATCH_PACKETS || socketFd !== fd) {
-        flush();
-        fd = socketFd;
-      }
-      const index = count++;
-      stores[index] = payloadStore;
-      const header = headersAt + index * 16;
-      view.setInt32(header, (0x80 << 24) | ((markerAndType & 0xff) << 16) | (sequence & 0xffff));
-      view.setInt32(header + 4, timestamp);
-      view.setInt32(header + 8, ssrc);
-      sockaddrs.writeName(words, index * MMSGHDR_WORDS, to);
-      const iov = iovsAt / 4 + index * 8 + 4;
-      words[iov] = payloadStore.addressLow[payload] as number;
-      words[iov + 1] = payloadStore.addressHigh[payload] as number;
-      words[iov + IOV_LEN] = (payloadStore.offsets[payload + 1] as number) - (payloadStore.offsets[payload] as number);
-      tags[index] = packetTag;
-    },
-  };
-}
-
-// Layout of the copy arena: message headers, iovecs, control data, packet bytes.
-const iovWord = (index: number): number => (BATCH_PACKETS * MMSGHDR_BYTES + index * IOVEC_BYTES) / 4;
-const controlWord = (index: number): number => iovWord(BATCH_PACKETS) + (index * SEGMENT_CMSG_BYTES) / 4;
-const COPIES_AT = 4 * controlWord(BATCH_PACKETS);
-
-/**
- * A batch of copied packets. Each message is one packet or a GSO sequence: packets of equal size to one address, of
- * which the last may be shorter.
- */
-export class CopyBatch {
+export class SendBatch {
   readonly #calls: LinuxCalls;
   readonly #sockaddrs: SockaddrTable;
   readonly #report: SendReport;
   readonly #arena: Arena;
-  /** For each message, its offset in the arena and its packet count. */
-  readonly #starts = new Int32Array(BATCH_PACKETS);
+  readonly #base: number;
+  readonly #rows = new Int32Array(BATCH_PACKETS * ROW_INTS);
+  /** Keeps the payload memory alive at least until the kernel has read it. */
+  readonly #stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
+  /** For each message, the rows of its first and last packet, and its packet count. */
+  readonly #firstRows = new Int32Array(BATCH_PACKETS);
+  readonly #lastRows = new Int32Array(BATCH_PACKETS);
   readonly #packets = new Int32Array(BATCH_PACKETS);
-  #fd = -1;
+  /** The latest message for a hash of address and size. Entries may be stale, so `#fits` checks them. */
+  readonly #trains = new Uint16Array(1 << TRAIN_SLOT_BITS);
+  /** By tag, the message with the stream's latest packet in this batch, or 0. */
+  #streamMessages = new Uint16Array(0);
+  #socket: Pick<UdpDescriptor, 'fd' | 'usesGso'> = { fd: -1, usesGso: false };
   #count = 0;
   #end = COPIES_AT;
-  /** GSO state of the last message. `#gsoTo` is -1 if no packet can be appended. */
-  #gsoTo = -1;
-  #gsoSegmentBytes = 0;
   #isGsoUnsupported = false;
 
   constructor(calls: LinuxCalls, sockaddrs: SockaddrTable, report: SendReport) {
@@ -173,84 +103,187 @@ export class CopyBatch {
     this.#sockaddrs = sockaddrs;
     this.#report = report;
     this.#arena = createArena(calls, COPIES_AT + COPY_BYTES);
-    const { words, addressOf } = this.#arena;
-    for (let index = 0; index < BATCH_PACKETS; index++) {
-      const control = controlWord(index);
-      writePointer(words, index * MMSGHDR_WORDS + MSG_IOV, addressOf(4 * iovWord(index)));
-      words[index * MMSGHDR_WORDS + MSG_IOVLEN] = 1;
-      writePointer(words, index * MMSGHDR_WORDS + MSG_CONTROL, addressOf(4 * control));
+    this.#base = this.#arena.addressOf(0);
+    const { words } = this.#arena;
+    for (let message = 0; message < BATCH_PACKETS; message++) {
+      const control = controlWord(message);
+      writePointer(words, message * MMSGHDR_WORDS + MSG_CONTROL, this.#base + 4 * control);
       words[control] = SEGMENT_CMSG_LENGTH;
       words[control + CMSG_LEVEL] = IPPROTO_UDP;
       words[control + CMSG_TYPE] = UDP_SEGMENT;
     }
   }
 
-  push(fd: number, bytes: Uint8Array, to: number, usesGso: boolean): void {
+  /** See `PacketSocket.push`. */
+  pushRtp(
+    socket: UdpDescriptor,
+    markerAndType: number,
+    sequence: number,
+    timestamp: number,
+    ssrc: number,
+    store: PayloadStore,
+    payload: number,
+    to: number,
+    tag: number,
+  ): void {
+    const payloadBytes = (store.offsets[payload + 1] as number) - (store.offsets[payload] as number);
+    const row = this.#addRow(socket, RTP_HEADER_BYTES, payloadBytes, to, tag);
+    const { view } = this.#arena;
+    const start = this.#end - RTP_HEADER_BYTES;
+    view.setInt32(start, (0x80 << 24) | ((markerAndType & 0xff) << 16) | (sequence & 0xffff));
+    view.setInt32(start + 4, timestamp);
+    view.setInt32(start + 8, ssrc);
+    this.#rows[row + PAYLOAD_LOW] = store.addressLow[payload] as number;
+    this.#rows[row + PAYLOAD_HIGH] = store.addressHigh[payload] as number;
+    this.#stores[this.#count - 1] = store;
+  }
+
+  /** `tag` is -1 for a packet that belongs to no stream. Such packets keep their order, and follow all earlier ones. */
+  pushCopy(socket: UdpDescriptor, bytes: Uint8Array, to: number, tag: number): void {
     const { length } = bytes;
     if (length > DATAGRAM_BYTES_MAX) throw new RangeError(`${length} bytes exceed the maximum datagram size`);
-    if (this.#count === BATCH_PACKETS || fd !== this.#fd || this.#end + length > COPIES_AT + COPY_BYTES) {
-      this.flush();
-      this.#fd = fd;
-    }
-    const start = this.#end;
-    this.#arena.bytes.set(bytes, start);
-    this.#end += length;
-    if (to === this.#gsoTo && length > 0 && length <= this.#gsoSegmentBytes) return this.#appendSegment(this.#count - 1, length);
-    const index = this.#count++;
-    this.#sockaddrs.writeName(this.#arena.words, index * MMSGHDR_WORDS, to);
-    this.#setPacket(index, start, length);
-    const startsGso = usesGso && !this.#isGsoUnsupported && length >= GSO_SEGMENT_BYTES_MIN && length <= GSO_SEGMENT_BYTES_MAX;
-    this.#gsoTo = startsGso ? to : -1;
-    this.#gsoSegmentBytes = length;
+    this.#addRow(socket, length, 0, to, tag);
+    this.#arena.bytes.set(bytes, this.#end - length);
   }
 
   flush(): void {
     const count = this.#count;
+    if (count === 0) return;
+    // Reset before sending, because a failure callback may close a socket, which flushes again.
     this.#count = 0;
     this.#end = COPIES_AT;
-    this.#gsoTo = -1;
-    if (count > 0) sendAll(this.#calls, this.#fd, this.#arena.addressOf(0), 0, count, this.#results);
+    const messages = this.#assignMessages(count);
+    for (let message = 0, iov = IOVS_WORD; message < messages; message++) iov = this.#writeMessage(message, iov);
+    this.#submit(0, messages);
   }
 
-  readonly #results: SendResults = {
-    onSent: (first, end) => {
-      for (let index = first; index < end; index++) this.#report.sent(this.#packets[index] as number);
-    },
-    onFailed: (index, code) => {
-      const packets = this.#packets[index] as number;
-      if (packets > 1 && GSO_UNSUPPORTED_CODES.has(code)) return this.#sendSeparately(index);
-      for (let packet = 0; packet < packets; packet++) this.#report.failed(-1, code);
-    },
-  };
-
-  #setPacket(index: number, start: number, length: number): void {
-    const { words, addressOf } = this.#arena;
-    this.#starts[index] = start;
-    this.#packets[index] = 1;
-    writePointer(words, iovWord(index), addressOf(start));
-    words[iovWord(index) + IOV_LEN] = length;
-    words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = 0;
+  #addRow(socket: UdpDescriptor, ownBytes: number, payloadBytes: number, to: number, tag: number): number {
+    if (this.#count === BATCH_PACKETS || socket !== this.#socket || this.#end + ownBytes > COPIES_AT + COPY_BYTES) {
+      this.flush();
+      this.#socket = socket;
+    }
+    if (tag >= this.#streamMessages.length) this.#streamMessages = new Uint16Array(2 * tag + 1);
+    const rows = this.#rows;
+    const row = this.#count++ * ROW_INTS;
+    rows[row + TO] = to;
+    rows[row + TAG] = tag;
+    rows[row + START] = this.#end;
+    rows[row + BYTES] = ownBytes + payloadBytes;
+    rows[row + PAYLOAD_BYTES] = payloadBytes;
+    this.#end += ownBytes;
+    return row;
   }
 
-  #appendSegment(index: number, length: number): void {
+  /** Appends each packet to a train or begins a message with it. Returns the number of messages. */
+  #assignMessages(count: number): number {
+    const rows = this.#rows;
+    const streamMessages = this.#streamMessages;
+    const usesGso = this.#socket.usesGso && !this.#isGsoUnsupported;
+    const sharesTrains = usesGso && count >= SHARED_TRAINS_PACKETS_MIN;
+    let messages = 0;
+    for (let row = 0; row < count * ROW_INTS; row += ROW_INTS) {
+      const tag = rows[row + TAG] as number;
+      let message = messages;
+      if (tag < 0) {
+        if (usesGso && messages > 0 && this.#fits(messages - 1, row)) message = messages - 1;
+      } else if (sharesTrains) {
+        const slot = Math.imul(((rows[row + TO] as number) << 11) ^ (rows[row + BYTES] as number), 0x9e3779b1) >>> (32 - TRAIN_SLOT_BITS);
+        const train = this.#trains[slot] as number;
+        if (train < messages && train >= (streamMessages[tag] as number) && this.#fits(train, row)) message = train;
+        this.#trains[slot] = message;
+        streamMessages[tag] = message;
+      }
+      if (message === messages) {
+        this.#firstRows[messages++] = row;
+        this.#packets[message] = 0;
+      } else rows[(this.#lastRows[message] as number) + NEXT] = row;
+      this.#lastRows[message] = row;
+      this.#packets[message] = (this.#packets[message] as number) + 1;
+    }
+    for (let row = 0; sharesTrains && row < count * ROW_INTS; row += ROW_INTS)
+      if ((rows[row + TAG] as number) >= 0) streamMessages[rows[row + TAG] as number] = 0;
+    return messages;
+  }
+
+  /** Whether a packet can extend a message. Only the last packet of a train may be shorter than the others. */
+  #fits(message: number, row: number): boolean {
+    const rows = this.#rows;
+    const first = this.#firstRows[message] as number;
+    const segmentBytes = rows[first + BYTES] as number;
+    const bytes = rows[row + BYTES] as number;
+    const packets = this.#packets[message] as number;
+    if (rows[first + TO] !== rows[row + TO] || rows[(this.#lastRows[message] as number) + BYTES] !== segmentBytes) return false;
+    if (bytes === 0 || bytes > segmentBytes || segmentBytes > SEGMENT_BYTES_MAX) return false;
+    if (packets === SEGMENTS_MAX || packets * segmentBytes + bytes > DATAGRAM_BYTES_MAX) return false;
+    return (rows[row + TAG] as number) >= 0 || ((rows[first + TAG] as number) < 0 && segmentBytes >= SEGMENT_BYTES_MIN);
+  }
+
+  /** Writes a message's header, and its iovecs from a word index on. Returns the index after them. */
+  #writeMessage(message: number, firstIov: number): number {
     const { words } = this.#arena;
-    const packets = (this.#packets[index] as number) + 1;
-    this.#packets[index] = packets;
-    words[iovWord(index) + IOV_LEN] = this.#end - (this.#starts[index] as number);
-    words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = SEGMENT_CMSG_BYTES;
-    words[controlWord(index) + CMSG_DATA] = this.#gsoSegmentBytes;
-    if (length < this.#gsoSegmentBytes || packets === GSO_SEGMENTS_MAX) this.#gsoTo = -1;
+    const rows = this.#rows;
+    const first = this.#firstRows[message] as number;
+    const packets = this.#packets[message] as number;
+    let iov = firstIov;
+    for (let row = first, left = packets, end = NONE; left > 0; row = rows[row + NEXT] as number, left--) {
+      const start = rows[row + START] as number;
+      const payloadBytes = rows[row + PAYLOAD_BYTES] as number;
+      const ownBytes = (rows[row + BYTES] as number) - payloadBytes;
+      // Copies that are adjacent in the arena share an iovec.
+      if (start === end) words[iov - IOVEC_WORDS + IOV_LEN] = (words[iov - IOVEC_WORDS + IOV_LEN] as number) + ownBytes;
+      else {
+        writePointer(words, iov, this.#base + start);
+        words[iov + IOV_LEN] = ownBytes;
+        iov += IOVEC_WORDS;
+      }
+      end = payloadBytes === 0 ? start + ownBytes : NONE;
+      if (payloadBytes === 0) continue;
+      words[iov] = rows[row + PAYLOAD_LOW] as number;
+      words[iov + 1] = rows[row + PAYLOAD_HIGH] as number;
+      words[iov + IOV_LEN] = payloadBytes;
+      iov += IOVEC_WORDS;
+    }
+    const header = message * MMSGHDR_WORDS;
+    this.#sockaddrs.writeName(words, header, rows[first + TO] as number);
+    writePointer(words, header + MSG_IOV, this.#base + 4 * firstIov);
+    words[header + MSG_IOVLEN] = (iov - firstIov) / IOVEC_WORDS;
+    words[header + MSG_CONTROLLEN] = packets === 1 ? 0 : SEGMENT_CMSG_BYTES;
+    if (packets > 1) words[controlWord(message) + CMSG_DATA] = rows[first + BYTES] as number;
+    return iov;
   }
 
-  #sendSeparately(index: number): void {
-    const { words, addressOf } = this.#arena;
-    const packetBytes = words[controlWord(index) + CMSG_DATA] as number;
-    const start = this.#starts[index] as number;
-    const end = start + (words[iovWord(index) + IOV_LEN] as number);
-    this.#isGsoUnsupported = true;
-    for (let at = start; at < end; at += packetBytes) {
-      this.#setPacket(index, at, Math.min(packetBytes, end - at));
-      sendAll(this.#calls, this.#fd, addressOf(0), index, index + 1, this.#results);
+  /** Submits messages [first, end). ENOBUFS and EAGAIN fail all remaining ones, because a full buffer stays full for this pass. */
+  #submit(first: number, end: number): void {
+    let message = first;
+    while (message < end) {
+      const sentCount = this.#calls.sendmmsg(this.#socket.fd, this.#base + message * MMSGHDR_BYTES, end - message, MSG_DONTWAIT);
+      if (sentCount > 0) {
+        let packets = 0;
+        for (const sentEnd = message + sentCount; message < sentEnd; message++) packets += this.#packets[message] as number;
+        this.#report.sent(packets);
+        continue;
+      }
+      const code = this.#calls.errnoName();
+      if (code === 'EINTR') continue;
+      for (const failedEnd = code === 'EAGAIN' || code === 'ENOBUFS' ? end : message + 1; message < failedEnd; message++)
+        this.#fail(message, code);
+    }
+  }
+
+  /** Reports a message's packets, or sends them separately if they failed as a train. */
+  #fail(message: number, code: string): void {
+    const packets = this.#packets[message] as number;
+    const isRetried = packets > 1 && GSO_UNSUPPORTED_CODES.has(code);
+    this.#isGsoUnsupported ||= isRetried;
+    for (let row = this.#firstRows[message] as number, left = packets; left > 0; row = this.#rows[row + NEXT] as number, left--) {
+      if (!isRetried) {
+        this.#report.failed(this.#rows[row + TAG] as number, code);
+        continue;
+      }
+      this.#firstRows[message] = row;
+      this.#packets[message] = 1;
+      this.#writeMessage(message, RETRY_IOVS_WORD);
+      this.#submit(message, message + 1);
     }
   }
 }

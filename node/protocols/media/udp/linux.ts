@@ -9,7 +9,7 @@ import { type AddressTable, createAddressTable } from './addresses.ts';
 import { type LinuxCalls, socketError } from './linux-calls.ts';
 import { EpollGroup, EVENTS_MAX, type KernelTimer, openKernelTimer } from './linux-poll.ts';
 import { type BatchReceiver, createBatchReceiver } from './linux-receive.ts';
-import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './linux-send.ts';
+import { SendBatch, storeInArena } from './linux-send.ts';
 import { createSockaddrTable } from './linux-sockaddr.ts';
 import { openUdpDescriptor, type UdpDescriptor, type UdpDescriptorInit } from './linux-socket.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
@@ -41,8 +41,7 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #nowMs: () => number;
   readonly #addresses: AddressTable = createAddressTable();
   readonly #failures = new Map<string, number>();
-  readonly #rtpBatch: RtpBatch;
-  readonly #copyBatch: CopyBatch;
+  readonly #batch: SendBatch;
   readonly #mediaReceiver: BatchReceiver;
   /** Created with the first plain socket. */
   #plainReceiver: BatchReceiver | null = null;
@@ -74,8 +73,7 @@ export class LinuxNetwork implements PacketNetwork {
         if (packetTag >= 0) this.#sink?.unsent(packetTag, code);
       },
     };
-    this.#rtpBatch = createRtpBatch(calls, sockaddrs, report);
-    this.#copyBatch = new CopyBatch(calls, sockaddrs, report);
+    this.#batch = new SendBatch(calls, sockaddrs, report);
     this.#mediaReceiver = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
     this.received = this.#mediaReceiver.bytes;
     this.#plainGroup = new EpollGroup(calls, this.runPass);
@@ -124,7 +122,7 @@ export class LinuxNetwork implements PacketNetwork {
     const socket = this.#open(init, -1, init.onPacket);
     return {
       local: socket.local,
-      send: (bytes, to) => this.#send(socket, bytes, to),
+      send: (bytes, to) => this.#send(socket, bytes, to, -1),
       flush: () => this.#flush(),
       close: () => this.#close(socket),
     };
@@ -132,22 +130,14 @@ export class LinuxNetwork implements PacketNetwork {
 
   async openPackets(init: PacketSocketInit): Promise<PacketSocket> {
     const socket = this.#open(init, init.tag, null);
-    const { fd } = socket;
     this.#mediaBufferBytes = Math.min(this.#mediaBufferBytes, socket.receiveBufferBytes);
     this.setReceiveDelay(this.#receiveDelayMs);
-    // A stream's packets go through both batches, so each is flushed before the other is used, to keep their order.
-    const rtp = this.#rtpBatch;
-    const copies = this.#copyBatch;
+    const batch = this.#batch;
     return {
       local: socket.local,
-      push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) => {
-        copies.flush();
-        rtp.push(fd, markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag);
-      },
-      send: (bytes, to) => {
-        rtp.flush();
-        this.#send(socket, bytes, to);
-      },
+      push: (markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag) =>
+        batch.pushRtp(socket, markerAndType, sequence, timestamp, ssrc, store, payload, to, packetTag),
+      send: (bytes, to, packetTag = -1) => this.#send(socket, bytes, to, packetTag),
       drops: () => socket.drops,
       close: () => this.#close(socket),
     };
@@ -197,9 +187,9 @@ export class LinuxNetwork implements PacketNetwork {
     this.#timer = timer;
   }
 
-  #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress): void {
+  #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress, packetTag: number): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
-    this.#copyBatch.push(socket.fd, bytes, to.index, socket.usesGso);
+    this.#batch.pushCopy(socket, bytes, to.index, packetTag);
     if (this.#isFlushScheduled || this.#loop.isInPass) return;
     this.#isFlushScheduled = true;
     setImmediate(() => this.#flush());
@@ -207,8 +197,7 @@ export class LinuxNetwork implements PacketNetwork {
 
   #flush(): void {
     this.#isFlushScheduled = false;
-    this.#rtpBatch.flush();
-    this.#copyBatch.flush();
+    this.#batch.flush();
   }
 
   #work(): boolean {
