@@ -4,6 +4,7 @@
 // no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
 import { KEY_GAP_MS_MIN, nextKeyIndex } from './codec/video/key-frames.ts';
+import { copyInto, prefetchRows } from './engine/tables.ts';
 import { IndexedTimerWheel } from './engine/wheel.ts';
 import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
 
@@ -18,14 +19,14 @@ export const SKIPPED_MEDIA_TAINT = `media left out: it was more than ${SKIP_MS} 
 const HORIZON_MS = 20;
 const NONE = -1;
 
-// Each stream is one row in each table, so that its values share a cache line. With thousands of streams, cache misses
-// dominate the cost.
-const START = 0;
-const CYCLE = 1;
-const QUIET_UNTIL = 2;
+// Each stream is one row of 64 bytes, with integers in the first half and doubles in the second. With thousands of
+// streams, cache misses dominate the cost.
+const START = 4;
+const CYCLE = 5;
+const QUIET_UNTIL = 6;
 /** When the last requested keyframe was due. */
-const REQUESTED_KEY = 3;
-const DOUBLES = 4;
+const REQUESTED_KEY = 7;
+const DOUBLES = 8;
 /** Index of the next packet in the script. */
 const INDEX = 0;
 /** The next sequence number. */
@@ -37,7 +38,7 @@ const NEXT_OF_GROUP = 4;
 const IS_DIVERTED = 7;
 /** The index at which the stream leaves the script's order: the end of the cycle, or the frame that a keyframe replaces. */
 const END = 5;
-const INTS = 8;
+const INTS = 16;
 
 /** A script converted to typed arrays. `source` stores the payloads by packet index. */
 export interface CompiledScript<Source> {
@@ -75,6 +76,8 @@ export function compileScript<Source>(script: PacketScript, source: Source): Com
 }
 
 export interface PacerOutput<Source> {
+  /** Announces the streams that have packets due. */
+  prefetch?(streams: Int32Array, count: number): void;
   /** Sends a script packet that is due. `timestamp` is a signed 32-bit value, and `sequence` is modulo 2^16. */
   packet(stream: number, compiled: CompiledScript<Source>, packet: number, sequence: number, timestamp: number, lateMs: number): void;
   /** Takes the place of `packet` while the stream is diverted. No sequence number has been used. */
@@ -103,6 +106,8 @@ export class Pacer<Source> {
   readonly #scripts: (CompiledScript<Source> | null)[] = [];
   #doubles = new Float64Array(0);
   #ints = new Int32Array(0);
+  #dueStreams = new Int32Array(0);
+  #dueCount = 0;
   #groupHead = new Int32Array(0);
   readonly #dueGroups: number[] = [];
   #nowMs: number;
@@ -123,7 +128,7 @@ export class Pacer<Source> {
     this.#scripts[stream] = compiled;
     const cycleStartMs = startMs - (compiled?.dueMs[firstPacket] ?? 0);
     const cycleTimestamp = firstTimestamp - (firstPacket === 0 ? 0 : (compiled?.ticks[firstPacket] ?? 0));
-    this.#doubles.set([cycleStartMs, 0, Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY], stream * DOUBLES);
+    this.#doubles.set([cycleStartMs, 0, Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY], stream * DOUBLES + START);
     this.#ints.set([firstPacket, firstSequence, cycleTimestamp, group, NONE, compiled?.count ?? 0], stream * INTS);
     if (compiled !== null) this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
@@ -221,7 +226,9 @@ export class Pacer<Source> {
   /** Sends the packets that are due. Returns the next due time, or Infinity. */
   advance(nowMs: number): number {
     this.#nowMs = nowMs;
+    this.#dueCount = 0;
     this.#wheel.advance(nowMs, this.#collect);
+    this.#groupDueStreams();
     for (let at = 0; at < this.#dueGroups.length; at++) {
       const group = this.#dueGroups[at] as number;
       let stream = this.#groupHead[group] as number;
@@ -237,14 +244,23 @@ export class Pacer<Source> {
   }
 
   readonly #collect = (entry: number): void => {
-    const stream = entry >> 1;
-    if ((entry & 1) === 1) return this.#output.wake(stream, this.#nowMs);
-    const group = this.#ints[stream * INTS + GROUP] as number;
-    const head = this.#groupHead[group] as number;
-    if (head === NONE) this.#dueGroups.push(group);
-    this.#ints[stream * INTS + NEXT_OF_GROUP] = head;
-    this.#groupHead[group] = stream;
+    if ((entry & 1) === 1) this.#output.wake(entry >> 1, this.#nowMs);
+    else this.#dueStreams[this.#dueCount++] = entry >> 1;
   };
+
+  #groupDueStreams(): void {
+    prefetchRows(this.#ints, INTS, this.#dueStreams, this.#dueCount);
+    this.#output.prefetch?.(this.#dueStreams, this.#dueCount);
+    for (let index = 0; index < this.#dueCount; index++) {
+      const stream = this.#dueStreams[index] as number;
+      if (this.#scripts[stream] === null) continue;
+      const group = this.#ints[stream * INTS + GROUP] as number;
+      const head = this.#groupHead[group] as number;
+      if (head === NONE) this.#dueGroups.push(group);
+      this.#ints[stream * INTS + NEXT_OF_GROUP] = head;
+      this.#groupHead[group] = stream;
+    }
+  }
 
   #send(stream: number, nowMs: number): void {
     const compiled = this.#scripts[stream];
@@ -315,11 +331,8 @@ export class Pacer<Source> {
 
   #growStreams(count: number): void {
     const size = Math.max(64, 2 ** Math.ceil(Math.log2(count)));
-    const doubles = new Float64Array(size * DOUBLES);
-    const ints = new Int32Array(size * INTS);
-    doubles.set(this.#doubles);
-    ints.set(this.#ints);
-    this.#doubles = doubles;
-    this.#ints = ints;
+    this.#ints = copyInto(this.#ints, new Int32Array(size * INTS));
+    this.#doubles = new Float64Array(this.#ints.buffer);
+    this.#dueStreams = copyInto(this.#dueStreams, new Int32Array(size));
   }
 }

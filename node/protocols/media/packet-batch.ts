@@ -5,6 +5,8 @@
 
 import type { NetAddress, UdpNetwork } from './udp/udp.ts';
 
+export const RECEIVE_BATCH_PACKETS = 64;
+
 /** RTP payloads prepared for sending. The memory is freed with the last reference, so senders must retain the store. */
 export interface PayloadStore {
   readonly bytes: Uint8Array;
@@ -17,6 +19,8 @@ export interface PayloadStore {
 
 /** Receives the packets of the engine's sockets. There is one per network, which keeps the call site monomorphic. */
 export interface PacketSink {
+  /** Announces the next `count` packets by their offsets and senders, at most RECEIVE_BATCH_PACKETS. A network may omit the call. */
+  prefetch?(socketTag: number, offsets: Int32Array, senders: Int32Array, count: number): void;
   /**
    * Delivers a packet at `offset` in `PacketNetwork.received`, valid only during the call. `length` is negative if the
    * packet exceeded 2,048 bytes. `from` is a NetAddress.index, or -1 for an unknown address. `atMs` is the kernel's

@@ -1,11 +1,12 @@
 // Per-stream receive statistics: validation and probation (RFC 3550, A.1), expected and lost packets (A.3), jitter
-// (A.8), and also duplicates and reordering within a 64-packet window. Streams are rows of two typed arrays, so a
+// (A.8), and also duplicates and reordering within a 64-packet window. Streams are rows of a typed array, so a
 // packet costs a few loads and stores and no allocation.
 //
 // It deviates from the RFC's sample code to reflect what was really received: probation packets count once the source
 // is validated, duplicates do not count as received, a packet older than the first extends the expected range, loss
 // before a restart is kept, and a large jump that fits the time since the last packet is loss.
 
+import { copyInto, prefetchRows } from './engine/tables.ts';
 import type { RtcpReportInputs } from './rtcp-session.ts';
 
 /** From A.1: a larger jump forward or backward is a sequence restart, not loss or reordering. */
@@ -65,15 +66,16 @@ const CLOCK_RATE = 12;
 const PACKET_RATE = 13;
 /** The sequence number of the last packet that announced a pause, or -1. */
 const PAUSE_SEQUENCE = 14;
-const INTS = 16;
+const INTS = 24;
 
-const LAST_ARRIVAL = 0;
-const JITTER = 1;
+// The end of the same row, as doubles.
+const LAST_ARRIVAL = 8;
+const JITTER = 9;
 /** Extended sequence number of the first packet since the last restart. */
-const BASE = 2;
+const BASE = 10;
 /** Packets expected before the last restart. */
-const EXPECTED_BEFORE = 3;
-const DOUBLES = 4;
+const EXPECTED_BEFORE = 11;
+const DOUBLES = 12;
 
 const EMPTY = 0;
 const PROBATION = 1;
@@ -91,18 +93,17 @@ export class ReceiveTable {
   open(row: number, clockRateHz: number): void {
     if ((row + 1) * INTS > this.#ints.length) {
       const rows = Math.max(64, 2 ** Math.ceil(Math.log2(row + 1)));
-      const ints = new Int32Array(rows * INTS);
-      const doubles = new Float64Array(rows * DOUBLES);
-      ints.set(this.#ints);
-      doubles.set(this.#doubles);
-      this.#ints = ints;
-      this.#doubles = doubles;
+      this.#ints = copyInto(this.#ints, new Int32Array(rows * INTS));
+      this.#doubles = new Float64Array(this.#ints.buffer);
     }
     this.#ints.fill(0, row * INTS, (row + 1) * INTS);
-    this.#doubles.fill(0, row * DOUBLES, (row + 1) * DOUBLES);
     this.#ints[row * INTS + CLOCK_RATE] = clockRateHz;
     this.#ints[row * INTS + BAD_SEQUENCE] = -1;
     this.#ints[row * INTS + PAUSE_SEQUENCE] = -1;
+  }
+
+  prefetch(rows: Int32Array, count: number): void {
+    prefetchRows(this.#ints, INTS, rows, count);
   }
 
   /**

@@ -256,7 +256,7 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#isWatching = isWatching;
     if (!isWatching) this.#handle?.stop();
     else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epollFd, this.#runTurn);
-    else this.#handle.start({ readable: true }, this.#runTurn);
+    else this.#handle.start();
   }
 
   /** Handles the ready connections and returns their number. */

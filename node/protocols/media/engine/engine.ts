@@ -13,7 +13,7 @@ import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
-import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
+import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
 import { QUALITY_INTERVAL_MS } from '../quality.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
@@ -44,8 +44,10 @@ import {
 } from './engine-rows.ts';
 import { EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
 import { COMFORT_NOISE } from './silence.ts';
+import { prefetchRows } from './tables.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */
@@ -82,6 +84,7 @@ class Engine implements MediaEngine, PacketSink {
   readonly #view: DataView;
   readonly #lateness = new LatenessMeter();
   readonly #rows = new StreamRows();
+  readonly #arriving = new Int32Array(RECEIVE_BATCH_PACKETS);
   /** Index of each series in `#counts`. */
   readonly #countsIndexes = new Map<MediaSeries, number>();
   readonly #counts: SeriesCounts[] = [];
@@ -107,6 +110,7 @@ class Engine implements MediaEngine, PacketSink {
     this.network = network;
     this.#nowMs = nowMs();
     this.#pacer = new Pacer(this.#nowMs, {
+      prefetch: (streams, count) => prefetchRows(this.#rows.ints, ROW_INTS, streams, count),
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
       diverted: (stream, packet, timestamp, dueMs) => this.#streams[stream]?.sendMuted(packet, timestamp, dueMs),
@@ -255,12 +259,22 @@ class Engine implements MediaEngine, PacketSink {
     const plainLength = copyPacket(markerAndType, sequence, timestamp, ssrc, (script.packets[packet] as ScriptPacket).payload);
     const length = srtp.protect(scratch.bytes, 0, plainLength);
     counts.bytesSent += length - plainLength;
-    rtpSocket.send(scratch.head(length), this.network.addressAt(remote));
+    rtpSocket.send(scratch.head(length), this.network.addressAt(remote), id);
   }
 
   unsent(id: number, code: string): void {
     this.#streams[id]?.uncountSent(code);
     this.#init.health.taint('media could not be sent');
+  }
+
+  prefetch(tag: number, offsets: Int32Array, senders: Int32Array, count: number): void {
+    if (this.#streamCount === 0) return;
+    const arriving = this.#arriving;
+    for (let index = 0; index < count; index++)
+      arriving[index] = hashOf(portOfTag(tag), senders[index] as number, this.#view.getInt32((offsets[index] as number) + 8));
+    this.#demux.flows.guessStreams(arriving, count);
+    prefetchRows(this.#rows.ints, ROW_INTS, arriving, count);
+    this.#table.prefetch(arriving, count);
   }
 
   packet(tag: number, offset: number, length: number, from: number, atMs: number): void {

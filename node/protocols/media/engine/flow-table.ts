@@ -1,6 +1,8 @@
 // Maps local port, source address and SSRC to a stream. It is an open-addressing hash table of integers, so each packet
 // costs one lookup and no allocation. It holds only flows that protocols/media/demux.ts has validated.
 
+import { prefetchRows } from './tables.ts';
+
 /** Slots per entry, which keeps probe sequences short. */
 const SLOTS_PER_ENTRY = 4;
 const SLOT_WORDS = 4;
@@ -15,6 +17,17 @@ export class FlowTable {
   /** Returns the flow's stream, or -1. */
   find(port: number, address: number, ssrc: number): number {
     return (this.#slots[this.#slotOf(port, address, ssrc | 0) + 3] as number) - 1;
+  }
+
+  /**
+   * Replaces `count` hashes (`hashOf`) with the streams that they probably belong to, or with stream 0. This brings
+   * their slots into the cache for `find`.
+   */
+  guessStreams(hashes: Int32Array, count: number): void {
+    for (let index = 0; index < count; index++) hashes[index] = (hashes[index] as number) & this.#mask;
+    prefetchRows(this.#slots, SLOT_WORDS, hashes, count);
+    for (let index = 0; index < count; index++)
+      hashes[index] = Math.max(0, (this.#slots[(hashes[index] as number) * SLOT_WORDS + 3] as number) - 1);
   }
 
   set(port: number, address: number, ssrc: number, stream: number): void {
@@ -64,7 +77,7 @@ export class FlowTable {
 export const NO_STREAM = -1;
 
 /** SSRCs should be random, but benchmarks and broken peers use sequential ones. */
-function hashOf(port: number, address: number, ssrc: number): number {
+export function hashOf(port: number, address: number, ssrc: number): number {
   const mixed = Math.imul(ssrc ^ Math.imul(address, 0x9e3779b1) ^ Math.imul(port, 0x85ebca6b), 0xc2b2ae35);
   return mixed ^ (mixed >>> 15);
 }

@@ -2,7 +2,9 @@
 // integers, and slots are doubly linked lists in typed arrays. Time is passed in and must not go backward. An entry
 // fires at the first advance at or after its time, rounded up to a slot (0.25 ms), and entries in one slot fire in no particular order.
 
-/** Half a slot is added to the mean lateness. Timers have 1 ms resolution, so finer slots would gain nothing. */
+import { copyInto } from './tables.ts';
+
+/** Half a slot is added to the mean lateness. Passes are at least 1 ms apart, so finer slots would gain nothing. */
 const SLOTS_PER_MS = 4;
 /** A power of two. One revolution is 2 s, and later entries are checked once per revolution. */
 const SLOTS = 8_192;
@@ -11,21 +13,14 @@ const NONE = -1;
 /** Removed from its slot and about to fire, unless an earlier callback cancels it. */
 const FIRING = -2;
 
-// An entry is a 32-byte row that includes its due time, so moving it touches only its own cache line and those of its
-// neighbors.
-const NEXT = 0;
-const PREVIOUS = 1;
-/** NONE if the entry is not scheduled. */
-const SLOT = 2;
-const INTS = 8;
-const DUE = 2;
-const DOUBLES = 4;
-const ROW_BYTES = 32;
-
 export class IndexedTimerWheel {
-  /** Two views of the rows. */
-  #ints = new Int32Array(0);
-  #doubles = new Float64Array(0);
+  // Each field of an entry has its own array. Following a list then waits only for the small array of links, which
+  // mostly stays in the cache.
+  #next = new Int32Array(0);
+  #previous = new Int32Array(0);
+  /** NONE if the entry is not scheduled. */
+  #slots = new Int16Array(0);
+  #dueMs = new Float64Array(0);
   /** The due entries of the slot being fired. */
   #firing = new Int32Array(0);
   readonly #heads = new Int32Array(SLOTS).fill(NONE);
@@ -42,38 +37,34 @@ export class IndexedTimerWheel {
   }
 
   has(entry: number): boolean {
-    return entry < this.#firing.length && this.#ints[entry * INTS + SLOT] !== NONE;
+    return entry < this.#firing.length && this.#slots[entry] !== NONE;
   }
 
   /** Schedules an entry, replacing any previous time. An entry that is already due fires at the next advance. */
   insert(entry: number, dueMs: number): void {
     if (entry >= this.#firing.length) this.#grow(entry + 1);
-    const ints = this.#ints;
-    const at = entry * INTS;
-    if (ints[at + SLOT] !== NONE) this.remove(entry);
+    if (this.#slots[entry] !== NONE) this.remove(entry);
     const slot = Math.max(this.#processedSlot + 1, Math.ceil(dueMs * SLOTS_PER_MS)) & MASK;
     const head = this.#heads[slot] as number;
     this.#heads[slot] = entry;
-    ints[at + NEXT] = head;
-    ints[at + PREVIOUS] = NONE;
-    if (head !== NONE) ints[head * INTS + PREVIOUS] = entry;
-    ints[at + SLOT] = slot;
-    this.#doubles[entry * DOUBLES + DUE] = dueMs;
+    this.#next[entry] = head;
+    this.#previous[entry] = NONE;
+    if (head !== NONE) this.#previous[head] = entry;
+    this.#slots[entry] = slot;
+    this.#dueMs[entry] = dueMs;
     this.#size += 1;
   }
 
   remove(entry: number): void {
     if (!this.has(entry)) return;
-    const ints = this.#ints;
-    const at = entry * INTS;
-    const slot = ints[at + SLOT] as number;
-    ints[at + SLOT] = NONE;
+    const slot = this.#slots[entry] as number;
+    this.#slots[entry] = NONE;
     if (slot === FIRING) return;
-    const next = ints[at + NEXT] as number;
-    const previous = ints[at + PREVIOUS] as number;
-    if (next !== NONE) ints[next * INTS + PREVIOUS] = previous;
+    const next = this.#next[entry] as number;
+    const previous = this.#previous[entry] as number;
+    if (next !== NONE) this.#previous[next] = previous;
     if (previous === NONE) this.#heads[slot] = next;
-    else ints[previous * INTS + NEXT] = next;
+    else this.#next[previous] = next;
     this.#size -= 1;
   }
 
@@ -93,19 +84,19 @@ export class IndexedTimerWheel {
   #fireSlot(slot: number, nowMs: number, fire: (entry: number, dueMs: number) => void): void {
     let count = 0;
     for (let entry = this.#heads[slot] as number; entry !== NONE; ) {
-      const next = this.#ints[entry * INTS + NEXT] as number;
-      if ((this.#doubles[entry * DOUBLES + DUE] as number) <= nowMs) {
+      const next = this.#next[entry] as number;
+      if ((this.#dueMs[entry] as number) <= nowMs) {
         this.remove(entry);
-        this.#ints[entry * INTS + SLOT] = FIRING;
+        this.#slots[entry] = FIRING;
         this.#firing[count++] = entry;
       }
       entry = next;
     }
     for (let index = 0; index < count; index++) {
       const entry = this.#firing[index] as number;
-      if (this.#ints[entry * INTS + SLOT] !== FIRING) continue;
-      this.#ints[entry * INTS + SLOT] = NONE;
-      fire(entry, this.#doubles[entry * DOUBLES + DUE] as number);
+      if (this.#slots[entry] !== FIRING) continue;
+      this.#slots[entry] = NONE;
+      fire(entry, this.#dueMs[entry] as number);
     }
   }
 
@@ -122,14 +113,11 @@ export class IndexedTimerWheel {
 
   #grow(count: number): void {
     const size = Math.max(64, 2 ** Math.ceil(Math.log2(count)));
-    const rows = new ArrayBuffer(size * ROW_BYTES);
-    const ints = new Int32Array(rows).fill(NONE);
-    ints.set(this.#ints);
-    this.#ints = ints;
-    this.#doubles = new Float64Array(rows);
+    this.#next = copyInto(this.#next, new Int32Array(size));
+    this.#previous = copyInto(this.#previous, new Int32Array(size));
+    this.#slots = copyInto(this.#slots, new Int16Array(size).fill(NONE));
+    this.#dueMs = copyInto(this.#dueMs, new Float64Array(size));
     // The wheel may grow while a slot is firing, so the contents are preserved.
-    const firing = new Int32Array(size);
-    firing.set(this.#firing);
-    this.#firing = firing;
+    this.#firing = copyInto(this.#firing, new Int32Array(size));
   }
 }

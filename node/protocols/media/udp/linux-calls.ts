@@ -8,7 +8,7 @@ import { constants, endianness } from 'node:os';
 import type Koffi from 'koffi';
 
 export interface PollHandle {
-  start(options: { readable: boolean }, callback: () => void): void;
+  start(): void;
   stop(): void;
   close(): void;
 }
@@ -94,8 +94,23 @@ function load(): LinuxCalls | null {
     timerfdSettime: libc.func('timerfd_settime', 'int', ['int', 'int', 'int64', 'int64']),
     errnoName: () => errnoNames.get(koffi.errno()) ?? `errno ${koffi.errno()}`,
     addressOf: (buffer) => Number(koffi.address(buffer)),
-    poll: (fd, callback) => koffi.node.poll(fd, { readable: true }, callback),
+    poll: (fd, callback) => poll(koffi, fd, callback),
   };
+}
+
+function poll(koffi: typeof Koffi, fd: number, callback: () => void): PollHandle {
+  const onReadable = (): void => {
+    try {
+      callback();
+    } catch (error) {
+      // koffi would hold the exception back until some later call, instead of reporting it as uncaught.
+      process.nextTick(() => {
+        throw error;
+      });
+    }
+  };
+  const handle = koffi.node.poll(fd, { readable: true }, onReadable);
+  return { start: () => handle.start({ readable: true }, onReadable), stop: () => handle.stop(), close: () => handle.close() };
 }
 
 /** Creates an error like those of Node's sockets, with `code`, `syscall` and the address in the message. */

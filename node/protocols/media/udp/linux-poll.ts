@@ -60,7 +60,7 @@ export class EpollGroup implements SocketGroup {
     this.#isWatching = isWatching;
     if (!isWatching) this.#handle?.stop();
     else if (this.#handle === null) this.#handle = this.#calls.poll(this.#fd, this.#onReadable);
-    else this.#handle.start({ readable: true }, this.#onReadable);
+    else this.#handle.start();
   }
 
   /** Returns the number of readable sockets, whose IDs `idAt` then gives. */

@@ -1,6 +1,7 @@
 // Keeps each table address as a sockaddr at a fixed memory location, so that a send sets its destination by writing a
 // pointer. It also converts a sockaddr written by the kernel to a table index.
 
+import { copyInto } from '../engine/tables.ts';
 import type { AddressTable } from './addresses.ts';
 import { type Arena, createArena, highWord, lowWord } from './arena.ts';
 import type { LinuxCalls } from './linux-calls.ts';
@@ -46,11 +47,6 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
       words[at + 2] = length[index] as number;
     },
   };
-}
-
-function copyInto<T extends Int32Array | Uint8Array>(from: T, to: T): T {
-  to.set(from);
-  return to;
 }
 
 /** Writes a sockaddr at a byte offset and returns its length. */

@@ -4,7 +4,15 @@
 // (EMFILE).
 
 import { NetworkLoop } from '../network-loop.ts';
-import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
+import {
+  type NetworkTask,
+  type PacketNetwork,
+  type PacketSink,
+  type PacketSocket,
+  type PacketSocketInit,
+  type PayloadStore,
+  RECEIVE_BATCH_PACKETS,
+} from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
 import { type LinuxCalls, socketError } from './linux-calls.ts';
 import { EpollGroup, EVENTS_MAX, type KernelTimer, openKernelTimer } from './linux-poll.ts';
@@ -18,7 +26,7 @@ import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts
 const PACKETS_PER_PASS = 1_024;
 /** Buffer space that a millisecond of packets takes at one core's maximum rate. A smaller buffer has to be read sooner. */
 const BUFFER_BYTES_PER_MS = 512 * 1024;
-const MEDIA_SLOTS = 64;
+const MEDIA_SLOTS = RECEIVE_BATCH_PACKETS;
 const MEDIA_SLOT_BYTES = 2_048;
 const PLAIN_SLOTS = 16;
 const PLAIN_SLOT_BYTES = 65_536;
@@ -43,6 +51,8 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #failures = new Map<string, number>();
   readonly #batch: SendBatch;
   readonly #mediaReceiver: BatchReceiver;
+  readonly #mediaOffsets: Int32Array;
+  readonly #mediaSenders = new Int32Array(MEDIA_SLOTS);
   /** Created with the first plain socket. */
   #plainReceiver: BatchReceiver | null = null;
   readonly #plainGroup: EpollGroup;
@@ -75,6 +85,7 @@ export class LinuxNetwork implements PacketNetwork {
     };
     this.#batch = new SendBatch(calls, sockaddrs, report);
     this.#mediaReceiver = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
+    this.#mediaOffsets = Int32Array.from({ length: MEDIA_SLOTS }, (_, slot) => this.#mediaReceiver.offsetAt(slot));
     this.received = this.#mediaReceiver.bytes;
     this.#plainGroup = new EpollGroup(calls, this.runPass);
     this.#mediaGroup = new EpollGroup(calls, this.runPass);
@@ -226,13 +237,20 @@ export class LinuxNetwork implements PacketNetwork {
   #receiveMedia(socket: OpenSocket): number {
     const { fd, tag } = socket;
     const media = this.#mediaReceiver;
+    const offsets = this.#mediaOffsets;
+    const senders = this.#mediaSenders;
     const sink = this.#sink as PacketSink;
     let total = 0;
     for (let count = MEDIA_SLOTS; count === MEDIA_SLOTS && total < PACKETS_PER_PASS && socket.isOpen; total += count) {
       count = media.receive(fd);
       if (count > 0) this.#recordDrops(socket, media.dropsAt(count - 1));
-      for (let slot = 0; slot < count; slot++)
-        sink.packet(tag, media.offsetAt(slot), media.lengthAt(slot), media.fromAt(slot), media.receivedAtMs(slot));
+      for (let slot = 0; slot < count; slot++) senders[slot] = media.fromAt(slot);
+      if (count > 1) sink.prefetch?.(tag, offsets, senders, count);
+      for (let slot = 0; slot < count; slot++) {
+        // An earlier packet of the batch may have made an unknown sender known.
+        const from = (senders[slot] as number) < 0 ? media.fromAt(slot) : (senders[slot] as number);
+        sink.packet(tag, offsets[slot] as number, media.lengthAt(slot), from, media.receivedAtMs(slot));
+      }
     }
     return total;
   }
