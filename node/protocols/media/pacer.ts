@@ -18,6 +18,13 @@ export const SKIPPED_MEDIA_TAINT = `media left out: it was more than ${SKIP_MS} 
 /** How far ahead the wheel is searched for the next due time. */
 const HORIZON_MS = 20;
 const NONE = -1;
+/**
+ * The engine's passes run on this grid, and its streams start on it. It divides the usual packet times, so every audio
+ * packet is due exactly at a pass. A coarser grid would save wake-ups, but would send larger bursts and later video.
+ */
+const GRID_MS = 2;
+
+export const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
 // Each stream is one row of 64 bytes, with integers in the first half and doubles in the second. With thousands of
 // streams, cache misses dominate the cost.

@@ -12,7 +12,7 @@ import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
 import type { PacketDelivery } from '../impaired-path.ts';
 import { fastestCipher } from '../openssl.ts';
-import type { CompiledScript } from '../pacer.ts';
+import { alignToGrid, type CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
 import { PeerReports } from '../peer-reports.ts';
@@ -162,7 +162,7 @@ export class EngineStream implements MediaStream {
       isReceiving: receive !== null,
     });
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
-    pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp, firstPacket });
+    pacer.open(this.id, { compiled, group: this.port.id, startMs: alignToGrid(startAtMs), firstSequence, firstTimestamp, firstPacket });
     const beginMs = Math.max(nowMs(), startAtMs);
     this.#peerReports.reset(beginMs, 0);
     this.#quality = this.#newMeter();

@@ -12,7 +12,7 @@ import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd,
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
-import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
+import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
 import { QUALITY_INTERVAL_MS } from '../quality.ts';
@@ -64,13 +64,6 @@ const RECEIVE_DELAY_MS = 4;
  * in sip_rtp_send_lateness, whereas a saturated core delays most packets.
  */
 export const LATENESS_P95_MS_MAX = 20;
-
-/**
- * Passes run on this grid. It divides the usual packet times, so that an audio stream's packets are equally late and
- * have no jitter. A coarser grid would save wake-ups, but would send larger bursts.
- */
-const GRID_MS = 2;
-const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
 class Engine implements MediaEngine, PacketSink {
   readonly network: PacketNetwork;
