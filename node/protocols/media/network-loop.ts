@@ -124,7 +124,7 @@ export class NetworkLoop {
       reader.group.watch(!reader.isPolling);
       if (reader.isPolling) readMs = Math.min(readMs, nowMs + Math.max(delayMs, passPackets < BUSY_PACKETS ? 0 : 2 * TICK_MS));
     }
-    // A clock that tests control may stand still, and then the last due time lies in its future.
+    // The timer may have fired before its time, after the longest sleep.
     const tickMs = this.#firedMs <= nowMs ? this.#firedMs + TICK_MS : nowMs + TICK_MS;
     this.#startTimer(taskMs <= readMs + TICK_MS ? Math.max(taskMs, tickMs) : readMs, nowMs);
   }

@@ -62,6 +62,32 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(network.counters().packetsSent).toBe(2 * texts.length);
   });
 
+  it('keeps the packets and the order of each stream when streams share trains', async () => {
+    openNetwork().setSink({ packet() {}, unsent() {} });
+    const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, usesGso: true });
+    const receivers = [await listen('127.0.0.1'), await listen('127.0.0.1')] as const;
+    const payloads = [160, 400, 160, 20, 0].map((size, index) => Buffer.alloc(size, index + 1));
+    const store = network.storePayloads(payloads);
+    const sent: string[][] = Array.from({ length: 150 }, () => []);
+    for (let sequence = 0; sequence < 4; sequence++) {
+      for (const [stream, texts] of sent.entries()) {
+        const payload = (stream + sequence) % payloads.length;
+        const to = receivers[stream % 7 === 0 ? 1 : 0].socket.local;
+        const packet = Buffer.concat([Uint8Array.of(0x80, 0, 0, sequence, 0, 0, 0, 0, 0, 0, 0, stream), payloads[payload] as Buffer]);
+        if ((stream + sequence) % 3 === 0) sender.send(packet, to, stream);
+        else sender.push(0, sequence, 0, stream, store, payload, to.index, stream);
+        texts.push(packet.toString('latin1'));
+      }
+      if (sequence % 2 === 0) continue;
+      network.runPass();
+      await until('all have arrived', () => network.counters().packetsReceived === sent.length * (sequence + 1));
+    }
+    for (const [stream, texts] of sent.entries()) {
+      const { received } = receivers[stream % 7 === 0 ? 1 : 0];
+      expect(received.map(({ text }) => text).filter((text) => text.charCodeAt(11) === stream)).toEqual(texts);
+    }
+  });
+
   it('copies outgoing data and preserves its order across batches', async () => {
     openNetwork();
     const a = await listen('127.0.0.1');
