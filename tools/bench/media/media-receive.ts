@@ -3,7 +3,7 @@
 // process.
 //
 // Each runs at a sustainable rate and at the sender's maximum. The C program runs twice: reading each packet
-// immediately, and batching for a millisecond as the engine does. The final line compares the worse of the two rates
+// immediately, and batching for 4 ms as the engine does. The final line compares the worse of the two rates
 // with the better C variant.
 
 import { out } from '../../../node/adapters/terminal.ts';
@@ -24,7 +24,7 @@ const PORT = 21_000;
 const SOURCE_PORT = 20_900;
 const IDLE_S = 30;
 /** The engine's batching delay at this rate. It is C's best case, because half-empty batches cost more. */
-const GATHER_US = 1_000;
+const GATHER_US = 4_000;
 const WARM_UP_MS = 1_500;
 
 const rateName = (rate: number): string => (rate === 0 ? 'flat out' : `${rate / 1000}k/s`);

@@ -1,6 +1,7 @@
 // Measures the RTP packets that the packet engine sends per CPU-second, against send.c with sendmmsg: 172-byte packets
 // of 4,000 streams, with advancing sequence, timestamp and SSRC. The engine paces each stream on its own 20 ms grid,
-// whereas the C program sends as fast as it can, which is its best case.
+// whereas the C program sends as fast as it can, which is its best case. The engine uses segmentation offload
+// (GSO), because the streams share four ports, so the C program runs both without and with it.
 //
 // Both send to receive.c on the other core, which drains the sockets. Sending to an unread socket would cost only half
 // as much, because the kernel drops the packets early.
@@ -61,12 +62,12 @@ function engine(harness: BenchHarness, seconds: number): Contender {
   };
 }
 
-function baseline(harness: BenchHarness, seconds: number, name: string, rate: number): Contender {
+function baseline(harness: BenchHarness, seconds: number, name: string, rate: number, ...mode: 'gso'[]): Contender {
   return {
     name,
     async run() {
       const sink = await startSink(harness);
-      const sender = harness.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate]);
+      const sender = harness.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate, ...mode]);
       const counters = parseNumbers(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
       const details = `${(counters.packets / counters.seconds).toFixed(0)} per second at ${(counters.cpuSeconds / counters.seconds).toFixed(2)} core, ${await describeSink(sink)}`;
       return { figure: counters.packets / counters.cpuSeconds, words: details };
@@ -77,6 +78,7 @@ function baseline(harness: BenchHarness, seconds: number, name: string, rate: nu
 export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
   engine(harness, seconds),
   baseline(harness, seconds, 'C, flat out', 0),
+  baseline(harness, seconds, 'C with GSO, flat out', 0, 'gso'),
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
@@ -84,7 +86,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
   return withBenchHarness(async (harness) => {
     const contenders = [...contendersOf(harness, seconds), baseline(harness, seconds, 'C, same pace', STREAMS * 50)];
-    const [figure, best] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number, number];
+    const [figure, best] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number];
     return { figure, unit: 'packets/CPU-second', baseline: best, reach: 0.95, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -48,7 +48,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },
   'media-send': {
     needs: ['cc'],
-    measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95 }),
+    measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95, 'C with GSO': 0.95 }),
   },
   'media-receive': {
     needs: ['cc'],
