@@ -406,6 +406,10 @@ class CounterCipher extends AesCipher implements PacketCipher {
     return difference === 0;
   }
 
+  prefetch(): number {
+    return this.#inner0 ^ this.#outer4;
+  }
+
   #crypt(at: number, length: number, ssrc: number, index: number): void {
     // Four zero bytes, the SSRC, the 48-bit index and the block counter (RFC 3711, 4.1.1).
     this.begin(counterContext, 1, 0, ssrc, index / 0x1_0000, index << 16);

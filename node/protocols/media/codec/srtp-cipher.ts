@@ -23,6 +23,8 @@ export interface PacketCipher {
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void;
   /** Returns false if authentication fails. The payload may then be corrupted. */
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): boolean;
+  /** Loads the keys into the processor's cache. The result has no meaning. */
+  prefetch?(): number;
 }
 
 export type CipherFactory = (suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) => PacketCipher;

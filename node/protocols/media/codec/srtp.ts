@@ -114,6 +114,11 @@ class Flow {
     return this.#cipher;
   }
 
+  /** Loads what the next packet needs into the processor's cache. The result has no meaning. */
+  prefetch(): number {
+    return (this.#newest?.lastUse ?? 0) ^ (this.#cipher?.prefetch?.() ?? 0);
+  }
+
   sourceOf(ssrc: number): Source | undefined {
     if (this.#newest?.ssrc === ssrc) return this.#newest;
     return this.#secondNewest?.ssrc === ssrc ? this.#secondNewest : this.#sources.get(ssrc);

@@ -47,7 +47,7 @@ import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSerie
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
 import { COMFORT_NOISE } from './silence.ts';
-import { prefetchRows } from './tables.ts';
+import { prefetchObjects, prefetchRows } from './tables.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */
@@ -93,6 +93,7 @@ class Engine implements MediaEngine, PacketSink {
   readonly #freePorts: number[] = [];
   readonly #removeTask: () => void;
   #streamCount = 0;
+  #hasSrtp = false;
   #skipped = 0;
   #socketDrops: number;
   #nowMs: number;
@@ -103,7 +104,10 @@ class Engine implements MediaEngine, PacketSink {
     this.network = network;
     this.#nowMs = nowMs();
     this.#pacer = new Pacer(this.#nowMs, {
-      prefetch: (streams, count) => prefetchRows(this.#rows.ints, ROW_INTS, streams, count),
+      prefetch: (streams, count) => {
+        prefetchRows(this.#rows.ints, ROW_INTS, streams, count);
+        if (this.#hasSrtp) prefetchObjects(this.#srtpSenders, streams, count);
+      },
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
       diverted: (stream, packet, timestamp, dueMs) => this.#streams[stream]?.sendMuted(packet, timestamp, dueMs),
@@ -175,6 +179,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#streams[id] = stream;
     this.#srtpSenders[id] = stream.srtpSender;
     this.#srtpReceivers[id] = stream.srtpReceiver;
+    this.#hasSrtp ||= init.srtp !== null;
     this.#streamCount += 1;
     this.network.wake();
     return stream;
@@ -268,6 +273,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#demux.flows.guessStreams(arriving, count);
     prefetchRows(this.#rows.ints, ROW_INTS, arriving, count);
     this.#table.prefetch(arriving, count);
+    if (this.#hasSrtp) prefetchObjects(this.#srtpReceivers, arriving, count);
   }
 
   packet(tag: number, offset: number, length: number, from: number, atMs: number): void {

@@ -122,6 +122,31 @@ describe('primitives', () => {
   });
 });
 
+it.each(ciphers)('$name encrypts like node:crypto with interleaved keys, and any SSRC and index', ({ key: { suite }, maker }) => {
+  const rng = createRng(10);
+  const isGcm = suite === 'AEAD_AES_128_GCM';
+  const streams = [0, 1, 2].map(() => {
+    const { rtp: keys } = deriveKeys(Uint8Array.from({ length: 30 }, () => rng.below(256)));
+    return { keys, cipher: maker(suite, keys, false) };
+  });
+  for (let length = 0; length < 150; length++) {
+    const { keys, cipher } = streams[rng.below(3)]!;
+    const [ssrc, rollovers] = [rng.uint32(), rng.uint32()];
+    const index = rollovers * 0x1_0000 + rng.below(0x1_0000);
+    const iv = isGcm ? Buffer.from(keys.salt.subarray(0, 12)) : Buffer.concat([keys.salt], 16);
+    const ssrcAt = isGcm ? 2 : 4;
+    iv.writeInt32BE(iv.readInt32BE(ssrcAt) ^ ssrc, ssrcAt);
+    iv.writeUIntBE(Number(BigInt(iv.readUIntBE(ssrcAt + 4, 6)) ^ BigInt(index)), ssrcAt + 4, 6);
+    const end = 12 + length;
+    const packet = Buffer.alloc(end + 16);
+    cipher.seal(packet, 0, 12, end, ssrc | 0, index, rollovers, end);
+    const reference = createCipheriv(isGcm ? 'aes-128-gcm' : 'aes-128-ctr', keys.cipher, iv);
+    expect(packet.toString('hex', 12, end)).toBe(reference.update(Buffer.alloc(length), undefined, 'hex'));
+    if (!isGcm) expect(createAuthenticator(keys.auth).verify(packet, 0, end, rollovers, end)).toBe(true);
+    expect(cipher.open(packet, 0, 12, end, ssrc | 0, index, rollovers, end)).toBe(true);
+  }
+});
+
 describe.each(ciphers)('a stream with $name', ({ key, maker: cipherFactory }) => {
   it('round-trips across sequence number wraparound, with loss and reordering', () => {
     const rng = createRng(9);
