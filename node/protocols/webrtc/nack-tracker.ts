@@ -31,7 +31,11 @@ export class NackTracker {
   /** Packets after `highest` that `presumeLost` has already counted. */
   #presumed = 0;
   readonly #sentSinceLast: (atMs: number) => number;
-  #outcomes: PacketOutcomes = { direct: 0, repaired: 0, unrecovered: 0 };
+  #direct = 0;
+  #repaired = 0;
+  #unrecovered = 0;
+  /** Until the first gap, no packet has to fetch `#missing` from memory. */
+  #hasHadGap = false;
   /** In ascending order. */
   readonly #missing = new Map<number, { readonly sinceMs: number; lastNackMs: number; nackCount: number }>();
 
@@ -41,7 +45,7 @@ export class NackTracker {
   }
 
   get isWaiting(): boolean {
-    return this.#missing.size > 0;
+    return this.#hasHadGap && this.#missing.size > 0;
   }
 
   isAwaited(sequence: number): boolean {
@@ -67,16 +71,17 @@ export class NackTracker {
       isRepaired ||= missing.nackCount > 0;
     }
     if (!isRepair) this.received++;
-    if (isRepaired) this.#outcomes.repaired++;
-    else this.#outcomes.direct++;
+    if (isRepaired) this.#repaired++;
+    else this.#direct++;
     return sequence;
   }
 
   #advance(sequence: number, atMs: number): void {
     const skipped = sequence - this.highest - 1;
+    if (skipped > 0) this.#hasHadGap = true;
     if (this.#presumed > 0 || (skipped > 0 && this.#missing.size + skipped > MISSING_MAX)) {
       this.giveUp(Number.POSITIVE_INFINITY);
-      this.#outcomes.unrecovered += Math.max(0, skipped - this.#presumed);
+      this.#unrecovered += Math.max(0, skipped - this.#presumed);
       this.#presumed = 0;
     } else
       for (let each = this.highest + 1; each < sequence; each++) this.#missing.set(each, { sinceMs: atMs, lastNackMs: atMs, nackCount: 0 });
@@ -102,14 +107,14 @@ export class NackTracker {
     for (const [sequence, { sinceMs }] of this.#missing) {
       if (sinceMs > missedByMs) return;
       this.#missing.delete(sequence);
-      this.#outcomes.unrecovered++;
+      this.#unrecovered++;
     }
   }
 
   /** Counts the packets of an ongoing outage as lost. They are not counted again when its end shows the gap. */
   presumeLost(nowMs: number): void {
     const added = Math.max(0, Math.round(this.#sentSinceLast(nowMs)) - this.#presumed);
-    this.#outcomes.unrecovered += added;
+    this.#unrecovered += added;
     this.#presumed += added;
   }
 
@@ -123,8 +128,10 @@ export class NackTracker {
 
   /** Returns the outcomes since the last call. */
   takeOutcomes(): PacketOutcomes {
-    const outcomes = this.#outcomes;
-    this.#outcomes = { direct: 0, repaired: 0, unrecovered: 0 };
+    const outcomes = { direct: this.#direct, repaired: this.#repaired, unrecovered: this.#unrecovered };
+    this.#direct = 0;
+    this.#repaired = 0;
+    this.#unrecovered = 0;
     return outcomes;
   }
 }

@@ -71,6 +71,17 @@ const CODECS: Readonly<Record<RtcMediaKind, readonly RtcCodec[]>> = {
   ],
 };
 
+const INTERNED_MAX = 256;
+const interned = new Map<string, unknown>();
+
+/** Connections to one server negotiate the same codecs and extensions. Every packet reads them, and one copy stays in the CPU's cache. */
+function intern<Value extends ExtensionIds | readonly RtcCodec[]>(value: Value): Value {
+  const key = JSON.stringify(value);
+  if (interned.size === INTERNED_MAX) interned.clear();
+  if (!interned.has(key)) interned.set(key, value);
+  return interned.get(key) as Value;
+}
+
 const isNamed = ({ name }: RtcCodec, wanted: string): boolean => name.toUpperCase() === wanted.toUpperCase();
 export const isRtcMediaKind = (kind: string): kind is RtcMediaKind => kind === 'audio' || kind === 'video';
 export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly string[] => sends[kind]?.codecs ?? [];
@@ -208,8 +219,9 @@ export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[
     const { kind, mid } = ourSection;
     const theirSection = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
     if (!isRtcMediaKind(kind) || theirSection?.kind !== kind) continue;
-    const { extensions, source, stream, rateBpsMax } = theirSection;
-    const common = theirSection.codecs.filter((codec) => ourSection.codecs.some(({ name }) => isNamed(codec, name)));
+    const { source, stream, rateBpsMax } = theirSection;
+    const extensions = intern(theirSection.extensions);
+    const common = intern(theirSection.codecs.filter((codec) => ourSection.codecs.some(({ name }) => isNamed(codec, name))));
     // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
     if (ourSection.receives && theirSection.sends && common.length > 0)
       receiving.push({ kind, mid, codecs: [...common, ...ourSection.codecs], extensions, source, stream });

@@ -38,6 +38,9 @@ export interface MediaSubscriberInit {
 export class MediaSubscriber {
   readonly #init: MediaSubscriberInit;
   readonly #congestion: CongestionFeedback;
+  /** The tracks that were last looked up, because `#bySsrc` costs two cache misses. */
+  #recentAudio: RemoteTrack | undefined;
+  #recentVideo: RemoteTrack | undefined;
   #tracks: RemoteTrack[] = [];
   readonly #bySsrc = new Map<number, RemoteTrack>();
   /** End times, by SSRC. */
@@ -85,6 +88,8 @@ export class MediaSubscriber {
     this.#retiredTotals = mergeTotals([this.#retiredTotals, { ...track.totals(), jitterMs: 0 }]);
     if (track.expectation !== undefined) this.#init.peer.expectations?.close(track.expectation);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
+    this.#recentAudio = undefined;
+    this.#recentVideo = undefined;
   }
 
   #recordSsrcEnd(ssrc: number, nowMs: number): void {
@@ -95,24 +100,32 @@ export class MediaSubscriber {
 
   /** Returns true if `requestRepairs` has work to do. */
   onPacket(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
-    const { series, peer } = this.#init;
     const from = rtpPayloadStart(bytes, start, end);
     const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, end);
     if (to < 0) {
-      series.reject('malformed');
+      this.#init.series.reject('malformed');
       return false;
     }
     this.#congestion.onPacket(bytes, start, from, end, atMs);
-    const track = this.#bySsrc.get(read32(bytes, start + 8)) ?? (from < to ? this.#learn(bytes, start, from, atMs) : undefined);
+    const track = this.#knownTrack(read32(bytes, start + 8)) ?? (from < to ? this.#learn(bytes, start, from, atMs) : undefined);
     if (track === undefined) return false;
     const { expected } = track.nackTracker;
     track.onPacket(bytes, start, from, to, atMs);
     if (track.nackTracker.expected > expected + 1) this.#congestion.missed(track.nackTracker.expected - expected - 1);
     if (!this.#hasMedia && track.ssrc !== null) {
       this.#hasMedia = true;
-      peer.onMedia?.();
+      this.#init.peer.onMedia?.();
     }
     return track.needsRepair;
+  }
+
+  #knownTrack(ssrc: number): RemoteTrack | undefined {
+    if (this.#recentAudio?.ssrc === ssrc) return this.#recentAudio;
+    if (this.#recentVideo?.ssrc === ssrc) return this.#recentVideo;
+    const track = this.#bySsrc.get(ssrc);
+    if (track?.playback === null) this.#recentAudio = track;
+    else this.#recentVideo = track;
+    return track;
   }
 
   #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): RemoteTrack | undefined {

@@ -10,6 +10,9 @@ import type { LinkParameters } from './types.ts';
 
 export class OpenSslSecurity implements LinkSecurity {
   readonly fingerprints: LinkSecurity['fingerprints'];
+  /** Copied from `#init`, which would cost each packet a cache miss. */
+  readonly #out: LinkSecurityInit['out'];
+  readonly #listener: LinkSecurityInit['listener'];
   readonly #init: LinkSecurityInit;
   readonly #library: OpenSsl;
   readonly #earlyDatagrams: Uint8Array[] = [];
@@ -19,6 +22,8 @@ export class OpenSslSecurity implements LinkSecurity {
   #receiver: SrtpReceiver | null = null;
 
   constructor(init: LinkSecurityInit, library: OpenSsl, fingerprints: LinkSecurity['fingerprints']) {
+    this.#out = init.out;
+    this.#listener = init.listener;
     this.#init = init;
     this.#library = library;
     this.fingerprints = fingerprints;
@@ -46,12 +51,12 @@ export class OpenSslSecurity implements LinkSecurity {
   }
 
   sendRtp(length: number): void {
-    const { out } = this.#init;
+    const out = this.#out;
     if (this.#sender !== null) this.#carrier?.send(out.head(this.#sender.protect(out.bytes, 0, length)));
   }
 
   sendRtcp(length: number): void {
-    const { out } = this.#init;
+    const out = this.#out;
     if (this.#sender !== null) this.#carrier?.send(out.head(this.#sender.protectRtcp(out.bytes, 0, length)));
   }
 
@@ -59,7 +64,7 @@ export class OpenSslSecurity implements LinkSecurity {
     if (isDtls(bytes[start] as number)) return this.#receiveDtls(bytes.subarray(start, end));
     // Media may arrive before the last DTLS flight.
     if (this.#receiver === null) return;
-    const { listener } = this.#init;
+    const listener = this.#listener;
     const isReport = isRtcpPacket(bytes, start);
     const length = isReport ? this.#receiver.unprotectRtcp(bytes, start, end - start) : this.#receiver.unprotect(bytes, start, end - start);
     if (length === SRTP_NOT_AUTHENTIC) listener.rejected('auth');
