@@ -7,6 +7,7 @@ import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
+import { AUDIO_FRAME_MS } from './microphone.ts';
 import { NACK_DELAY_MS } from './nack-tracker.ts';
 import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
@@ -66,7 +67,11 @@ export class MediaSession implements ScheduledPeer {
 
   setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
     this.#rtcp.isReduced = hasReducedRtcp;
-    if (this.#publisher instanceof MediaPublisher) this.#publisher.setSending(sending, this.#init.clock.nowMs());
+    if (this.#publisher instanceof MediaPublisher) {
+      const startMs = this.#publisher.setSending(sending, this.#init.clock.nowMs());
+      // Ticks coincide with audio frames, because a run of their own would fetch the session from memory once more.
+      if (this.#ticks === 0 && sending.audio !== null) this.#tickDueMs = startMs + TICK_MS - AUDIO_FRAME_MS;
+    }
     this.subscriber.setLines(receiving, sinceMs);
     this.#scheduleBy(sinceMs);
   }
@@ -87,6 +92,8 @@ export class MediaSession implements ScheduledPeer {
   onRtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     if (!this.subscriber.onPacket(bytes, start, end, atMs) || this.#nackDueMs !== NEVER) return;
     this.#nackDueMs = alignToGrid(atMs + NACK_DELAY_MS);
+    // A reordered packet that is still unread must not be requested as lost.
+    this.#init.schedule.setPromptReading(this, true);
     this.#scheduleBy(this.#nackDueMs);
   }
 
@@ -110,9 +117,15 @@ export class MediaSession implements ScheduledPeer {
   runDue(nowMs: number): void {
     this.#dueMs = NEVER;
     const sendMs = this.#publisher.sendDue(nowMs);
-    if (this.#nackDueMs <= nowMs) this.#nackDueMs = this.subscriber.requestRepairs(nowMs) ? alignToGrid(nowMs + NACK_POLL_MS) : NEVER;
+    if (this.#nackDueMs <= nowMs) this.#requestRepairs(nowMs);
     if (this.#tickDueMs <= nowMs) this.#tick(nowMs);
     this.#scheduleBy(Math.min(sendMs, this.#nackDueMs, this.#tickDueMs));
+  }
+
+  #requestRepairs(nowMs: number): void {
+    const isMissing = this.subscriber.requestRepairs(nowMs);
+    this.#nackDueMs = isMissing ? alignToGrid(nowMs + NACK_POLL_MS) : NEVER;
+    this.#init.schedule.setPromptReading(this, isMissing);
   }
 
   #scheduleBy(dueMs: number): void {
@@ -153,6 +166,7 @@ export class MediaSession implements ScheduledPeer {
   close(nowMs: number): void {
     this.#isClosed = true;
     this.#init.schedule.leave(this.#id);
+    this.#init.schedule.setPromptReading(this, false);
     for (const kind of RTC_MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);
     this.subscriber.checkMedia(nowMs, true);
     this.#endInterval(nowMs, true);

@@ -209,6 +209,7 @@ export class PeerConnection implements Peer, LinkListener {
     this.#session = null;
     this.#link = null;
     this.#onGathered?.();
+    this.#components.schedule.setPromptReading(this, false);
     this.#components.onClosed(this);
   }
 
@@ -225,7 +226,9 @@ export class PeerConnection implements Peer, LinkListener {
 
   async #open(offered: LinkParameters | null): Promise<WebrtcLink | null> {
     const { toward, iceServers, isRelayOnly, transport, tls, ports, channels, timeoutMs, impairedLink } = this.#init;
-    const { links, admitTarget } = this.#components;
+    const { links, schedule, admitTarget } = this.#components;
+    // Each round trip of ICE and DTLS counts toward the join time.
+    schedule.setPromptReading(this, true);
     try {
       const link = await links.open({
         offered,
@@ -357,6 +360,8 @@ export class PeerConnection implements Peer, LinkListener {
     const link = this.#link;
     if (link === null || this.#negotiated === null) return;
     this.#components.trace?.(stateEvent('DTLS handshake complete'));
+    // What passes through node-datachannel has no kernel receive time.
+    schedule.setPromptReading(this, peer.channels !== null || links.fallback !== null);
     series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
     series.joinMs.record(Math.max(0, atMs - peer.dueMs));
     this.#session = new MediaSession(

@@ -33,7 +33,7 @@ const OVERFLOW_CODES = ['EAGAIN', 'ENOBUFS'];
 function createShared(clock: Clock) {
   const network = createUdpNetwork({ nowMs: clock.nowMs });
   const links = createLinks({ clock, network });
-  const schedule = new PeerScheduler(clock.nowMs(), network.wake);
+  const schedule = new PeerScheduler(clock.nowMs(), network);
   const removeTask = network.addTask((nowMs) => schedule.advance(nowMs));
   let reported = { drops: 0, unsent: 0 };
   return {

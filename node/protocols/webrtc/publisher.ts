@@ -93,7 +93,8 @@ export class MediaPublisher implements FeedbackListener {
     this.#videoTrack = video && new SentTrack('video', this.#sources.slice(audio === null ? 0 : 1), peer, nowMs);
   }
 
-  setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
+  /** Returns when the first frame of newly added media is due. */
+  setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): number {
     const startMs = alignToGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
     const dueMs = (currentDueMs: number): number => (currentDueMs === NEVER ? startMs : currentDueMs);
     this.#audioDueMs = audio === null ? NEVER : dueMs(this.#audioDueMs);
@@ -110,6 +111,7 @@ export class MediaPublisher implements FeedbackListener {
       if (rid !== null && !encoding.isNegotiated) this.#estimator?.probe();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '', this.#startFraction);
     }
+    return startMs;
   }
 
   /** The tracks have ended as intended. */

@@ -4,11 +4,13 @@
 import { LATENESS_P95_MS_MAX } from '../media/engine/engine.ts';
 import { IndexedTimerWheel } from '../media/engine/wheel.ts';
 import { SKIP_MS, SKIPPED_MEDIA_TAINT } from '../media/pacer.ts';
+import type { PacketNetwork } from '../media/packet-batch.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
 
 /** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
 export const GRID_MS = 5;
 const HORIZON_MS = 50;
+const PROMPT_READ_MS = 1;
 
 export const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
@@ -17,9 +19,13 @@ export interface ScheduledPeer {
   runDue(nowMs: number): void;
 }
 
+/** `wake` requests an `advance` earlier than the time it returned. */
+export type SchedulerNetwork = Pick<PacketNetwork, 'wake' | 'setReceiveDelay'>;
+
 export class PeerScheduler {
   readonly #wheel: IndexedTimerWheel;
-  readonly #wake: () => void;
+  readonly #network: SchedulerNetwork;
+  readonly #promptReaders = new Set<object>();
   readonly #peers: (ScheduledPeer | undefined)[] = [];
   readonly #freeIds: number[] = [];
   readonly #lateness = new LatenessMeter();
@@ -28,11 +34,22 @@ export class PeerScheduler {
   /** The time that `advance` last returned. */
   #quietUntilMs = Number.POSITIVE_INFINITY;
 
-  /** `wake` requests an `advance` earlier than the time it returned. */
-  constructor(nowMs: number, wake: () => void) {
+  constructor(nowMs: number, network: SchedulerNetwork) {
     this.#wheel = new IndexedTimerWheel(nowMs);
     this.#nowMs = nowMs;
-    this.#wake = wake;
+    this.#network = network;
+  }
+
+  /**
+   * Media carries the kernel's receive time, so it can wait for the next step of the grid. Packets are read sooner while
+   * any `reader` depends on the time at which they are handled.
+   */
+  setPromptReading(reader: object, isPrompt: boolean): void {
+    const readers = this.#promptReaders;
+    if (isPrompt && readers.size === 0) this.#network.wake();
+    if (isPrompt) readers.add(reader);
+    else readers.delete(reader);
+    this.#network.setReceiveDelay(readers.size === 0 ? GRID_MS : PROMPT_READ_MS);
   }
 
   join(peer: ScheduledPeer): number {
@@ -49,7 +66,7 @@ export class PeerScheduler {
 
   setDue(id: number, dueMs: number): void {
     this.#wheel.insert(id, dueMs);
-    if (dueMs < this.#quietUntilMs) this.#wake();
+    if (dueMs < this.#quietUntilMs) this.#network.wake();
   }
 
   /** Returns the time at which it must be called again. */

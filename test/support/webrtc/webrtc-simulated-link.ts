@@ -38,7 +38,11 @@ function createMetricLog() {
 export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean, seed = 0) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
-  const schedule = new PeerScheduler(nowMs, () => {});
+  let receiveDelayMs = Number.NaN;
+  const setReceiveDelay = (delayMs: number): void => {
+    receiveDelayMs = delayMs;
+  };
+  const schedule = new PeerScheduler(nowMs, { wake() {}, setReceiveDelay });
   const out = new Uint8Array(1_400);
   let inFlight: { readonly atMs: number; readonly arrive: () => void }[] = [];
   let freeMs = 0;
@@ -136,6 +140,7 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
     sent,
     schedule,
     nowMs: clock.nowMs,
+    receiveDelayMs: () => receiveDelayMs,
     /** The viewer makes the offer, as in WHEP. `edit` can modify both descriptions in transit. */
     async connect(edit: (sdp: string) => string = (sdp) => sdp): Promise<void> {
       viewer.peer.applyAnswer(edit((await publisher.peer.answer(edit((await viewer.peer.offer()) ?? ''))) ?? ''));

@@ -73,6 +73,8 @@ export const CONSENT_TIMEOUT_MS = 30_000;
  */
 const CONSENT_INTERVAL_MS_MIN = 4_000;
 const CONSENT_JITTER_MS = 2_000;
+/** The consent checks of many links share a wake-up, which costs more than a check. */
+const CONSENT_GRID_MS = 200;
 /** Ta: the interval between ordinary (not triggered) checks. */
 const PACE_MS = 20;
 const RETRANSMIT_MS_FIRST = 100;
@@ -225,7 +227,8 @@ export class IceAgent<Path extends IcePath> {
   }
 
   #nextConsentCheckMs(): number {
-    return this.#init.clock.nowMs() + CONSENT_INTERVAL_MS_MIN + (this.#init.randomBytes(1).readUInt8() / 256) * CONSENT_JITTER_MS;
+    const jitterMs = (this.#init.randomBytes(1).readUInt8() / 256) * (CONSENT_JITTER_MS - CONSENT_GRID_MS);
+    return Math.ceil((this.#init.clock.nowMs() + CONSENT_INTERVAL_MS_MIN + jitterMs) / CONSENT_GRID_MS) * CONSENT_GRID_MS;
   }
 
   /**

@@ -135,6 +135,27 @@ describe('loss', () => {
   });
 });
 
+describe('reading', () => {
+  it('is prompt until the last connection is secured or closed', async () => {
+    const { viewer, publisher, receiveDelayMs } = createSimulatedLink(camera());
+    viewer.peer.applyAnswer((await publisher.peer.answer((await viewer.peer.offer()) ?? '')) ?? '');
+    viewer.peer.secured(0);
+    expect(receiveDelayMs()).toBe(1);
+    publisher.peer.close();
+    expect(receiveDelayMs()).toBe(5);
+  });
+
+  it('is prompt while a packet is missing', async () => {
+    const { play, shape, receiveDelayMs } = await connected(PUBLISH_PROFILES.audio);
+    const delaysMs = [0, LOST, 0, 0].map((extraMs) => {
+      shape.extraMs = () => extraMs;
+      play(150);
+      return receiveDelayMs();
+    });
+    expect(delaysMs).toEqual([5, 5, 1, 5]);
+  });
+});
+
 describe('the rate', () => {
   it.each([
     ['arrival times', undefined, 520_000],
