@@ -2,6 +2,7 @@
 // a table row. A step is sustained if the generator's pinned core keeps up (`isSustained`); the peer's performance is
 // not a criterion.
 
+import { readFileSync } from 'node:fs';
 import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { type MeasuredSpan, measureDeltas } from './deltas.ts';
@@ -32,7 +33,12 @@ export interface LadderStep {
   readonly ownDrops: number;
   readonly echoDrops: number;
   readonly echoCores: number;
+  /** CPU time that a hypervisor withheld from the machine. Packets are late during it, whatever the generator does. */
+  readonly stolenCores: number;
 }
+
+/** The steal column of /proc/stat counts ticks of 10 ms. */
+const stolenMs = (): number => Number(readFileSync('/proc/stat', 'latin1').split(/\s+/, 9)[8]) * 10;
 
 export async function runStep(harness: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
   const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS]);
@@ -54,7 +60,9 @@ export async function runStep(harness: BenchHarness, endpoints: number, seconds:
   });
   await sleep(WARM_UP_MS);
   const before = await readEchoCounters();
+  const [startMs, stolenBeforeMs] = [performance.now(), stolenMs()];
   const span = await measureDeltas(program, seconds);
+  const stolenCores = (stolenMs() - stolenBeforeMs) / (performance.now() - startMs);
   const after = await readEchoCounters();
   await program.stop('SIGKILL');
   await echo.stop('SIGKILL');
@@ -72,6 +80,7 @@ export async function runStep(harness: BenchHarness, endpoints: number, seconds:
     ownDrops: tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0),
     echoDrops: after.dropsEver - before.dropsEver,
     echoCores: ((after.cpuSecondsEver - before.cpuSecondsEver) * 1000) / elapsedMs,
+    stolenCores,
   };
 }
 
@@ -94,6 +103,7 @@ const columns: readonly (readonly [title: string, value: (step: LadderStep) => s
   ['tainted', ({ span }) => `${span.deltasTainted}/${span.deltas}`],
   ['echo cores', ({ echoCores }) => echoCores.toFixed(2)],
   ['echo drops', ({ echoDrops }) => String(echoDrops)],
+  ['stolen cores', ({ stolenCores }) => stolenCores.toFixed(2)],
 ];
 
 const formatRow = (cells: readonly string[]): string =>
