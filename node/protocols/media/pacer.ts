@@ -4,9 +4,9 @@
 // no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
 import { KEY_GAP_MS_MIN, nextKeyIndex } from './codec/video/key-frames.ts';
-import { copyInto, prefetchRows } from './engine/tables.ts';
 import { IndexedTimerWheel } from './engine/wheel.ts';
 import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
+import { copyInto, prefetchRows } from './tables.ts';
 
 /**
  * The pacer catches up after a shorter stall, as a phone's operating system would. Catching up after a longer one would

@@ -6,8 +6,8 @@
 // is validated, duplicates do not count as received, a packet older than the first extends the expected range, loss
 // before a restart is kept, and a large jump that fits the time since the last packet is loss.
 
-import { copyInto, prefetchRows } from './engine/tables.ts';
 import type { RtcpReportInputs } from './rtcp-session.ts';
+import { copyInto, prefetchRows } from './tables.ts';
 
 /** From A.1: a larger jump forward or backward is a sequence restart, not loss or reordering. */
 export const DROPOUT_MAX = 3_000;

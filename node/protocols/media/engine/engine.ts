@@ -20,6 +20,7 @@ import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
 import { hasStampMarker } from '../send-stamp.ts';
 import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
+import { prefetchObjects, prefetchRows } from '../tables.ts';
 import type { EngineShared } from './engine-context.ts';
 import type { StreamImpairment } from './engine-impairment.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
@@ -47,7 +48,6 @@ import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSerie
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
 import { COMFORT_NOISE } from './silence.ts';
-import { prefetchObjects, prefetchRows } from './tables.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */

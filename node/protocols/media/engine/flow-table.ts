@@ -1,7 +1,7 @@
 // Maps local port, source address and SSRC to a stream. It is an open-addressing hash table of integers, so each packet
 // costs one lookup and no allocation. It holds only flows that protocols/media/demux.ts has validated.
 
-import { prefetchRows } from './tables.ts';
+import { prefetchRows } from '../tables.ts';
 
 /** Slots per entry, which keeps probe sequences short. */
 const SLOTS_PER_ENTRY = 4;

@@ -2,7 +2,7 @@
 // integers, and slots are doubly linked lists in typed arrays. Time is passed in and must not go backward. An entry
 // fires at the first advance at or after its time, rounded up to a slot (0.25 ms), and entries in one slot fire in no particular order.
 
-import { copyInto } from './tables.ts';
+import { copyInto } from '../tables.ts';
 
 /** Half a slot is added to the mean lateness. Passes are at least 1 ms apart, so finer slots would gain nothing. */
 const SLOTS_PER_MS = 4;

@@ -1,7 +1,7 @@
 // Keeps each table address as a sockaddr at a fixed memory location, so that a send sets its destination by writing a
 // pointer. It also converts a sockaddr written by the kernel to a table index.
 
-import { copyInto } from '../engine/tables.ts';
+import { copyInto } from '../tables.ts';
 import type { AddressTable } from './addresses.ts';
 import { type Arena, createArena, highWord, lowWord } from './arena.ts';
 import type { LinuxCalls } from './linux-calls.ts';
