@@ -69,13 +69,13 @@ export class HttpLoader implements HlsLoader {
     if (this.#isAborted) return { ...ABORTED, url, endMs: startedMs };
     const isPlaylist = name.startsWith('playlist');
     const headers = this.#headersOf(load, isPlaylist);
-    const request = { ...url, method: 'GET', headers, body: undefined };
+    const request = { origin: url.origin, path: url.path, method: 'GET', headers, body: undefined };
     const response = await this.#client.send(request, dueMs, {
       timeoutMs,
       firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
       body: keepsBody ? 'text' : 'signature',
-      ...(isPlaylist && { memory }),
+      memory: isPlaylist ? memory : undefined,
     });
     const { status, bodyBytes, firstByteMs, endMs } = response;
     const defect = defectOf(load, response);
@@ -109,7 +109,7 @@ export class HttpLoader implements HlsLoader {
     const { fields } = url.origin === streamOrigin.origin ? streamOrigin : this.#context;
     if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
     // Media bodies are inspected as received, so they are requested without compression.
-    return (keepsBody && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
+    return keepsBody && !isPlaylist ? fields : withCompression(fields);
   }
 
   /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
@@ -154,6 +154,18 @@ export class HttpLoader implements HlsLoader {
     if (side === 'target') fail(cause, example, { ...fields, request: name });
     else reportGeneratorError(cause, example);
   }
+}
+
+/** The same fields yield the same list, for which the connection reuses the head of its last request. */
+const compressedFields = new WeakMap<readonly string[], readonly string[]>();
+
+function withCompression(fields: readonly string[]): readonly string[] {
+  let extended = compressedFields.get(fields);
+  if (extended === undefined) {
+    extended = fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
+    compressedFields.set(fields, extended);
+  }
+  return extended;
 }
 
 interface ResponseDefect {

@@ -79,7 +79,8 @@ export class HlsPlayer {
   #bandwidth = new BandwidthEstimator(ASSUMED_BPS_MAX);
   #lastIndex: number | null = null;
   #end: PlayerEnd | null = null;
-  #onPlaylistLoaded: () => void = () => {};
+  /** Null once it has been called, because resolving a promise again takes a slow path through Node's hooks. */
+  #onPlaylistLoaded: (() => void) | null = null;
 
   constructor(config: PlayerConfig, playlistUrl: SplitUrl, sink: PlayerSink) {
     this.#config = config;
@@ -147,7 +148,7 @@ export class HlsPlayer {
   #stop(end: PlayerEnd): void {
     if (this.#end !== null) return;
     this.#end = end;
-    this.#onPlaylistLoaded();
+    this.#onPlaylistLoaded?.();
     this.#retryTimer.wake();
     this.#mediaLoader.abort();
     for (const track of [this.#mainTrack, ...this.#alternates]) track.stop();
@@ -241,7 +242,8 @@ export class HlsPlayer {
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
       skipped: (fragment, url) => this.#onGap(fragment, url),
       updated: (track, update, url) => {
-        this.#onPlaylistLoaded();
+        this.#onPlaylistLoaded?.();
+        this.#onPlaylistLoaded = null;
         this.#liveEdge.update(track.timeline as RenditionTimeline, update);
         this.#checkPlaylist(track, update, url);
       },

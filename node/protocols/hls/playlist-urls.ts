@@ -27,9 +27,22 @@ export function playlistBaseOf(url: SplitUrl, variables: readonly PlaylistVariab
   return { url, values };
 }
 
+/** The viewers of a live stream resolve the same few URIs. The cache is small, because a URI retains the text of its playlist. */
+const recentUrls = new Map<string, { readonly base: SplitUrl; readonly resolved: SplitUrl | undefined }>();
+const RECENT_URLS_MAX = 64;
+
+function resolveShared(base: SplitUrl, uri: string): SplitUrl | undefined {
+  const recent = recentUrls.get(uri);
+  if (recent?.base.path === base.path && recent.base.origin === base.origin) return recent.resolved;
+  const resolved = resolveLocation(base, uri);
+  if (recentUrls.size >= RECENT_URLS_MAX) recentUrls.clear();
+  recentUrls.set(uri, { base, resolved });
+  return resolved;
+}
+
 /** Substitutes variables and resolves the URI. Returns undefined if the result is not an HTTP(S) URL. */
 export function resolvePlaylistUri({ url, values }: PlaylistBase, uri: string): SplitUrl | undefined {
-  if (values.size === 0) return resolveLocation(url, uri);
+  if (values.size === 0) return resolveShared(url, uri);
   let characters = 0;
   const substituted = uri.replace(/\{\$([\w-]+)\}/g, (reference, name: string) => {
     const value = values.get(name) ?? reference;

@@ -165,7 +165,7 @@ export class RenditionTimeline {
       const index = firstIndexAfter(endsS, atS);
       const segment = segments[index] as MediaSegment;
       const startS = this.#originS + (endsS[index - 1] ?? 0);
-      const whole = { ...segment, segment: segment.number, part: null, isPreloadHint: false, startS };
+      const whole = wholeFragment(segment, startS);
       // A player that has loaded the first parts of a segment continues with the remaining parts.
       const isMidSegment = isLowLatency && positionS > startS + EPSILON_S;
       const part = isMidSegment ? partAt(positionS, segment.parts, whole) : null;
@@ -249,6 +249,25 @@ const endSequenceOf = ({ first, segments }: MediaPlaylist): number => first + se
 const durationOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
 
 const sumS = (parts: readonly PartialSegment[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
+
+/** Lists the fields, because a spread that adds properties is many times slower. */
+function wholeFragment(segment: MediaSegment, startS: number): HlsFragment {
+  const { number, uri, range, durationS, map, keyUri, encryption, isDiscontinuity, isGap } = segment;
+  return {
+    segment: number,
+    part: null,
+    isPreloadHint: false,
+    startS,
+    uri,
+    range,
+    durationS,
+    map,
+    keyUri,
+    encryption,
+    isDiscontinuity,
+    isGap,
+  };
+}
 
 /** `segment` is the parent of the parts. */
 function partAt(positionS: number, parts: readonly PartialSegment[], segment: HlsFragment): HlsFragment | null {
