@@ -1,14 +1,24 @@
 // A timer wheel that serves all deadlines of a protocol stack with few timers. Time is divided into ticks, and each
-// occupied tick is one clock entry. Postponing a deadline, which nearly every transaction does once, costs one field
-// write: the item is moved when its old tick fires. Items never fire early, and fire at most one tick late.
+// occupied tick is one clock entry. Most deadlines are moved or canceled before they are due, and a tick that loses its
+// last item does not wake the process. Items never fire early, and fire at most one tick late.
 
 import type { Clock, TimerEntry } from './clock.ts';
+import { TransientMap } from './transient-map.ts';
 
 export interface TimerWheelItem {
   /** Infinity if no deadline is set. Set through `TimerWheel.schedule`. */
   dueMs: number;
-  /** The tick whose slot holds this item, or 0 if none. */
-  tick: number;
+  /** Null if no deadline is set. */
+  slot: TimerWheelSlot | null;
+}
+
+export interface TimerWheelSlot {
+  readonly tick: number;
+  /** Includes the items that have since left the slot. */
+  readonly items: TimerWheelItem[];
+  /** The number of items that have not left. */
+  count: number;
+  readonly entry: TimerEntry;
 }
 
 /**
@@ -17,15 +27,10 @@ export interface TimerWheelItem {
  */
 const TICK_MS = 5;
 
-interface Slot<Item> {
-  readonly items: Item[];
-  readonly entry: TimerEntry;
-}
-
 export class TimerWheel<Item extends TimerWheelItem> {
   readonly #clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   readonly #onDue: (item: Item, nowMs: number) => void;
-  readonly #slots = new Map<number, Slot<Item>>();
+  readonly #slots = new TransientMap<number, TimerWheelSlot>();
 
   constructor(clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>, onDue: (item: Item, nowMs: number) => void) {
     this.#clock = clock;
@@ -34,34 +39,45 @@ export class TimerWheel<Item extends TimerWheelItem> {
 
   /** Schedules `onDue` for `dueMs`. Infinity cancels the deadline. */
   schedule(item: Item, dueMs: number): void {
-    item.dueMs = dueMs;
-    if (dueMs === Number.POSITIVE_INFINITY) return;
     const tick = Math.max(1, Math.ceil(dueMs / TICK_MS));
-    if (item.tick !== 0 && item.tick <= tick) return;
-    item.tick = tick;
-    const slot = this.#slots.get(tick);
-    if (slot !== undefined) slot.items.push(item);
-    else this.#slots.set(tick, { items: [item], entry: this.#clock.at(tick * TICK_MS, () => this.#fire(tick)) });
-  }
-
-  #fire(tick: number): void {
-    const slot = this.#slots.get(tick);
-    if (slot === undefined) return;
-    this.#slots.delete(tick);
-    const nowMs = this.#clock.nowMs();
-    for (const item of slot.items) {
-      // The item has since moved to an earlier tick.
-      if (item.tick !== tick) continue;
-      item.tick = 0;
-      if (item.dueMs <= nowMs) {
-        item.dueMs = Number.POSITIVE_INFINITY;
-        this.#onDue(item, nowMs);
-      } else this.schedule(item, item.dueMs);
+    item.dueMs = dueMs;
+    const previous = item.slot;
+    if (previous !== null) {
+      if (previous.tick === tick) return;
+      item.slot = null;
+      if (--previous.count === 0) this.#remove(previous);
     }
+    if (dueMs === Number.POSITIVE_INFINITY) return;
+    const slot = this.#slots.get(tick) ?? this.#add(tick);
+    slot.items.push(item);
+    slot.count++;
+    item.slot = slot;
   }
 
   close(): void {
     for (const { entry } of this.#slots.values()) this.#clock.cancel(entry);
     this.#slots.clear();
+  }
+
+  #add(tick: number): TimerWheelSlot {
+    const entry = this.#clock.at(tick * TICK_MS, () => this.#fire(slot));
+    const slot: TimerWheelSlot = { tick, items: [], count: 0, entry };
+    this.#slots.set(tick, slot);
+    return slot;
+  }
+
+  #remove(slot: TimerWheelSlot): void {
+    this.#clock.cancel(slot.entry);
+    if (this.#slots.get(slot.tick) === slot) this.#slots.delete(slot.tick);
+  }
+
+  #fire(slot: TimerWheelSlot): void {
+    this.#remove(slot);
+    const nowMs = this.#clock.nowMs();
+    for (const item of slot.items as Item[]) {
+      if (item.slot !== slot) continue;
+      this.schedule(item, Number.POSITIVE_INFINITY);
+      this.#onDue(item, nowMs);
+    }
   }
 }

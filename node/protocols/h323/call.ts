@@ -3,6 +3,7 @@
 // may call back safely and responses share a packet. The call's leg owns the sockets.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import type { H245Session, H323LocalMedia, LogicalChannel } from './control/types.ts';
 import type { CallIdentity, H323Destination, StackCall, TerminalContext, TimerTarget } from './core.ts';
 import { type ReleaseReason, releaseFailure, releaseReasons, targetFailure } from './failure.ts';
@@ -23,7 +24,7 @@ const WAS_CUT = targetFailure(CONNECTION_CUT.cause, CONNECTION_CUT.example);
 
 export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, CallLegOwner, AdmissionListener {
   dueMs = Infinity;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
   readonly identity: CallIdentity;
   protected readonly terminal: TerminalContext;
   protected state: keyof typeof callStates;

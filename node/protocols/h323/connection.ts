@@ -2,6 +2,7 @@
 // complete a packet, the packet rate, and the queued bytes. It ends once, and reports the reason unless it was closed
 // locally.
 
+import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import type { TraceDirection } from '../../base/trace.ts';
 import { addressText } from './addresses.ts';
 import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
@@ -29,7 +30,7 @@ const LINGER_MS = 1000;
 
 export class TpktConnection implements TcpStreamReader, TimerTarget {
   dueMs = Infinity;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
   readonly #core: H323Core;
   readonly #framer = new TpktFramer(this);
   /** Remote address, or null for an accepted connection. */
@@ -80,7 +81,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   adopt(owner: TpktConnectionOwner): void {
     this.#owner = owner;
     this.#state = 'open';
-    this.dueMs = Infinity;
+    this.#core.wheel.schedule(this, Infinity);
   }
 
   /** Sends the payloads in one write. */
@@ -106,13 +107,13 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     // The timer wheel may retain this object for seconds, so references are released here.
     this.#stream = null;
     this.#owner = null;
-    this.dueMs = Infinity;
+    this.#core.wheel.schedule(this, Infinity);
     this.#core.connections.delete(this);
   }
 
   onOpen(): void {
     this.#state = 'open';
-    this.dueMs = Infinity;
+    this.#core.wheel.schedule(this, Infinity);
     this.#owner?.onOpen?.();
   }
 
@@ -121,7 +122,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     const framingFailure = this.#framer.push(bytes);
     if (framingFailure !== null) return this.#abort('malformed', 'garbage', framingFailure.detail);
     if (!this.isOpen) return;
-    if (this.#framer.pendingBytes === 0) this.dueMs = Infinity;
+    if (this.#framer.pendingBytes === 0) this.#core.wheel.schedule(this, Infinity);
     else if (this.dueMs === Infinity) this.#setDeadline(this.#core.timers.connectMs);
   }
 
@@ -129,7 +130,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     if (this.#owner === null) return;
     this.#trace('received', payload);
     // Restarts the timeout for completing a packet.
-    if (this.isOpen) this.dueMs = Infinity;
+    if (this.isOpen) this.#core.wheel.schedule(this, Infinity);
     const nowMs = this.#core.nowMs();
     if (nowMs >= this.#rateWindowEndMs) {
       this.#rateWindowEndMs = nowMs + 1000;

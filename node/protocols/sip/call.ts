@@ -4,6 +4,7 @@
 // call setup. A call has a single entry in the stack's timer wheel, set to the earliest of its deadlines by `wakeAtMs`.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
 import { parseSipRetryAfter } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
@@ -50,7 +51,7 @@ const GLARE_RETRIES_MAX = 10;
 export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransactionOwner, ServerTransactionOwner {
   // Fields of the timer wheel item.
   dueMs = NEVER;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
 
   abstract readonly direction: 'out' | 'in';
   abstract readonly remoteUri: string;
@@ -163,7 +164,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     this.listener = null;
     this.core.calls.delete(this.localTag);
     this.core.wheel.schedule(this, NEVER);
-    this.identity.calls.delete(this);
+    this.identity.calls.delete(this.localTag);
     if (this.#offer !== null) this.#offer.isDropped = true;
     if (this.#peerOffer !== null) this.core.servers.abandon(this.#peerOffer);
   }

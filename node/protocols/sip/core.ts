@@ -3,6 +3,7 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
+import type { TransientMap } from '../../base/transient-map.ts';
 import type { SipHeader, SipRequest } from './codec/message.ts';
 import type { SipDialog } from './dialog.ts';
 import type { SipIdGenerator } from './ids.ts';
@@ -54,7 +55,7 @@ export interface SipCore {
   /** Call timers: retransmissions, session timers and glare backoff. */
   readonly wheel: TimerWheel<SipStackCall>;
   /** Keyed by local tag, which is the To tag in the peer's requests. */
-  readonly calls: Map<string, SipStackCall>;
+  readonly calls: TransientMap<string, SipStackCall>;
   /** Keyed by the user part of the Contact. */
   readonly agents: Map<string, StackAgent>;
   /** Agents that have a dedicated socket. */

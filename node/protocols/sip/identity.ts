@@ -1,6 +1,7 @@
 // A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
 // constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
 
+import { TransientMap } from '../../base/transient-map.ts';
 import { SDP_TYPE } from './body.ts';
 import { formatAddress } from './codec/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
@@ -51,8 +52,8 @@ export class AgentIdentity implements ClientTransactionOwner {
   readonly capabilityHeaders: readonly SipHeader[];
   /** Headers for 2xx responses to INVITE and UPDATE, and for provisional responses that create a dialog. */
   readonly responseHeaders: readonly SipHeader[];
-  /** The calls in progress. */
-  readonly calls = new Set<{ drop(): void; cut(): void }>();
+  /** The calls in progress, by local tag. */
+  readonly calls = new TransientMap<string, { drop(): void; cut(): void }>();
   readonly #credentials: AgentCredentials;
 
   constructor(core: SipCore, port: SipPort, init: SipAgentInit) {

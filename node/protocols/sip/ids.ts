@@ -1,6 +1,7 @@
 // Generates branches, tags and Call-IDs. They combine a random per-stack prefix, a fresh random part where they must be
 // unguessable (RFC 3261, 19.3: at least 32 random bits), and a counter so that they never repeat. A call needs five, so
-// digits come from a table: toString(36) takes as long as parsing a header.
+// each kind has a template of character codes in which only the digits change. Unlike concatenation, this yields a flat
+// string, which V8 hashes and copies faster.
 
 import { BRANCH_COOKIE } from './codec/via.ts';
 
@@ -10,31 +11,49 @@ export interface SipIdGenerator {
   readonly callId: () => string;
 }
 
-const DIGITS = '0123456789abcdefghijklmnopqrstuv';
-/** Each pair of digits encodes ten bits. */
-const pairs: readonly string[] = Array.from({ length: 1024 }, (_, value) => `${DIGITS[value >>> 5]}${DIGITS[value & 31]}`);
+const codesOf = (text: string): number[] => Array.from(text, (character) => character.charCodeAt(0));
 
-/** Encodes 32 bits as seven digits. */
-const digitsOf = (value: number): string =>
-  (pairs[value >>> 22] as string) + (pairs[(value >>> 12) & 1023] as string) + (pairs[(value >>> 2) & 1023] as string) + DIGITS[value & 3];
+const DIGITS = codesOf('0123456789abcdefghijklmnopqrstuv');
+export const ID_RADIX = DIGITS.length;
+const DIGIT_VALUES = Array.from({ length: 128 }, (_, code) => (DIGITS.includes(code) ? DIGITS.indexOf(code) : Number.NaN));
+
+/** Returns the value of the digit at an index, or NaN for any other character. */
+export const digitValue = (id: string, at: number): number => DIGIT_VALUES[id.charCodeAt(at)] ?? Number.NaN;
+
+/** The placeholder for a word of 32 bits, at five bits per digit. */
+const WORD = '0000000';
+
+function writeWord(codes: number[], at: number, value: number): void {
+  for (let digit = 0; digit < WORD.length; digit++) codes[at + WORD.length - 1 - digit] = DIGITS[(value >>> (5 * digit)) & 31] as number;
+}
 
 export function createSipIdGenerator(random: () => number): SipIdGenerator {
-  const randomWord = (): string => digitsOf((random() * 2 ** 32) >>> 0);
-  const stackPrefix = randomWord() + randomWord();
-  let branchPrefix = `${BRANCH_COOKIE}${stackPrefix}-`;
+  const writeRandomWord = (codes: number[], at: number): void => writeWord(codes, at, (random() * 2 ** 32) | 0);
+  const randomPrefix = (): string => {
+    const codes = codesOf(WORD + WORD);
+    writeRandomWord(codes, 0);
+    writeRandomWord(codes, WORD.length);
+    return String.fromCharCode(...codes);
+  };
+  const stackPrefix = randomPrefix();
+  let branch = codesOf(`${BRANCH_COOKIE}${stackPrefix}-${WORD}`);
+  const tag = codesOf(`${WORD}-${WORD}`);
+  const callId = codesOf(`${WORD}-${WORD}-${stackPrefix}`);
   let counter = 0;
-  const nextCounter = (): string => {
-    counter = (counter + 1) >>> 0;
+  const withCounter = (codes: number[], at: number): string => {
+    writeWord(codes, at, counter);
+    counter = (counter + 1) | 0;
     // The counter wraps about once a day at 10,000 calls per second. A new prefix keeps the branches unique.
-    if (counter === 0) branchPrefix = `${BRANCH_COOKIE}${randomWord()}${randomWord()}-`;
-    return digitsOf(counter);
+    if (counter === 0) branch = codesOf(`${BRANCH_COOKIE}${randomPrefix()}-${WORD}`);
+    return String.fromCharCode(...codes);
+  };
+  const unguessable = (codes: number[]): string => {
+    writeRandomWord(codes, 0);
+    return withCounter(codes, WORD.length + 1);
   };
   return {
-    branch: () => {
-      const counterDigits = nextCounter();
-      return branchPrefix + counterDigits;
-    },
-    tag: () => `${randomWord()}-${nextCounter()}`,
-    callId: () => `${randomWord()}-${nextCounter()}-${stackPrefix}`,
+    branch: () => withCounter(branch, branch.length - WORD.length),
+    tag: () => unguessable(tag),
+    callId: () => unguessable(callId),
   };
 }

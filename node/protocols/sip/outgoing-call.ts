@@ -41,7 +41,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #earlyDialogs: EarlyDialogs | null = null;
   #earlySdp: string | null = null;
   /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
-  readonly #unreliableSdp = new Map<string, string>();
+  #unreliableSdp: Map<string, string> | null = null;
   #isTrying = false;
   #isCanceled = false;
   #cancelReason: string | undefined;
@@ -138,8 +138,10 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     }
     const sdp = sdpOf(response);
     if (isReliable && sdp !== null) this.#earlySdp = sdp;
-    else if (sdp !== null && this.#unreliableSdp.size < FORKS_MAX && !this.#unreliableSdp.has(response.toTag))
-      this.#unreliableSdp.set(response.toTag, sdp);
+    else if (sdp !== null) {
+      this.#unreliableSdp ??= new Map();
+      if (this.#unreliableSdp.size < FORKS_MAX && !this.#unreliableSdp.has(response.toTag)) this.#unreliableSdp.set(response.toTag, sdp);
+    }
     this.emit({ kind: 'ringing', status, isReliable, sdp, atMs, responseMs });
   }
 
@@ -155,7 +157,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.acknowledge(request.cseq);
     this.identity.applyNextNonce(request, response);
     const responseMs = atMs - this.startedAtMs;
-    const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp.get(response.toTag) ?? null;
+    const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp?.get(response.toTag) ?? null;
     if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
     if (sdp === null) return this.#abortEstablished(response, 'protocol', atMs, 'answered without a session description');
     if (this.identity.init.sessionTimer) {

@@ -1,6 +1,7 @@
 // The messages of a call transfer: REFER and the NOTIFY requests of its implicit subscription (RFC 3515), and the Replaces
 // header of an attended transfer (RFC 3891).
 
+import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import { addressHeader } from './codec/headers.ts';
 import { headerOf, type SipRequest, type SipResponse } from './codec/message.ts';
 import { asBuffer } from './codec/parse.ts';
@@ -49,7 +50,7 @@ export function referTargetOf(refer: SipRequest): ReferTarget | null {
 export class ReferSubscription implements SipStackCall {
   // Fields of the timer wheel item.
   dueMs = NEVER;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
 
   readonly callId: string;
   readonly #core: SipCore;

@@ -51,7 +51,18 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
     else timeout = setTimeout(fire, Math.min(SLEEP_MS_MAX, Math.ceil(sleepMs)));
   };
   const fire = (): void => {
-    disarm();
+    timeout = null;
+    immediate = null;
+    // Callbacks that add entries must not arm a timer for an entry that this batch is about to fire.
+    armedForMs = Number.NEGATIVE_INFINITY;
+    try {
+      fireBatch();
+    } finally {
+      armedForMs = Number.POSITIVE_INFINITY;
+      arm();
+    }
+  };
+  const fireBatch = (): void => {
     const untilMs = nowMs() + BATCH_MS_MAX;
     for (let fired = 0; fired < BATCH_MAX; fired++) {
       const first = heap[0];
@@ -71,7 +82,6 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
         onError(error);
       }
     }
-    arm();
   };
   const at = (atMs: number, callback: () => void): TimerEntry => {
     const entry: TimerEntry = { atMs, order: nextSequence++, callback };

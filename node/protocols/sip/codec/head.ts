@@ -131,7 +131,7 @@ function readHeaders(head: SipHead, text: string, from: number): void {
     if (end < 0) end = text.length;
     let next = end + 2;
     let isFolded = false;
-    while (isSpace(text.charCodeAt(next))) {
+    while (next < text.length && isSpace(text.charCodeAt(next))) {
       isFolded = true;
       end = text.indexOf('\r\n', next);
       if (end < 0) end = text.length;

@@ -74,10 +74,13 @@ const spellings: ReadonlyArray<readonly [name: string, compact?: string]> = [
   ['Warning'],
 ];
 
+/** V8 interns property keys, and compares interned strings by identity instead of by content. */
+const internedLowerCase = (name: string): string => Object.keys({ [name.toLowerCase()]: true })[0] as string;
+
 const canonicalNames = new Map<string, string>();
 const wireNames = new Map<string, string>();
 for (const [name, compact] of spellings) {
-  const canonical = name.toLowerCase();
+  const canonical = internedLowerCase(name);
   wireNames.set(canonical, `${name}: `);
   for (const form of [name, canonical, name.toUpperCase()]) canonicalNames.set(form, canonical);
   if (compact !== undefined) canonicalNames.set(compact, canonical).set(compact.toUpperCase(), canonical);
@@ -93,7 +96,7 @@ function canonicalName(written: string): string | null {
 
 /**
  * A hash table of common spellings by length and first and last character, so that a name is recognized without
- * slicing. On a collision, the first entry wins.
+ * hashing all of it. On a collision, the first entry wins.
  */
 const commonSpellings: ({ readonly written: string; readonly canonical: string } | undefined)[] = Array.from(
   { length: 512 },
@@ -105,14 +108,15 @@ const spellingHash = (text: string, from: number, to: number): number =>
 
 for (const [name, compact] of spellings) {
   for (const written of compact === undefined ? [name] : [name, compact])
-    commonSpellings[spellingHash(written, 0, written.length)] ??= { written, canonical: name.toLowerCase() };
+    commonSpellings[spellingHash(written, 0, written.length)] ??= { written, canonical: internedLowerCase(name) };
 }
 
 /** `canonicalName` of `text[from, to)`. */
 export function nameAt(text: string, from: number, to: number): string | null {
+  const written = text.slice(from, to);
   const known = commonSpellings[spellingHash(text, from, to)];
-  if (known?.written.length === to - from && text.startsWith(known.written, from)) return known.canonical;
-  return canonicalName(text.slice(from, to));
+  if (written === known?.written) return known.canonical;
+  return canonicalName(written);
 }
 
 /** Maps 'call-id' to 'Call-ID: '. Unknown names keep their spelling. */

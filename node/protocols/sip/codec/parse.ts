@@ -98,8 +98,13 @@ function readCSeq(head: SipHead, text: string, message: { cseq: number; cseqMeth
     recordHeadProblem(head, 'cseq', `CSeq ${quotedExcerpt(text)} in ${quotedExcerpt(head.method)}`);
 }
 
+/** The usual form of From and To: an address in angle brackets whose only parameter is the tag. */
+const COMMON_TAGGED_ADDRESS = /^(?:"[^"\\]*" ?|[^"<]*)<[^>]*>;tag=([\w.-]+)$/;
+
 /** Returns the tag of a From or To. The address is only scanned to find its end. */
 function tagOf(head: SipHead, name: string, value: string): string {
+  const common = COMMON_TAGGED_ADDRESS.exec(value);
+  if (common !== null) return common[1] as string;
   let at = addressEnd(value);
   while (at >= 0 && at < value.length) {
     at = value.charCodeAt(at) === SEMICOLON ? readParameter(value, at, slot) : -1;

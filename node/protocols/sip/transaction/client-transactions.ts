@@ -3,12 +3,14 @@
 // owner interprets the responses.
 
 import type { Clock } from '../../../base/clock.ts';
-import { TimerWheel, type TimerWheelItem } from '../../../base/timer-wheel.ts';
+import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
+import { TransientMap } from '../../../base/transient-map.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
 import type { SipPath } from '../path.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
 import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
+import { LingeringTransactions, type UnwantedDialogHandler } from './lingering-transactions.ts';
 import {
   ACK,
   type MachineEvent,
@@ -60,7 +62,7 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   retransmitIntervalMs = 0;
   endAtMs = NEVER;
   dueMs = NEVER;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
 
   readonly key: string;
   readonly method: string;
@@ -99,17 +101,19 @@ export interface TransactionsInit {
 export class ClientTransactions {
   readonly #init: TransactionsInit;
   readonly #wheel: TimerWheel<ClientTransaction>;
-  readonly #byKey = new Map<string, ClientTransaction>();
+  readonly #byKey = new TransientMap<string, ClientTransaction>();
+  readonly #lingering: LingeringTransactions;
   /** The transactions that fail if a connection breaks. */
   #byStream = new WeakMap<SipPath, Set<ClientTransaction>>();
 
   constructor(init: TransactionsInit) {
     this.#init = init;
+    this.#lingering = new LingeringTransactions(init.clock);
     this.#wheel = new TimerWheel(init.clock, (transaction, nowMs) => this.#wake(transaction, nowMs));
   }
 
   get size(): number {
-    return this.#byKey.size;
+    return this.#byKey.size + this.#lingering.count(this.#init.clock.nowMs());
   }
 
   /** Sends the request. Returns null if the transaction table is full. */
@@ -137,7 +141,8 @@ export class ClientTransactions {
   /** Returns false if no transaction matches. */
   receive(response: SipResponse, atMs: number): boolean {
     const transaction = this.#byKey.get(keyOf(response.via.branch, response.cseqMethod));
-    if (transaction === undefined || transaction.method !== response.cseqMethod) return false;
+    if (transaction === undefined) return this.#receiveLate(response, atMs);
+    if (transaction.method !== response.cseqMethod) return false;
     const { status } = response;
     const event = status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure';
     this.#step(transaction, event, atMs, response, '');
@@ -156,8 +161,9 @@ export class ClientTransactions {
   }
 
   /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
-  handOver(transaction: ClientTransaction, owner: ClientTransactionOwner): void {
+  handOver(transaction: ClientTransaction, owner: ClientTransactionOwner & UnwantedDialogHandler): void {
     transaction.owner = owner;
+    if (transaction.state === 'accepted') this.#moveToLingering(transaction, owner);
     if (transaction.state !== 'proceeding') return;
     const { clock, timers } = this.#init;
     transaction.endAtMs = Math.min(transaction.endAtMs, clock.nowMs() + transactionTimeoutMs(timers));
@@ -167,7 +173,27 @@ export class ClientTransactions {
   close(): void {
     this.#wheel.close();
     this.#byKey.clear();
+    this.#lingering.close();
     this.#byStream = new WeakMap();
+  }
+
+  /** Returns false if the transaction has to linger as an object. */
+  #moveToLingering(transaction: ClientTransaction, entry: string | UnwantedDialogHandler): boolean {
+    if (!this.#lingering.add(transaction.key, entry, transaction.endAtMs)) return false;
+    this.#byKey.delete(transaction.key);
+    this.#wheel.schedule(transaction, NEVER);
+    return true;
+  }
+
+  /** Treats a response as the states 'completed' (non-INVITE) and 'accepted' do. */
+  #receiveLate(response: SipResponse, atMs: number): boolean {
+    const { via, cseqMethod, status } = response;
+    const entry = this.#lingering.find(via.branch, atMs);
+    if (entry === undefined || cseqMethod !== (typeof entry === 'string' ? entry : 'INVITE')) return false;
+    if (status < 200) this.#init.count('late-response', 1);
+    else if (status < 300 && typeof entry !== 'string') entry.terminateUnwantedDialog(response);
+    else this.#init.count('retransmission-received', 1);
+    return true;
   }
 
   #wake(transaction: ClientTransaction, nowMs: number): void {
@@ -182,7 +208,9 @@ export class ClientTransactions {
     const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
     const wasFinal = isLingering(transaction);
     const effects = step(transaction, event, atMs, timers);
-    this.#wheel.schedule(transaction, wakeAtMs(transaction));
+    const isMoved =
+      transaction.machine === 'other-client' && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
+    if (!isMoved) this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0) {
       transaction.path.send(transaction.text);
       count('retransmission-sent', 1);
@@ -208,7 +236,7 @@ export class ClientTransactions {
 
   /** Releases state after a final response or a timeout. Only an accepted INVITE still reports to its owner. */
   #settle(transaction: ClientTransaction): void {
-    this.#byStream.get(transaction.path)?.delete(transaction);
+    if (transaction.isReliable) this.#byStream.get(transaction.path)?.delete(transaction);
     if (transaction.state === 'accepted') transaction.text = '';
     else if (transaction.machine === 'other-client' || transaction.state === 'terminated') this.#release(transaction);
     else this.#detachOwner(transaction);
@@ -249,13 +277,16 @@ export class ClientTransactions {
 const EVICTION_SCAN_MAX = 16;
 
 /** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
-export function findOldestEvictable<T>(byKey: Map<string, T>, isEvictable: (each: T) => boolean): T | null {
+export function findOldestEvictable<T extends { readonly key: string }>(
+  byKey: TransientMap<string, T>,
+  isEvictable: (each: T) => boolean,
+): T | null {
   let scannedCount = 0;
-  for (const [key, each] of byKey) {
+  for (const each of byKey.values()) {
     if (isEvictable(each)) return each;
     if (++scannedCount > EVICTION_SCAN_MAX) return null;
-    byKey.delete(key);
-    byKey.set(key, each);
+    byKey.delete(each.key);
+    byKey.set(each.key, each);
   }
   return null;
 }

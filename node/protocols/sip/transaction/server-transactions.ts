@@ -2,7 +2,8 @@
 // retransmissions and steps the state machines. The last response is kept as long as it may have to be resent. The
 // caller serves new requests.
 
-import { TimerWheel, type TimerWheelItem } from '../../../base/timer-wheel.ts';
+import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
+import { TransientMap } from '../../../base/transient-map.ts';
 import type { SipRequest } from '../codec/message.ts';
 import { isUniqueBranch } from '../codec/via.ts';
 import { type ResponseParts, writeResponse } from '../codec/write.ts';
@@ -38,7 +39,7 @@ export class ServerTransaction implements TransactionMachine, TimerWheelItem {
   retransmitIntervalMs = 0;
   endAtMs = NEVER;
   dueMs = NEVER;
-  tick = 0;
+  slot: TimerWheelSlot | null = null;
 
   readonly key: string;
   readonly method: string;
@@ -72,7 +73,7 @@ function serverKey(request: SipRequest, method: string): string {
 export class ServerTransactions {
   readonly #init: TransactionsInit;
   readonly #wheel: TimerWheel<ServerTransaction>;
-  readonly #byKey = new Map<string, ServerTransaction>();
+  readonly #byKey = new TransientMap<string, ServerTransaction>();
 
   constructor(init: TransactionsInit) {
     this.#init = init;

@@ -14,7 +14,8 @@ import type { SipConnectionPool } from './connection-pool.ts';
 const DATAGRAM_BYTES_MAX = 65_507;
 /** Size of the path cache. Paths are cheap to recreate, and senders that use many ports must not exhaust memory. */
 const PATHS_MAX = 20_000;
-const scratch = Buffer.allocUnsafeSlow(DATAGRAM_BYTES_MAX * 3);
+const scratchMemory = new ArrayBuffer(DATAGRAM_BYTES_MAX * 3);
+const scratch = Buffer.from(scratchMemory);
 
 class UdpPath implements SipPath {
   readonly transport = 'udp';
@@ -100,7 +101,7 @@ export class UdpPort implements SipPort {
     if (message.length > DATAGRAM_BYTES_MAX) return false;
     const length = scratch.write(message);
     if (length > DATAGRAM_BYTES_MAX) return false;
-    this.#socket.send(scratch.subarray(0, length), to);
+    this.#socket.send(new Uint8Array(scratchMemory, 0, length), to);
     return true;
   }
 
