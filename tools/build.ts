@@ -132,6 +132,27 @@ const cheaperPackages: Plugin = {
   },
 };
 
+/**
+ * Importing a built-in module reads all of its exports, including those that load on first use, such as the WebSocket
+ * of node:http and the root certificates of node:tls. That costs each process about 3 MB and 25 ms. These replacements read
+ * only the exports that the bundle uses.
+ */
+const leanBuiltins: Plugin = {
+  name: 'lean-builtins',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(node:)?(fs|http|process|tls|util)$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path: path.replace('node:', ''), namespace: 'builtin' } : undefined,
+    );
+    onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: [
+        `const builtin = process.getBuiltinModule('${path}'), exportOf = (name) => builtin[name];`,
+        'export default builtin;',
+        ...Object.keys(process.getBuiltinModule(path) ?? {}).map((name) => `export const ${name} = /* @__PURE__ */ exportOf('${name}');`),
+      ].join('\n'),
+    }));
+  },
+};
+
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
 const NOT_FOR_SCOUTS =
   /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|app\/compile\/|app\/plugins\/output-|endpoints\/|results\/sources\/)/;
@@ -231,7 +252,13 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, ...(isOnDemand ? [] : [lazyBundles]), cheaperPackages, ...(isScout ? [scoutExclusions] : [])],
+    plugins: [
+      generatedRegistry,
+      ...(isOnDemand ? [] : [lazyBundles]),
+      cheaperPackages,
+      leanBuiltins,
+      ...(isScout ? [scoutExclusions] : []),
+    ],
     // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
