@@ -25,6 +25,8 @@ export const sleep = (ms: number): Promise<void> => wait(clock, ms);
 export interface HarnessStartOptions {
   /** The program to run. Default: the harness's build. */
   readonly entry?: string;
+  /** The Node binary. Default: that of this process. */
+  readonly runtime?: string;
   readonly ticket?: string;
   /** Command prefix that runs it on a lab host. */
   readonly inside?: readonly string[];
@@ -78,9 +80,9 @@ export function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
 function startProcess(
   folder: string,
   args: readonly string[],
-  { entry = join(folder, 'dist/quilt-swarm.mjs'), ticket, inside = [] }: HarnessStartOptions,
+  { entry = join(folder, 'dist/quilt-swarm.mjs'), runtime = process.execPath, ticket, inside = [] }: HarnessStartOptions,
 ): HarnessProcess {
-  const command = [...inside, ...killedWithParent([process.execPath, entry, ...args])];
+  const command = [...inside, ...killedWithParent([runtime, entry, ...args])];
   const startedAtMs = monotonicNowMs();
   const child: ChildProcess = spawn(command[0] as string, command.slice(1), {
     cwd: folder,

@@ -4,7 +4,7 @@
 //
 // k6 discards the response bodies, as its guide for large tests advises. wrk has one thread and records only latency.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { cpuSecondsOf } from '../../../bench-helpers.ts';
@@ -53,7 +53,10 @@ function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load): Generator
   const behavior = { ...(thinkS > 0 && { think: `${thinkS}s` }), requests: [{ url }] };
   const group = { type: 'http', load: { endpoints: users, shape: [{ step: '100%', for: '5m' }] }, behavior };
   const file = swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
-  const run = swarm.start(['run', file, '--quiet'], { inside: pinnedTo('generator') });
+  // Pages that this process shared with the run would be missing from the run's proportional set.
+  const runtime = join(swarm.folder, 'node');
+  if (!existsSync(runtime)) copyFileSync(process.execPath, runtime);
+  const run = swarm.start(['run', file, '--quiet'], { runtime, inside: pinnedTo('generator') });
   return {
     pids: swarm.pids,
     async stop() {
