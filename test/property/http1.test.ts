@@ -49,6 +49,16 @@ function parseChunks(
 const parseWhole = (text: string, options = {}) => parseChunks(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
 
 describe('responses', () => {
+  it('tells apart heads of the same length on different connections', () => {
+    const parse = (status: number, tag: string) => parseWhole(`HTTP/1.1 ${status} \r\netag: ${tag}\r\n\r\n`).parsedResponses[0];
+    expect([parse(200, 'a'), parse(200, 'b'), parse(404, 'b'), parse(200, 'a')]).toMatchObject([
+      { status: 200, fields: { etag: 'a' } },
+      { status: 200, fields: { etag: 'b' } },
+      { status: 404, fields: { etag: 'b' } },
+      { status: 200, fields: { etag: 'a' } },
+    ]);
+  });
+
   it.each([
     ['a content-length', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello', 200, 'hello', true],
     ['no body', 'HTTP/1.1 204 \r\n\r\n', 204, '', true],

@@ -147,6 +147,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
     const { options, journey, iterations, iterationDuration, recentMaxIteration, pool } = this.#group;
+    const { clock } = this;
     const { signal } = this.context;
     const firstDueMs = this.#runner.dueMs;
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
@@ -168,7 +169,11 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
       }
       iterations.add(1);
       const hasNextIteration = options.every === undefined && index + 1 < iterationsMax && pool?.left !== 0;
-      const endMs = await this.#iterationEndMs(hasNextIteration);
+      const isThinking = this.#runner.dueMs > this.#session.lastEndMs;
+      // The think time after the last request counts only if another iteration waits for it, and only until the endpoint is asked to leave.
+      if (isThinking && hasNextIteration) await clock.until(this.#runner.dueMs, signal);
+      const { lastEndMs } = this.#session;
+      const endMs = isThinking ? Math.max(lastEndMs, Math.min(this.#runner.dueMs, clock.nowMs())) : lastEndMs;
       iterationDuration.record(endMs - startMs);
       recentMaxIteration.record(endMs - startMs, endMs);
     }
@@ -190,18 +195,6 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     const { iterationDuration, recentMaxIteration } = this.#group;
     const elapsedMs = this.#session.lastEndMs - startMs;
     if (recentMaxIteration.ms > 0 && elapsedMs > recentMaxIteration.ms) iterationDuration.record(elapsedMs);
-  }
-
-  /**
-   * Returns the end time of the iteration. The think time after its last request is included only if another iteration
-   * waits for it, and only until the endpoint is asked to leave.
-   */
-  async #iterationEndMs(hasNextIteration: boolean): Promise<number> {
-    const { clock } = this.#group.transport;
-    const { lastEndMs } = this.#session;
-    if (this.#runner.dueMs <= lastEndMs) return lastEndMs;
-    if (hasNextIteration) await clock.until(this.#runner.dueMs, this.context.signal);
-    return Math.max(lastEndMs, Math.min(this.#runner.dueMs, clock.nowMs()));
   }
 
   /**

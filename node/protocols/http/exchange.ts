@@ -88,6 +88,8 @@ export class HttpExchange implements HttpResponse {
   reader: BodyReader | null = null;
   /** True after a timeout or interruption. The connection may still report events, so they are ignored and the exchange is not reused. */
   isAbandoned = false;
+  /** Position in the sweeper's list, or -1. */
+  sweeperIndex = -1;
 
   readonly #clock: Clock;
   readonly #owner: ExchangeOwner;

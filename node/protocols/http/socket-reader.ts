@@ -4,7 +4,9 @@
 import type { OnReadOpts, Socket } from 'node:net';
 
 /** Filled by one socket at a time. */
-const sharedBuffer = Buffer.allocUnsafe(64 * 1024);
+const sharedBuffer = Buffer.allocUnsafe(256 * 1024);
+/** Creating a view costs as much as parsing a small response, and consecutive reads often have the same length. */
+let lastView = sharedBuffer;
 
 export class SocketReader {
   readonly #buffer: Buffer;
@@ -15,16 +17,16 @@ export class SocketReader {
 
   /** `bytesMax` is the maximum size of one read. */
   constructor(bytesMax = sharedBuffer.length) {
-    this.#buffer = sharedBuffer.subarray(0, bytesMax);
+    this.#buffer = bytesMax === sharedBuffer.length ? sharedBuffer : sharedBuffer.subarray(0, bytesMax);
   }
 
   /** Returns the `onread` option for a socket that is about to be created. */
   options(): OnReadOpts {
     this.#usesOnRead = true;
     const callback = (length: number): true => {
-      const bytes = sharedBuffer.subarray(0, length);
-      if (this.#listener === null) this.#pendingChunks.push(Buffer.from(bytes));
-      else this.#listener(bytes);
+      if (lastView.length !== length) lastView = sharedBuffer.subarray(0, length);
+      if (this.#listener === null) this.#pendingChunks.push(Buffer.from(lastView));
+      else this.#listener(lastView);
       return true;
     };
     return { buffer: this.#buffer, callback };

@@ -113,36 +113,55 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
   };
 }
 
-type Wake = (outcome: 'due' | 'aborted') => void;
+/** A pending `until`. The waits of one signal form a ring, because a Set would allocate a new table in the old generation after every wait. */
+class Wait {
+  previous: Wait = this;
+  next: Wait = this;
+  entry: TimerEntry | null = null;
+  resolve: ((outcome: 'due' | 'aborted') => void) | null = null;
+
+  insertBefore(other: Wait): void {
+    this.previous = other.previous;
+    this.next = other;
+    other.previous.next = this;
+    other.previous = this;
+  }
+
+  end(outcome: 'due' | 'aborted' = 'due'): void {
+    this.previous.next = this.next;
+    this.next.previous = this.previous;
+    this.resolve?.(outcome);
+  }
+}
 
 /** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
 function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['cancel']): Clock['until'] {
-  const waits = new WeakMap<AbortSignal, Set<Wake>>();
+  /** Each ring starts with an empty element. */
+  const rings = new WeakMap<AbortSignal, Wait>();
   const onAbort = (event: Event): void => {
-    const wakes = waits.get(event.target as AbortSignal);
-    for (const wake of [...(wakes ?? [])]) wake('aborted');
+    const ring = rings.get(event.target as AbortSignal) as Wait;
+    for (let wait = ring.next; wait.entry !== null; wait = ring.next) {
+      cancel(wait.entry);
+      wait.end('aborted');
+    }
   };
-  const wakesOf = (signal: AbortSignal): Set<Wake> => {
-    let wakes = waits.get(signal);
-    if (wakes === undefined) {
-      wakes = new Set();
-      waits.set(signal, wakes);
+  const ringOf = (signal: AbortSignal): Wait => {
+    let ring = rings.get(signal);
+    if (ring === undefined) {
+      ring = new Wait();
+      rings.set(signal, ring);
       signal.addEventListener('abort', onAbort, { once: true });
     }
-    return wakes;
+    return ring;
   };
   return (atMs, signal) => {
     if (signal?.aborted) return Promise.resolve('aborted');
     if (atMs <= nowMs()) return Promise.resolve('due');
+    const wait = new Wait();
+    wait.entry = at(atMs, wait.end.bind(wait));
+    if (signal !== undefined) wait.insertBefore(ringOf(signal));
     return new Promise((resolve) => {
-      const wakes = signal === undefined ? null : wakesOf(signal);
-      const wake: Wake = (outcome) => {
-        wakes?.delete(wake);
-        cancel(entry);
-        resolve(outcome);
-      };
-      const entry = at(atMs, () => wake('due'));
-      wakes?.add(wake);
+      wait.resolve = resolve;
     });
   };
 }

@@ -12,8 +12,11 @@ export interface ResponseSink {
 }
 
 export interface ResponseFields {
-  /** Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list. */
-  readonly all: () => Record<string, string | string[]>;
+  /**
+   * Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list.
+   * Responses with the same head may share the result.
+   */
+  readonly all: () => Readonly<Record<string, string | string[]>>;
   /** How long the server keeps an idle connection, from Keep-Alive. Infinity if unspecified. */
   readonly idleMsMax: number;
 }
@@ -26,6 +29,7 @@ type Framing =
   | { readonly kind: 'until-close' };
 
 interface Head {
+  readonly text: string;
   readonly status: number;
   readonly framing: Framing;
   /** Whether the connection can be reused, unless the body is delimited by its closing. */
@@ -37,12 +41,37 @@ interface Head {
 export const HEAD_BYTES_MAX = 64 * 1024;
 const CHUNK_LINE_BYTES_MAX = 1024;
 
-const HEAD_END = Buffer.from('\r\n\r\n');
+const CR = 0x0d;
+const LF = 0x0a;
+const HEAD_END = '\r\n\r\n';
 const STATUS_LINE = /^HTTP\/1\.([01]) (\d{3})(?: [^\r\n]*)?\r\n/;
 const CONTENT_LENGTH = /\r\ncontent-length:[ \t]*([^\r\n]*)/i;
 const TRANSFER_ENCODING = /\r\ntransfer-encoding:[ \t]*([^\r\n]*)/i;
 const CONNECTION = /\r\nconnection:[ \t]*([^\r\n]*)/i;
 const IDLE_TIMEOUT = /\r\nkeep-alive:[^\r\n]*timeout=(\d{1,6})/i;
+
+/** For the few hundred bytes of a head, this search is faster than a call into native code. Most steps skip four bytes. */
+function indexOfHeadEnd(bytes: Buffer): number {
+  for (let at = 3; at < bytes.length; at += (bytes[at] as number) > CR ? 4 : 1)
+    if (bytes[at] === LF && bytes[at - 1] === CR && bytes[at - 2] === LF && bytes[at - 3] === CR) return at - 3;
+  return -1;
+}
+
+/**
+ * Recent heads of all connections, by their length. Services repeat a head until its Date field changes, whereas a
+ * connection with think times rarely sees one twice.
+ */
+const recentHeads = new Array<Head | undefined>(64).fill(undefined);
+
+/** Like `parseHead`, but reuses a recent result. */
+function headOf(text: string): Head | string {
+  const slot = text.length % recentHeads.length;
+  const recent = recentHeads[slot];
+  if (recent !== undefined && recent.text === text) return recent;
+  const head = parseHead(text);
+  if (typeof head !== 'string') recentHeads[slot] = head;
+  return head;
+}
 
 /** Parses a response head that ends with its last field's line ending. Returns an error message if it is invalid. */
 function parseHead(head: string): Head | string {
@@ -54,8 +83,8 @@ function parseHead(head: string): Head | string {
   const connection = CONNECTION.exec(head)?.[1]?.toLowerCase() ?? '';
   const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
-  const fields = { all: () => parseFields(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
-  return { status, framing, isReusable, fields };
+  const fields = { all: () => fieldsOf(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
+  return { text: head, status, framing, isReusable, fields };
 }
 
 /**
@@ -69,6 +98,14 @@ function framingOf(head: string): Framing | string {
   if (length === undefined) return { kind: 'until-close' };
   if (!/^\d{1,15}$/.test(length)) return `invalid content-length: ${length.slice(0, 40)}`;
   return { kind: 'length', bytes: Number(length) };
+}
+
+/** The fields of a response are often read several times in a row. Keeping them with each response would cost memory during think times. */
+let lastFields = { head: '', fields: parseFields('') };
+
+function fieldsOf(head: string): Record<string, string | string[]> {
+  if (lastFields.head !== head) lastFields = { head, fields: parseFields(head) };
+  return lastFields.fields;
 }
 
 function parseFields(head: string): Record<string, string | string[]> {
@@ -102,7 +139,7 @@ export interface UpgradeResponse {
 
 /** Parses an upgrade response. Returns null while it is incomplete, and an error message if it is invalid. */
 export function parseUpgradeResponse(bytes: Buffer): UpgradeResponse | string | null {
-  const end = bytes.indexOf(HEAD_END);
+  const end = indexOfHeadEnd(bytes);
   if (end === -1) return checkPartialHead(bytes);
   const head = parseHead(bytes.toString('latin1', 0, end + 2));
   return typeof head === 'string' ? head : { status: head.status, fields: head.fields, length: end + HEAD_END.length };
@@ -123,8 +160,9 @@ interface BareLfHead {
 
 /** Finds a head with bare LF line endings (RFC 9112, 2.2). Returns undefined if it uses CRLF or is incomplete. */
 function findBareLfHead(bytes: Buffer): BareLfHead | undefined {
-  const lineEnd = bytes.indexOf(0x0a);
-  if (lineEnd <= 0 || bytes[lineEnd - 1] === 0x0d) return undefined;
+  let lineEnd = 0;
+  while (lineEnd < bytes.length && bytes[lineEnd] !== LF) lineEnd++;
+  if (lineEnd === 0 || lineEnd === bytes.length || bytes[lineEnd - 1] === CR) return undefined;
   const text = bytes.toString('latin1', 0, HEAD_BYTES_MAX);
   const end = /\n\r?\n/.exec(text);
   if (end === null) return undefined;
@@ -142,9 +180,6 @@ export class ResponseParser {
   #bytesLeft = 0;
   /** The start of an incomplete head or line. */
   #partial: Buffer | null = null;
-  /** Cache of the last head. Services repeat the same head until their Date field changes. */
-  #cachedHeadText = '';
-  #cachedHead: Head | null = null;
 
   constructor(sink: ResponseSink) {
     this.#sink = sink;
@@ -198,10 +233,7 @@ export class ResponseParser {
 
   #readHead(bytes: Buffer): Buffer | string | null {
     const buffered = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
-    const end = buffered.indexOf(HEAD_END);
-    const text = end === -1 ? '' : buffered.toString('latin1', 0, end + 2);
-    if (text !== '' && text === this.#cachedHeadText)
-      return this.#onHeadParsed(this.#cachedHead as Head, buffered.subarray(end + HEAD_END.length));
+    const end = indexOfHeadEnd(buffered);
     const bare = findBareLfHead(buffered);
     if (end === -1 && bare === undefined) {
       const problem = checkPartialHead(buffered);
@@ -209,19 +241,13 @@ export class ResponseParser {
       this.#partial = Buffer.from(buffered);
       return null;
     }
-    const head = parseHead(bare?.text ?? text);
+    const head = headOf(bare?.text ?? buffered.toString('latin1', 0, end + 2));
     if (typeof head === 'string') return head;
-    this.#cachedHeadText = bare === undefined ? text : '';
-    this.#cachedHead = head;
-    return this.#onHeadParsed(head, buffered.subarray(bare?.length ?? end + HEAD_END.length));
-  }
-
-  #onHeadParsed(head: Head, rest: Buffer): Buffer | string {
     this.#partial = null;
     if (head.status === 101) return 'an upgrade that was not requested';
     // 1xx responses precede the final response and have no body.
     if (head.status >= 200) this.#beginBody(head);
-    return rest;
+    return buffered.subarray(bare?.length ?? end + HEAD_END.length);
   }
 
   #beginBody(head: Head): void {
@@ -250,7 +276,7 @@ export class ResponseParser {
   }
 
   #readLine(bytes: Buffer): Buffer | string | null {
-    const end = bytes.indexOf(0x0a);
+    const end = bytes.indexOf(LF);
     const part = end === -1 ? bytes : bytes.subarray(0, end);
     const line = this.#partial === null ? part : Buffer.concat([this.#partial, part]);
     // Trailers are fields and have the same size limit as the head.

@@ -16,7 +16,8 @@ const PERIOD_MS = 50;
 const IDLE_PERIODS_MAX = 20;
 
 export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
-  const inFlight = new Set<HttpExchange>();
+  /** Not a Set, which would keep reallocating its table in the old generation as requests come and go. */
+  const inFlight: HttpExchange[] = [];
   let timer: NodeJS.Timeout | null = null;
   let idlePeriods = 0;
 
@@ -26,23 +27,31 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
   };
   const sweep = (): void => {
     const nowMs = clock.nowMs();
-    for (const exchange of inFlight) {
+    for (const exchange of [...inFlight]) {
+      // Ending one exchange may have ended others.
+      if (exchange.sweeperIndex < 0) continue;
       exchange.noteProgress(nowMs);
       if (exchange.deadlineMs <= nowMs) exchange.abandon(exchange.isLeaving ? 'interrupted' : 'timeout');
       else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.abandon('timeout');
     }
-    idlePeriods = inFlight.size === 0 ? idlePeriods + 1 : 0;
+    idlePeriods = inFlight.length === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();
   };
   return {
     add(exchange) {
-      inFlight.add(exchange);
+      if (exchange.sweeperIndex < 0) exchange.sweeperIndex = inFlight.push(exchange) - 1;
       if (timer !== null) return;
       idlePeriods = 0;
       timer = setInterval(sweep, PERIOD_MS);
     },
-    remove: (exchange) => {
-      inFlight.delete(exchange);
+    remove(exchange) {
+      if (exchange.sweeperIndex < 0) return;
+      const last = inFlight.pop() as HttpExchange;
+      if (last !== exchange) {
+        inFlight[exchange.sweeperIndex] = last;
+        last.sweeperIndex = exchange.sweeperIndex;
+      }
+      exchange.sweeperIndex = -1;
     },
     close: stop,
   };

@@ -6,7 +6,7 @@
 import { connect, type Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
-import { ResponseParser, requestHead, unsendableField } from '../codec/http1.ts';
+import { type ResponseFields, ResponseParser, type ResponseSink, requestHead, unsendableField } from '../codec/http1.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
@@ -52,12 +52,12 @@ interface CachedHead {
   readonly head: string;
 }
 
-export class Http1Client implements RequestDispatcher, AbortableTransfer {
+export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink {
   readonly #init: Http1ClientInit;
   readonly #host: string;
   /** Prefix of the request target. A forward proxy needs the absolute form. */
   readonly #prefix: string;
-  readonly #parser: ResponseParser;
+  readonly #parser: ResponseParser = new ResponseParser(this);
   #socket: Socket | null = null;
   #exchange: HttpExchange | null = null;
   /** The request that has been sent, or will be once the connection is open. */
@@ -80,15 +80,6 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     this.#init = init;
     this.#host = init.origin.slice(init.origin.indexOf('://') + 3);
     this.#prefix = this.#proxy === null ? '' : init.origin;
-    this.#parser = new ResponseParser({
-      onHead: (status, fields) => {
-        this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
-        this.#exchange?.begin(status, fields.all, this.#readMs);
-      },
-      // The bytes are in the shared read buffer, so the exchange copies what it keeps.
-      onData: (bytes) => this.#exchange?.take(bytes),
-      onEnd: (isReusable) => this.#onResponseEnd(isReusable),
-    });
   }
 
   /** The proxy that forwards plain HTTP requests. HTTPS targets, and all targets behind a TLS proxy, use a tunnel instead. */
@@ -232,8 +223,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     // Keep the socket writable after the server's FIN, so that it can be probed.
     socket.allowHalfOpen = true;
     socket.on('error', (error) => this.#onSocketLost(socket, error));
-    socket.on('end', () => this.#onSocketClosed(socket));
-    socket.on('close', () => this.#onSocketClosed(socket));
+    const onClosed = (): void => this.#onSocketClosed(socket);
+    socket.on('end', onClosed).on('close', onClosed);
   }
 
   #read(bytes: Buffer): void {
@@ -307,7 +298,17 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer {
     return 2 * this.#connectMs + CLOSE_RACE_MARGIN_MS;
   }
 
-  #onResponseEnd(isReusable: boolean): void {
+  onHead(status: number, fields: ResponseFields): void {
+    this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
+    this.#exchange?.begin(status, fields.all, this.#readMs);
+  }
+
+  /** The bytes are in the shared read buffer, so the exchange copies what it keeps. */
+  onData(bytes: Buffer): void {
+    this.#exchange?.take(bytes);
+  }
+
+  onEnd(isReusable: boolean): void {
     const exchange = this.#exchange;
     this.#exchange = null;
     this.#hasCompletedResponse = true;

@@ -58,7 +58,7 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     metrics?.connecting.record(connectMs);
     const tracked = { socket, sent: 0, received: 0 };
     openSockets.add(tracked);
-    socket.once('close', () => {
+    socket.on('close', () => {
       count(tracked);
       openSockets.delete(tracked);
     });

@@ -75,6 +75,16 @@ it('wakes only the waiters of the aborted signal', async () => {
   expect(await timers.until(0)).toBe('due');
 });
 
+it('aborts the remaining waits of a signal after one of them was due', async () => {
+  const timers = newTimers();
+  const controller = new AbortController();
+  const waits = [2000, 100, 3000].map((atMs) => timers.until(atMs, controller.signal));
+  await vi.advanceTimersByTimeAsync(500);
+  controller.abort('leave');
+  expect(await Promise.all(waits)).toEqual(['aborted', 'due', 'aborted']);
+  expect(timers.waiting()).toBe(0);
+});
+
 it('sets new entries from within a callback without firing them early', async () => {
   const timers = newTimers();
   const at: number[] = [];
