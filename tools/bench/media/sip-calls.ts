@@ -17,7 +17,8 @@ const UAS_PORT = 5_070;
 const UAC_PORT = 5_071;
 const RATE_PER_S = 2_000;
 const HOLD_MS = 100;
-const WARM_UP_S = 2;
+/** V8 optimizes the functions that run once per call only after 10,000 to 15,000 calls, and compiles them on the measured core. */
+const WARM_UP_S = 12;
 const LIMIT_S = 30;
 
 function stack(harness: BenchHarness, seconds: number): Contender {
@@ -65,7 +66,7 @@ export const contendersOf = (harness: BenchHarness, seconds: number): Contender[
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
-  const [rounds, seconds] = quick ? [1, 5] : [5, 8];
+  const [rounds, seconds] = quick ? [1, 5] : [3, 6];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
   return withBenchHarness(async (harness) => {
     const [figure, baseline] = (await alternate(contendersOf(harness, seconds), rounds, 'calls/CPU-second')) as [number, number];
