@@ -23,6 +23,7 @@ const UAS_PORT = 5_070;
 const UAC_PORT = 5_071;
 const ECHO_PORT = 21_000;
 const RAMP_S = 4;
+const PACKET_MS = 20;
 /** Time for the calls to settle after the ramp. */
 const SETTLE_MS = 1_500;
 const LOADS = [500, 1_000, 2_000];
@@ -62,6 +63,12 @@ const describeEcho = (
 ): string =>
   `echo saw ${(packets / seconds).toFixed(0)} packets/s, behind their grid p50 ${latenessMsP50} p99 ${latenessMsP99} ms, ${dropsEver} dropped`;
 
+/** With fewer packets at the echo, the measured load would not be the stated one. */
+function requireAudio(packets: number, calls: number, elapsedMs: number): void {
+  const due = (calls * elapsedMs) / PACKET_MS;
+  if (packets < 0.95 * due) throw new Error(`the echo saw only ${packets} of ${Math.round(due)} packets`);
+}
+
 async function measureWorker(
   harness: BenchHarness,
   calls: number,
@@ -84,6 +91,7 @@ async function measureWorker(
   for (const each of [program, peer.uas, peer.echo]) await each.stop('SIGKILL');
   const { tally, elapsedMs } = span;
   requireCallsEstablished(tally, calls);
+  requireAudio(echoed.packets, calls, elapsedMs);
   const cores = (span.cpuSeconds * 1000) / elapsedMs;
   const latenessMsP99 = tally.percentile(METRICS.sendLateness, 99);
   const lost = tally.rate(METRICS.lost);
@@ -106,6 +114,7 @@ async function measureSipp(harness: BenchHarness, calls: number, seconds: number
   const cpuSeconds = uac.cpuSeconds() - startCpu;
   const echoed = await peer.readCounters();
   for (const each of [uac, peer.uas, peer.echo]) await each.stop('SIGKILL');
+  requireAudio(echoed.packets, calls, elapsedMs);
   const cores = (cpuSeconds * 1000) / elapsedMs;
   return { cores, words: `${calls} calls at ${cores.toFixed(3)} core; ${describeEcho(echoed, elapsedMs / 1000)}` };
 }

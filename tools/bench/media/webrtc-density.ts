@@ -19,6 +19,8 @@ const ECHO_LOAD = { count: 200, packetsPerS: 70 };
 const LIBRARY_COUNT = 100;
 const SUBSCRIBER_LOAD = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
+/** Time for V8 to compile the hot paths. */
+const WARM_UP_S = 5;
 /** With fewer packets received, the measured load would not be the stated one. */
 const RECEIVED_FRACTION_MIN = 0.95;
 
@@ -35,7 +37,7 @@ const measureEndpoints = (
 ): Promise<Measurement> =>
   withJanus(async (harness, janus) => {
     const worker = await startParticipants(harness, janus, groupsAt(janus.url));
-    await sleep((RAMP_S + 2 + seconds / 2) * 1000);
+    await sleep((RAMP_S + 2 + WARM_UP_S) * 1000);
     const { cpuSeconds, elapsedMs, tally, taints } = await measureDeltas(worker, seconds);
     for (const line of [...taints, ...new Set(tally.errors.map(({ cause }) => cause))]) out(`  ${line}`);
     return perCore(count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
@@ -49,7 +51,7 @@ const measureLibrary = (seconds: number): Promise<Measurement> =>
       return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
     };
     await program.line();
-    await sleep(seconds * 500);
+    await sleep(WARM_UP_S * 1000);
     const before = await sample();
     await sleep(seconds * 1000);
     const after = await sample();

@@ -31,11 +31,19 @@ export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, in
   if (missing().length > 0) throw new Error(`not found: ${missing().join(', ')}; --install gets them from Debian and conda-forge`);
   out(describeCores());
   const rows: Row[] = [];
+  const failures: string[] = [];
   for (const { name, measure } of selected) {
     out(name);
-    rows.push(...(await measure(rounds)));
+    // One failure must not discard the other rows.
+    rows.push(
+      ...(await measure(rounds).catch((error: Error) => {
+        failures.push(`${name}: ${error.message}`);
+        return [];
+      })),
+    );
   }
   out(`\n${tableOf(rows)}\n`);
+  if (failures.length > 0) throw new Error(failures.join('\n'));
   if (chart !== undefined) writeFileSync(chart, chartOf(rows));
   return { figure: rows.filter(isReached).length, unit: 'goals reached', baseline: null, reach: rows.length, better: 'higher' };
 }

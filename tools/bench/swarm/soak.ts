@@ -50,6 +50,7 @@ export const bench = ({ quick, minutes = quick ? 0.1 : 180 }: BenchOptions): Pro
     }
     const summary = await conference.finish();
     out(describeOutcome(summary));
+    if (summary.thresholds.some(({ state }) => state !== 'pass')) throw new Error('the calls failed, so flat memory would prove nothing');
     const histories = [...Map.groupBy(samples, ({ pid }) => pid).values()];
     if (histories.some(({ length }) => length < SAMPLES)) throw new Error('a process exited or was replaced during the run');
     const growths = histories.flatMap((history) => [growthOf(history, 'residentBytes'), growthOf(history, 'descriptors')]);

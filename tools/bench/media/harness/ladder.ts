@@ -1,6 +1,6 @@
 // Runs one step of a load ladder, with endpoints that exchange audio-80k and video-150k with echo.c, and formats it as
-// a table row. A step is sustained if the generator's pinned core keeps up (`isSustained`); the peer's performance is
-// not a criterion.
+// a table row. A step is sustained if the generator's pinned core keeps up (`isSustained`), and the echo returns
+// the packets.
 
 import { readFileSync } from 'node:fs';
 import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
@@ -87,9 +87,13 @@ export async function runStep(harness: BenchHarness, endpoints: number, seconds:
 /** Whether the generator is saturated: too busy, or dropping packets itself. */
 export const isSaturated = ({ cores, ownDrops }: LadderStep): boolean => cores > SATURATED_CORES || ownDrops > 0;
 
-/** Whether one core sent and measured everything on time, without a tainted window. */
+/** Whether one core sent, received and measured 99 % of the packets on time, without a tainted window. */
 export const isSustained = (step: LadderStep): boolean =>
-  !isSaturated(step) && step.latenessMsP99 <= LATENESS_MS_MAX && step.span.deltasTainted === 0;
+  !isSaturated(step) &&
+  step.latenessMsP99 <= LATENESS_MS_MAX &&
+  step.span.deltasTainted === 0 &&
+  step.sentFraction >= 0.99 &&
+  step.lostFraction <= 0.01;
 
 const columns: readonly (readonly [title: string, value: (step: LadderStep) => string])[] = [
   ['endpoints', ({ endpoints }) => String(endpoints)],

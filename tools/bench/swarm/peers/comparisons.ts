@@ -43,7 +43,7 @@ const inHarness =
     withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
 
 export const COMPARISONS: Readonly<Record<string, Comparison>> = {
-  'sip-calls': { needs: ['sipp'], measure: inHarness('SIP calls per CPU-second', sipCalls.contendersOf, { SIPp: 1 }) },
+  'sip-calls': { needs: ['sipp'], measure: inHarness('Calls per CPU-second of the SIP stack', sipCalls.contendersOf, { SIPp: 1 }) },
   'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('Calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.5 }) },
   'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },
   'media-send': {
