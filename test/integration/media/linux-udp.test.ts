@@ -31,7 +31,7 @@ async function setUp(...errors: string[]) {
     network.runPass();
     return streams;
   };
-  return { network, messageCounts, received, unsent, send };
+  return { network, messageCounts, received, unsent, send, socket, store };
 }
 
 describe.skipIf(linuxCalls() === null)('Linux UDP network', () => {
@@ -52,6 +52,21 @@ describe.skipIf(linuxCalls() === null)('Linux UDP network', () => {
     const sent = [...send(20), ...send(20)];
     await until('all have arrived', () => received.length === sent.length);
     expect({ received, unsent, last: messageCounts.at(-1) }).toEqual({ received: sent, unsent: [], last: 20 });
+  });
+
+  it('keeps using trains after a destination has rejected single packets too', async () => {
+    const { messageCounts, unsent, send } = await setUp(...new Array<string>(21).fill('EINVAL'));
+    const rejected = send(20);
+    send(20);
+    expect({ unsent, last: messageCounts.at(-1) }).toEqual({ unsent: rejected, last: 1 });
+  });
+
+  it('puts no two packets of a stream in one train', async () => {
+    const { network, messageCounts, socket, store } = await setUp();
+    for (let packet = 0; packet < 20; packet++) socket.push(0, packet, 0, 0, store, 0, socket.local.index, packet < 10 ? 0 : 1);
+    network.runPass();
+    // The second stream begins in the last train of the first.
+    expect(messageCounts).toEqual([19]);
   });
 
   it('reports each packet of a train that does not fit in the send buffer', async () => {

@@ -280,7 +280,9 @@ export class EngineStream implements MediaStream {
   #recordFirstPacket(firstMs: number, atMs: number): void {
     if (this.#hasReceivedFirst) return;
     this.#hasReceivedFirst = true;
-    this.counts.series.firstPacketMs.record(Math.max(0, firstMs - this.init.startAtMs));
+    // A peer may wait for this side's first packet, which leaves on the grid.
+    const { script, startAtMs } = this.init;
+    this.counts.series.firstPacketMs.record(Math.max(0, firstMs - (script === null ? startAtMs : alignToGrid(startAtMs))));
     this.init.onFirstPacket?.(Math.min(firstMs, atMs));
   }
 

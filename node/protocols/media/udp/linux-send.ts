@@ -44,7 +44,7 @@ const SEGMENT_BYTES_MIN = 256;
 const SEGMENT_BYTES_MAX = 1_452;
 /** UDP_MAX_SEGMENTS of kernels before 6.9. */
 const SEGMENTS_MAX = 64;
-/** Streams share trains only in batches of this size, so that a local capture of a small run shows single packets. */
+/** Streams share trains only in batches of this size, to any addresses, so that a capture of a few calls shows single packets. */
 const SHARED_TRAINS_PACKETS_MIN = 16;
 /** Errors from a route that does not support GSO, for lack of checksum offload or with a small MTU. */
 const GSO_UNSUPPORTED_CODES = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
@@ -91,7 +91,7 @@ export class SendBatch {
   readonly #packets = new Int32Array(BATCH_PACKETS);
   /** The latest message for a hash of address and size. Entries may be stale, so `#fits` checks them. */
   readonly #trains = new Uint16Array(1 << TRAIN_SLOT_BITS);
-  /** By tag, the message with the stream's latest packet in this batch, or 0. */
+  /** By tag, the first message that the stream may join. A filter drops a train as a whole, so a stream has one packet in each. */
   #streamMessages = new Uint16Array(0);
   #socket: Pick<UdpDescriptor, 'fd' | 'usesGso'> = { fd: -1, usesGso: false };
   #count = 0;
@@ -191,7 +191,7 @@ export class SendBatch {
         const train = this.#trains[slot] as number;
         if (train < messages && train >= (streamMessages[tag] as number) && this.#fits(train, row)) message = train;
         this.#trains[slot] = message;
-        streamMessages[tag] = message;
+        streamMessages[tag] = message + 1;
       }
       if (message === messages) {
         this.#firstRows[messages++] = row;
@@ -252,8 +252,12 @@ export class SendBatch {
     return iov;
   }
 
-  /** Submits messages [first, end). ENOBUFS and EAGAIN fail all remaining ones, because a full buffer stays full for this pass. */
-  #submit(first: number, end: number): void {
+  /**
+   * Submits messages [first, end) and returns how many the kernel accepted. ENOBUFS and EAGAIN fail all remaining ones,
+   * because a full buffer stays full for this pass.
+   */
+  #submit(first: number, end: number): number {
+    let accepted = 0;
     let message = first;
     while (message < end) {
       const sentCount = this.#calls.sendmmsg(this.#socket.fd, this.#base + message * MMSGHDR_BYTES, end - message, MSG_DONTWAIT);
@@ -261,6 +265,7 @@ export class SendBatch {
         let packets = 0;
         for (const sentEnd = message + sentCount; message < sentEnd; message++) packets += this.#packets[message] as number;
         this.#report.sent(packets);
+        accepted += sentCount;
         continue;
       }
       const code = this.#calls.errnoName();
@@ -268,13 +273,13 @@ export class SendBatch {
       for (const failedEnd = code === 'EAGAIN' || code === 'ENOBUFS' ? end : message + 1; message < failedEnd; message++)
         this.#fail(message, code);
     }
+    return accepted;
   }
 
   /** Reports a message's packets, or sends them separately if they failed as a train. */
   #fail(message: number, code: string): void {
     const packets = this.#packets[message] as number;
     const isRetried = packets > 1 && GSO_UNSUPPORTED_CODES.has(code);
-    this.#isGsoUnsupported ||= isRetried;
     for (let row = this.#firstRows[message] as number, left = packets; left > 0; row = this.#rows[row + NEXT] as number, left--) {
       if (!isRetried) {
         this.#report.failed(this.#rows[row + TAG] as number, code);
@@ -283,7 +288,8 @@ export class SendBatch {
       this.#firstRows[message] = row;
       this.#packets[message] = 1;
       this.#writeMessage(message, RETRY_IOVS_WORD);
-      this.#submit(message, message + 1);
+      // If single packets fail too, the destination is at fault and not the offload.
+      if (this.#submit(message, message + 1) > 0) this.#isGsoUnsupported = true;
     }
   }
 }
