@@ -16,7 +16,6 @@ import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/janus-pa
 export const about = 'WebRTC participants per core at Janus, against node-datachannel';
 
 const ECHO_LOAD = { count: 200, packetsPerS: 70 };
-const LIBRARY_COUNT = 100;
 const SUBSCRIBER_LOAD = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
 /** Time for V8 to compile the hot paths. */
@@ -45,7 +44,7 @@ const measureEndpoints = (
 
 const measureLibrary = (seconds: number): Promise<Measurement> =>
   withJanus(async (harness, { url }) => {
-    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
+    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, ECHO_LOAD.count]);
     const sample = async () => {
       program.child.stdin?.write('\n');
       return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
@@ -56,7 +55,7 @@ const measureLibrary = (seconds: number): Promise<Measurement> =>
     await sleep(seconds * 1000);
     const after = await sample();
     const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
-    return perCore(LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHO_LOAD.packetsPerS));
+    return perCore(ECHO_LOAD.count, perS('cpuSeconds'), perS('received') / (ECHO_LOAD.count * ECHO_LOAD.packetsPerS));
   });
 
 const measureParticipants = (seconds: number): Promise<Measurement> =>
