@@ -17,6 +17,7 @@ import {
   SRTP_SUITES,
   type SrtpSuite,
 } from './codec/srtp-cipher.ts';
+import { bindOpenSsl, type OpenSslCalls } from './openssl-calls.ts';
 import { loadKoffi } from './udp/linux-calls.ts';
 
 /** The result of a completed handshake. */
@@ -57,77 +58,6 @@ export interface OpenSsl {
 
 export const DTLS_MTU_BYTES = 1_200;
 
-/** The return type, then the parameters: `p` is a pointer or other 64-bit number, `i` an int, `s` a string and `v` void. */
-const SIGNATURES = {
-  ASN1_INTEGER_set: 'i pp',
-  BIO_ctrl: 'p pipp',
-  BIO_new: 'p p',
-  BIO_read: 'i ppi',
-  BIO_s_mem: 'p',
-  BIO_write: 'i ppi',
-  d2i_AutoPrivateKey: 'p ppp',
-  DTLS_method: 'p',
-  DTLS_set_timer_cb: 'v pp',
-  ERR_clear_error: 'v',
-  ERR_get_error: 'p',
-  ERR_reason_error_string: 's p',
-  EVP_aes_128_ctr: 'p',
-  EVP_aes_128_gcm: 'p',
-  EVP_CIPHER_CTX_ctrl: 'i piip',
-  EVP_CIPHER_CTX_new: 'p',
-  EVP_CipherFinal_ex: 'i ppp',
-  EVP_CipherInit_ex: 'i pppppi',
-  EVP_CipherUpdate: 'i ppppi',
-  EVP_sha256: 'p',
-  i2d_X509: 'i pp',
-  SHA1_Final: 'i pp',
-  SHA1_Transform: 'v pp',
-  SHA1_Update: 'i ppp',
-  SSL_ctrl: 'p pipp',
-  SSL_CTX_ctrl: 'p pipp',
-  SSL_CTX_new: 'p p',
-  SSL_CTX_set_cert_verify_callback: 'v ppp',
-  SSL_CTX_set_cipher_list: 'i ps',
-  SSL_CTX_set_options: 'p pp',
-  SSL_CTX_set_verify: 'v pip',
-  SSL_CTX_use_certificate: 'i pp',
-  SSL_CTX_use_PrivateKey: 'i pp',
-  SSL_do_handshake: 'i p',
-  SSL_export_keying_material: 'i pppspppi',
-  SSL_free: 'v p',
-  SSL_get_client_random: 'p ppp',
-  SSL_get_error: 'i pi',
-  SSL_get_selected_srtp_profile: 'p p',
-  SSL_get_server_random: 'p ppp',
-  SSL_get_session: 'p p',
-  SSL_get0_peer_certificate: 'p p',
-  SSL_new: 'p p',
-  SSL_SESSION_get_master_key: 'p ppp',
-  SSL_set_accept_state: 'v p',
-  SSL_set_bio: 'v ppp',
-  SSL_set_connect_state: 'v p',
-  SSL_set_tlsext_use_srtp: 'i ps',
-  SSL_shutdown: 'i p',
-  X509_get_serialNumber: 'p p',
-  X509_get_subject_name: 'p p',
-  X509_getm_notAfter: 'p p',
-  X509_getm_notBefore: 'p p',
-  X509_gmtime_adj: 'p pp',
-  X509_NAME_add_entry_by_txt: 'i psisiii',
-  X509_new: 'p',
-  X509_set_issuer_name: 'i pp',
-  X509_set_pubkey: 'i pp',
-  X509_set_version: 'i pp',
-  X509_sign: 'i ppp',
-} as const;
-const TYPES: Readonly<Record<string, string>> = { p: 'int64', i: 'int', s: 'str', v: 'void' };
-
-type Calls = {
-  readonly [Name in keyof typeof SIGNATURES]: (
-    ...values: (number | string)[]
-  ) => (typeof SIGNATURES)[Name] extends `s${string}` ? string | null : number;
-};
-
 const BIO_CTRL_RESET = 1;
 const BIO_CTRL_PENDING = 10;
 const DTLS_CTRL_HANDLE_TIMEOUT = 74;
@@ -167,7 +97,6 @@ const IV = 0;
 const SUFFIX = 16;
 const OUTPUT_LENGTH = 20;
 const CURSOR = 24;
-const DIGEST = 32;
 const KEY = 48;
 /** The second block of an HMAC's outer hash: the inner digest, and then constant padding. */
 const OUTER_BLOCK = 64;
@@ -182,8 +111,10 @@ scratchView.setInt32(OUTER_BLOCK + 60, (64 + 20) * 8);
 
 // Set by `load` before any code below runs.
 let koffi: typeof Koffi;
-let c: Calls;
+let c: OpenSslCalls;
 let scratchAt = 0;
+/** Addresses in the scratch memory. V8 would allocate each sum again for every call. */
+let [ivAt, keyAt, outputLengthAt, outerBlockAt, shaAt] = [0, 0, 0, 0, 0];
 /**
  * All streams share one context per algorithm, and set their key with each IV. With hundreds of streams, expanding a key
  * takes less time than fetching a stream's own context from memory.
@@ -209,13 +140,10 @@ function load(): OpenSsl | string {
   if (found === null) return 'calling OpenSSL requires 64-bit Linux and koffi with its native addon';
   koffi = found;
   try {
-    const binary = koffi.load(null);
-    const calls = Object.entries(SIGNATURES).map(([name, signature]) => {
-      const [result, ...parameters] = [...signature.replace(' ', '')].map((letter) => TYPES[letter] as string);
-      return [name, binary.func(name, result as string, parameters)];
-    });
-    c = Object.fromEntries(calls) as Calls;
+    c = bindOpenSsl(koffi);
     scratchAt = addressOf(scratch);
+    [ivAt, keyAt, outputLengthAt] = [scratchAt + IV, scratchAt + KEY, scratchAt + OUTPUT_LENGTH];
+    [outerBlockAt, shaAt] = [scratchAt + OUTER_BLOCK, scratchAt + SHA];
     gcmContext = cipherContext(c.EVP_aes_128_gcm());
     counterContext = cipherContext(c.EVP_aes_128_ctr());
     selfTestGcm();
@@ -287,20 +215,20 @@ function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: 
 
 function cipherContext(algorithm: number): number {
   const context = checkResult(c.EVP_CIPHER_CTX_new());
-  checkResult(c.EVP_CipherInit_ex(context, algorithm, 0, 0, 0, 1));
+  checkResult(c.EVP_EncryptInit(context, algorithm, 0, 0));
   return context;
 }
 
 /** Keeps its secrets as 32-bit words in fields, because an array would cost each packet two more cache misses. */
 class AesCipher {
-  readonly #key0: number;
-  readonly #key1: number;
-  readonly #key2: number;
-  readonly #key3: number;
-  readonly #salt0: number;
-  readonly #salt1: number;
-  readonly #salt2: number;
-  readonly #salt3: number;
+  #key0: number;
+  #key1: number;
+  #key2: number;
+  #key3: number;
+  #salt0: number;
+  #salt1: number;
+  #salt2: number;
+  #salt3: number;
 
   constructor({ cipher, salt }: SessionKeys) {
     this.#key0 = read32(cipher, 0);
@@ -313,6 +241,21 @@ class AesCipher {
     this.#salt3 = salt.length > 12 ? read16(salt, 12) << 16 : 0;
   }
 
+  protected aesWords(): number[] {
+    return [this.#key0, this.#key1, this.#key2, this.#key3, this.#salt0, this.#salt1, this.#salt2, this.#salt3];
+  }
+
+  protected loadAesWords(words: Int32Array, at: number): void {
+    this.#key0 = words[at] as number;
+    this.#key1 = words[at + 1] as number;
+    this.#key2 = words[at + 2] as number;
+    this.#key3 = words[at + 3] as number;
+    this.#salt0 = words[at + 4] as number;
+    this.#salt1 = words[at + 5] as number;
+    this.#salt2 = words[at + 6] as number;
+    this.#salt3 = words[at + 7] as number;
+  }
+
   /** Starts a packet. The IV is the salt XORed with the four given words. */
   protected begin(context: number, encrypts: 0 | 1, word0: number, word1: number, word2: number, word3: number): void {
     scratchView.setInt32(KEY, this.#key0);
@@ -323,7 +266,8 @@ class AesCipher {
     scratchView.setInt32(IV + 4, this.#salt1 ^ word1);
     scratchView.setInt32(IV + 8, this.#salt2 ^ word2);
     scratchView.setInt32(IV + 12, this.#salt3 ^ word3);
-    c.EVP_CipherInit_ex(context, 0, 0, scratchAt + KEY, scratchAt + IV, encrypts);
+    if (encrypts === 1) c.EVP_EncryptInit(context, 0, keyAt, ivAt);
+    else c.EVP_DecryptInit(context, 0, keyAt, ivAt);
   }
 }
 
@@ -341,7 +285,7 @@ class GcmCipher extends AesCipher implements PacketCipher {
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
     const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
     this.#crypt(1, at + start, payload - start, end - payload, ssrc, index, suffix);
-    c.EVP_CipherFinal_ex(gcmContext, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH);
+    c.EVP_CipherFinal_ex(gcmContext, 0, outputLengthAt);
     c.EVP_CIPHER_CTX_ctrl(gcmContext, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
   }
 
@@ -349,37 +293,37 @@ class GcmCipher extends AesCipher implements PacketCipher {
     const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
     this.#crypt(0, at + start, payload - start, end - payload, ssrc, index, suffix);
     c.EVP_CIPHER_CTX_ctrl(gcmContext, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
-    if (c.EVP_CipherFinal_ex(gcmContext, scratchAt + DIGEST, scratchAt + OUTPUT_LENGTH) === 1) return true;
+    if (c.EVP_CipherFinal_ex(gcmContext, 0, outputLengthAt) === 1) return true;
     c.ERR_clear_error();
     return false;
   }
 
   #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, ssrc: number, index: number, suffix: number): void {
-    const outputLengthAt = scratchAt + OUTPUT_LENGTH;
     // Two zero bytes, the SSRC and the 48-bit index (RFC 7714, 8.1 and 9.1).
     this.begin(gcmContext, encrypts, ssrc >>> 16, (ssrc << 16) | (index / 2 ** 32), index, 0);
-    c.EVP_CipherUpdate(gcmContext, 0, outputLengthAt, at, clearBytes);
+    c.EVP_Cipher(gcmContext, 0, at, clearBytes);
     // For RTP, the rollover counter is only in the IV.
     if (this.#isRtcp) {
       scratchView.setInt32(SUFFIX, suffix);
-      c.EVP_CipherUpdate(gcmContext, 0, outputLengthAt, scratchAt + SUFFIX, 4);
+      c.EVP_Cipher(gcmContext, 0, scratchAt + SUFFIX, 4);
     }
-    c.EVP_CipherUpdate(gcmContext, at + clearBytes, outputLengthAt, at + clearBytes, secretBytes);
+    const secretAt = at + clearBytes;
+    c.EVP_Cipher(gcmContext, secretAt, secretAt, secretBytes);
   }
 }
 
 class CounterCipher extends AesCipher implements PacketCipher {
   /** The SHA-1 states after the HMAC's two key blocks. */
-  readonly #inner0: number;
-  readonly #inner1: number;
-  readonly #inner2: number;
-  readonly #inner3: number;
-  readonly #inner4: number;
-  readonly #outer0: number;
-  readonly #outer1: number;
-  readonly #outer2: number;
-  readonly #outer3: number;
-  readonly #outer4: number;
+  #inner0: number;
+  #inner1: number;
+  #inner2: number;
+  #inner3: number;
+  #inner4: number;
+  #outer0: number;
+  #outer1: number;
+  #outer2: number;
+  #outer3: number;
+  #outer4: number;
 
   constructor(keys: SessionKeys) {
     super(keys);
@@ -406,14 +350,29 @@ class CounterCipher extends AesCipher implements PacketCipher {
     return difference === 0;
   }
 
-  prefetch(): number {
-    return this.#inner0 ^ this.#outer4;
+  saveKeys(words: Int32Array, at: number): void {
+    const inner = [this.#inner0, this.#inner1, this.#inner2, this.#inner3, this.#inner4];
+    words.set([...this.aesWords(), ...inner, this.#outer0, this.#outer1, this.#outer2, this.#outer3, this.#outer4], at);
+  }
+
+  loadKeys(words: Int32Array, at: number): void {
+    this.loadAesWords(words, at);
+    this.#inner0 = words[at + 8] as number;
+    this.#inner1 = words[at + 9] as number;
+    this.#inner2 = words[at + 10] as number;
+    this.#inner3 = words[at + 11] as number;
+    this.#inner4 = words[at + 12] as number;
+    this.#outer0 = words[at + 13] as number;
+    this.#outer1 = words[at + 14] as number;
+    this.#outer2 = words[at + 15] as number;
+    this.#outer3 = words[at + 16] as number;
+    this.#outer4 = words[at + 17] as number;
   }
 
   #crypt(at: number, length: number, ssrc: number, index: number): void {
     // Four zero bytes, the SSRC, the 48-bit index and the block counter (RFC 3711, 4.1.1).
     this.begin(counterContext, 1, 0, ssrc, index / 0x1_0000, index << 16);
-    c.EVP_CipherUpdate(counterContext, at, scratchAt + OUTPUT_LENGTH, at, length);
+    c.EVP_Cipher(counterContext, at, at, length);
   }
 
   /**
@@ -421,16 +380,15 @@ class CounterCipher extends AesCipher implements PacketCipher {
    * fetching them takes longer than hashing.
    */
   #digest(bytes: Uint8Array, at: number, start: number, end: number, suffix: number): void {
-    const sha = scratchAt + SHA;
     // The suffix briefly replaces the bytes after the packet, which saves a call. They lie before the end of the tag.
     const replaced = read32(bytes, end);
     write32(bytes, end, suffix);
     restoreShaState(this.#inner0, this.#inner1, this.#inner2, this.#inner3, this.#inner4);
-    c.SHA1_Update(sha, at + start, end + 4 - start);
+    c.SHA1_Update(shaAt, at + start, end + 4 - start);
     write32(bytes, end, replaced);
-    c.SHA1_Final(scratchAt + OUTER_BLOCK, sha);
+    c.SHA1_Final(outerBlockAt, shaAt);
     restoreShaState(this.#outer0, this.#outer1, this.#outer2, this.#outer3, this.#outer4);
-    c.SHA1_Transform(sha, scratchAt + OUTER_BLOCK);
+    c.SHA1_Transform(shaAt, outerBlockAt);
   }
 }
 

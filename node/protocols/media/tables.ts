@@ -19,13 +19,6 @@ export function prefetchRows(table: Int32Array, rowInts: number, rows: Int32Arra
   checksum[0] = sum;
 }
 
-/** Like `prefetchRows`, for state that is kept in objects. */
-export function prefetchObjects(objects: readonly ({ prefetch(): number } | null)[], rows: Int32Array, count: number): void {
-  let sum = 0;
-  for (let index = 0; index < count; index++) sum ^= objects[rows[index] as number]?.prefetch() ?? 0;
-  checksum[0] = sum;
-}
-
 /** Copies a table into a larger one and returns that. */
 export function copyInto<T extends Int32Array | Int16Array | Uint8Array | Float64Array>(from: T, to: T): T {
   to.set(from);

@@ -23,9 +23,14 @@ export interface PacketCipher {
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void;
   /** Returns false if authentication fails. The payload may then be corrupted. */
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): boolean;
-  /** Loads the keys into the processor's cache. The result has no meaning. */
-  prefetch?(): number;
+  /** Writes the keys as KEY_WORDS words. Only a cipher for AES_CM_128_HMAC_SHA1_80 may offer this, together with `loadKeys`. */
+  saveKeys?(words: Int32Array, at: number): void;
+  /** Replaces the keys with saved ones. */
+  loadKeys?(words: Int32Array, at: number): void;
 }
+
+/** Four words each for the AES key and the salt, and five for each of the HMAC's two states. */
+export const KEY_WORDS = 18;
 
 export type CipherFactory = (suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) => PacketCipher;
 

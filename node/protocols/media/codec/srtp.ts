@@ -101,22 +101,17 @@ class Flow {
   readonly #sources = new Map<number, Source>();
   /** The highest index of each evicted SSRC, oldest first. */
   evicted: Map<number, number> | null = null;
-  readonly #createCipher: () => PacketCipher;
+  readonly createCipher: () => PacketCipher;
 
   constructor(createCipher: CipherFactory, suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) {
     this.layout = SRTP_SUITES[suite];
-    this.#createCipher = () => createCipher(suite, keys, isRtcp);
+    this.createCipher = () => createCipher(suite, keys, isRtcp);
   }
 
   /** Created on first use, because many flows never carry a packet. */
   get cipher(): PacketCipher {
-    this.#cipher ??= this.#createCipher();
+    this.#cipher ??= this.createCipher();
     return this.#cipher;
-  }
-
-  /** Loads what the next packet needs into the processor's cache. The result has no meaning. */
-  prefetch(): number {
-    return (this.#newest?.lastUse ?? 0) ^ (this.#cipher?.prefetch?.() ?? 0);
   }
 
   sourceOf(ssrc: number): Source | undefined {
@@ -128,6 +123,14 @@ class Flow {
     if (source === undefined) return this.#add(ssrc, index);
     source.lastUse = this.#uses++;
     if (index > source.highest) source.highest = index;
+  }
+
+  /** Records that all packets of a known source up to `index` were handled elsewhere, in order. */
+  advanceThrough(ssrc: number, index: number): void {
+    const source = this.sourceOf(ssrc) as Source;
+    const { seen, highest } = source;
+    if (seen !== null) for (let each = Math.max(highest, index - REPLAY_WINDOW) + 1; each <= index; each++) setSeenBit(seen, each, 1);
+    this.advance(ssrc, source, index);
   }
 
   #add(ssrc: number, index: number): void {

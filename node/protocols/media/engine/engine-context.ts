@@ -1,5 +1,7 @@
 // The parts of the packet engine that its streams use.
 
+import type { SrtpSender } from '../codec/srtp.ts';
+import type { SrtpTable } from '../codec/srtp-table.ts';
 import type { Demux } from '../demux.ts';
 import type { Pacer } from '../pacer.ts';
 import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
@@ -16,6 +18,7 @@ export interface EngineShared extends StreamImpairmentContext {
   readonly table: ReceiveTable;
   /** Indexed by stream. Created when the stream's link is first impaired. */
   readonly impairments: (StreamImpairment | null)[];
+  readonly srtpSenders: SrtpTable<SrtpSender>;
   readonly demux: Demux;
   /** Entry 2 * id ends a quality interval, and entry 2 * id + 1 sends an RTCP report. */
   readonly tasks: IndexedTimerWheel;

@@ -202,7 +202,7 @@ export class EngineStream implements MediaStream {
     const impairment = this.#impairment;
     // The generator's lateness is no delay of the target. An impaired link counts its delay from the due time.
     if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
-    if (this.srtpSender !== null) length = this.srtpSender.protect(bytes, 0, length);
+    if (this.srtpSender !== null) length = this.#shared.srtpSenders.protect(this.id, bytes, 0, length);
     if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
     else this.port.rtpSocket.send(scratch.head(length), this.remote, this.id);
     const { rows } = this.#shared;

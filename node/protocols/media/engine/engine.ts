@@ -10,6 +10,7 @@ import { parseRtcp } from '../codec/rtcp.ts';
 import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
+import { SrtpTable } from '../codec/srtp-table.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
@@ -20,7 +21,7 @@ import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
 import { hasStampMarker } from '../send-stamp.ts';
 import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
-import { prefetchObjects, prefetchRows } from '../tables.ts';
+import { prefetchRows } from '../tables.ts';
 import type { EngineShared } from './engine-context.ts';
 import type { StreamImpairment } from './engine-impairment.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
@@ -86,14 +87,13 @@ class Engine implements MediaEngine, PacketSink {
   readonly #streams: (EngineStream | undefined)[] = [];
   readonly #impairments: (StreamImpairment | null)[] = [];
   /** By stream, so that a protected packet does not have to fetch its stream from memory. */
-  readonly #srtpSenders: (SrtpSender | null)[] = [];
-  readonly #srtpReceivers: (SrtpReceiver | null)[] = [];
+  readonly #srtpSenders = new SrtpTable<SrtpSender>();
+  readonly #srtpReceivers = new SrtpTable<SrtpReceiver>();
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
   readonly #removeTask: () => void;
   #streamCount = 0;
-  #hasSrtp = false;
   #skipped = 0;
   #socketDrops: number;
   #nowMs: number;
@@ -106,7 +106,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#pacer = new Pacer(this.#nowMs, {
       prefetch: (streams, count) => {
         prefetchRows(this.#rows.ints, ROW_INTS, streams, count);
-        if (this.#hasSrtp) prefetchObjects(this.#srtpSenders, streams, count);
+        this.#srtpSenders.prefetch(streams, count);
       },
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
@@ -133,6 +133,7 @@ class Engine implements MediaEngine, PacketSink {
       rtcpIntervalMs: init.rtcpIntervalMs ?? RTCP_INTERVAL_MS,
       line: new DelayLine(network, nowMs),
       impairments: this.#impairments,
+      srtpSenders: this.#srtpSenders,
       rtpArrived: (id, { bytes, view }, length, atMs) => {
         if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, bytes, view, 0, length, atMs);
       },
@@ -177,9 +178,8 @@ class Engine implements MediaEngine, PacketSink {
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
     const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
-    this.#srtpSenders[id] = stream.srtpSender;
-    this.#srtpReceivers[id] = stream.srtpReceiver;
-    this.#hasSrtp ||= init.srtp !== null;
+    this.#srtpSenders.set(id, stream.srtpSender);
+    this.#srtpReceivers.set(id, stream.srtpReceiver);
     this.#streamCount += 1;
     this.network.wake();
     return stream;
@@ -202,8 +202,8 @@ class Engine implements MediaEngine, PacketSink {
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
     this.#impairments[id] = null;
-    this.#srtpSenders[id] = null;
-    this.#srtpReceivers[id] = null;
+    this.#srtpSenders.set(id, null);
+    this.#srtpReceivers.set(id, null);
     this.#freeStreams.push(id);
     this.#streamCount -= 1;
   }
@@ -238,8 +238,8 @@ class Engine implements MediaEngine, PacketSink {
     const packetsToStamp = (row[at + PACKETS_TO_STAMP] as number) - 1;
     if (packetsToStamp >= 0) row[at + PACKETS_TO_STAMP] = packetsToStamp;
     const isStamped = packetsToStamp < 0 && script.packets[packet]?.hasFiller === true;
-    const srtp = row[at + IS_PROTECTED] === 1 ? (this.#srtpSenders[id] as SrtpSender) : null;
-    if (isStamped || (srtp !== null && row[at + IS_UP_IMPAIRED] === 1))
+    const isProtected = row[at + IS_PROTECTED] === 1;
+    if (isStamped || (isProtected && row[at + IS_UP_IMPAIRED] === 1))
       return (this.#streams[id] as EngineStream).sendCopy(markerAndType, sequence, timestamp, packet, this.#nowMs - lateMs, isStamped);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
@@ -253,9 +253,9 @@ class Engine implements MediaEngine, PacketSink {
     const { rtpSocket } = this.#ports[row[at + PORT] as number] as EnginePort;
     const ssrc = row[at + SSRC] as number;
     const remote = row[at + REMOTE] as number;
-    if (srtp === null) return rtpSocket.push(markerAndType, sequence, timestamp, ssrc, source, packet, remote, id);
+    if (!isProtected) return rtpSocket.push(markerAndType, sequence, timestamp, ssrc, source, packet, remote, id);
     const plainLength = copyPacket(markerAndType, sequence, timestamp, ssrc, (script.packets[packet] as ScriptPacket).payload);
-    const length = srtp.protect(scratch.bytes, 0, plainLength);
+    const length = this.#srtpSenders.protect(id, scratch.bytes, 0, plainLength);
     counts.bytesSent += length - plainLength;
     rtpSocket.send(scratch.head(length), this.network.addressAt(remote), id);
   }
@@ -273,7 +273,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#demux.flows.guessStreams(arriving, count);
     prefetchRows(this.#rows.ints, ROW_INTS, arriving, count);
     this.#table.prefetch(arriving, count);
-    if (this.#hasSrtp) prefetchObjects(this.#srtpReceivers, arriving, count);
+    this.#srtpReceivers.prefetch(arriving, count);
   }
 
   packet(tag: number, offset: number, length: number, from: number, atMs: number): void {
@@ -312,7 +312,7 @@ class Engine implements MediaEngine, PacketSink {
     const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
     let length = wireLength;
     if (row[at + IS_PROTECTED] === 1) {
-      length = this.#srtpReceivers[id]?.unprotect(bytes, offset, wireLength) ?? -1;
+      length = this.#srtpReceivers.unprotect(id, bytes, offset, wireLength);
       if (length < 0) return this.#streams[id]?.discard('auth', 0, atMs);
     }
     let payloadStart = offset + RTP_HEADER_BYTES;

@@ -142,7 +142,12 @@ it.each(ciphers)('$name encrypts like node:crypto with interleaved keys, and any
     cipher.seal(packet, 0, 12, end, ssrc | 0, index, rollovers, end);
     const reference = createCipheriv(isGcm ? 'aes-128-gcm' : 'aes-128-ctr', keys.cipher, iv);
     expect(packet.toString('hex', 12, end)).toBe(reference.update(Buffer.alloc(length), undefined, 'hex'));
-    if (!isGcm) expect(createAuthenticator(keys.auth).verify(packet, 0, end, rollovers, end)).toBe(true);
+    if (isGcm) {
+      const gcm = createCipheriv('aes-128-gcm', keys.cipher, iv).setAAD(Buffer.alloc(12));
+      gcm.update(Buffer.alloc(length));
+      gcm.final();
+      expect(packet.subarray(end)).toEqual(gcm.getAuthTag());
+    } else expect(createAuthenticator(keys.auth).verify(packet, 0, end, rollovers, end)).toBe(true);
     expect(cipher.open(packet, 0, 12, end, ssrc | 0, index, rollovers, end)).toBe(true);
   }
 });
