@@ -3,6 +3,9 @@
 // 2, only the last is padded, and the lengths add up. Packets of unknown types are preserved. Scheduling is up to the
 // RTCP session.
 
+import { assert } from '../../../base/assert.ts';
+import { read16, write16, write32 } from '../../../base/binary/big-endian.ts';
+
 export interface ReportBlock {
   readonly ssrc: number;
   /** Loss in the last interval, in units of 1/256 (6.4.1). */
@@ -72,18 +75,17 @@ export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'com
   const packets: RtcpPacket[] = [];
   const reject = (reason: RtcpFailure): RtcpParseResult => ({ ok: false, reason });
   if (bytes.length < HEADER_BYTES + 4) return reject('truncated');
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < bytes.length; ) {
     if (at + HEADER_BYTES > bytes.length) return reject('length');
-    const first = view.getUint8(at);
-    const packetType = view.getUint8(at + 1);
-    const end = at + HEADER_BYTES + 4 * view.getUint16(at + 2);
+    const first = bytes[at] as number;
+    const packetType = bytes[at + 1] as number;
+    const end = at + HEADER_BYTES + 4 * read16(bytes, at + 2);
     if (first >> 6 !== 2) return reject('version');
     if (form === 'compound' && at === 0 && packetType !== SR && packetType !== RR) return reject('first-type');
     if (end > bytes.length) return reject('length');
     let bodyEnd = end;
     if ((first & 0x20) !== 0) {
-      const padding = view.getUint8(end - 1);
+      const padding = bytes[end - 1] as number;
       if (padding === 0 || padding > end - at - HEADER_BYTES) return reject('padding');
       if (form === 'compound' && (at === 0 || end !== bytes.length || padding % 4 !== 0)) return reject('padding');
       bodyEnd -= padding;
@@ -141,9 +143,9 @@ const textAt = (view: DataView, at: number, length: number): string => utf8Decod
 /** Data after the blocks is a profile-specific extension (6.4.3) and is skipped. */
 function parseReports(body: DataView, start: number, count: number): ReportBlock[] | null {
   if (body.byteLength < start + count * REPORT_BYTES) return null;
-  return Array.from({ length: count }, (_, index) => {
-    const at = start + index * REPORT_BYTES;
-    return {
+  const reports: ReportBlock[] = [];
+  for (let at = start; reports.length < count; at += REPORT_BYTES) {
+    reports.push({
       ssrc: body.getUint32(at),
       fractionLost: body.getUint8(at + 4),
       cumulativeLost: (body.getInt32(at + 4) << 8) >> 8,
@@ -151,8 +153,9 @@ function parseReports(body: DataView, start: number, count: number): ReportBlock
       jitter: body.getUint32(at + 12),
       lastSenderReport: body.getUint32(at + 16),
       delaySinceLastSenderReport: body.getUint32(at + 20),
-    };
-  });
+    });
+  }
+  return reports;
 }
 
 /** Chunks begin at word boundaries, and a zero byte ends each chunk's items. */
@@ -189,110 +192,95 @@ function parseBye(body: DataView, count: number): RtcpPacket | 'bye' {
   return { type: 'bye', ssrcs, reason: textAt(body, reasonAt + 1, length) };
 }
 
-const utf8Encoder = new TextEncoder();
+/** Holds the compound that is being written, because each temporary array would cost more than writing all of it. */
+const scratch = new Uint8Array(65_536);
+const scratchText = Buffer.from(scratch.buffer);
 
 /** Serializes a compound packet without padding. The first packet should be a report. Numbers are truncated to their field width. */
 export function writeRtcp(packets: readonly RtcpPacket[]): Uint8Array {
-  const bodies = packets.map(bodyOf);
-  const bytes = new Uint8Array(
-    bodies.reduce((sum, { words, tail }) => sum + HEADER_BYTES + 4 * words.length + alignToWord(tail.length), 0),
-  );
-  const view = new DataView(bytes.buffer);
-  let at = 0;
-  for (const { packetType, count, words, tail } of bodies) {
-    view.setUint8(at, 0x80 | count);
-    view.setUint8(at + 1, packetType);
-    view.setUint16(at + 2, words.length + alignToWord(tail.length) / 4);
-    at += HEADER_BYTES;
-    for (let index = 0; index < words.length; index++) view.setUint32(at + 4 * index, words[index] as number);
-    at += 4 * words.length;
-    bytes.set(tail, at);
-    at += alignToWord(tail.length);
+  let end = 0;
+  for (const packet of packets) {
+    const start = end;
+    end = padToWord(writePacket(packet, start));
+    write16(scratch, start + 2, (end - start - HEADER_BYTES) / 4);
   }
-  return bytes;
+  assert(end <= scratch.length, 'an RTCP compound must fit into a datagram');
+  return scratch.slice(0, end);
 }
 
-const alignToWord = (length: number): number => (length + 3) & ~3;
+// The following functions write to `scratch` and return the next offset.
 
-/** A packet's content after the header: words, then bytes that are zero-padded to a word boundary. */
-interface Body {
-  readonly packetType: number;
-  readonly count: number;
-  readonly words: readonly number[];
-  readonly tail: Uint8Array;
-}
-
-const EMPTY_BYTES = new Uint8Array(0);
-
-function bodyOf(packet: RtcpPacket): Body {
+/** Leaves out the length in the header, and the padding at the end. */
+function writePacket(packet: RtcpPacket, start: number): number {
   switch (packet.type) {
     case 'sr': {
-      const words = [packet.ssrc, packet.ntpSeconds, packet.ntpFraction, packet.rtpTimestamp, packet.packetCount, packet.octetCount];
-      for (const report of packet.reports) pushReport(words, report);
-      return { packetType: SR, count: packet.reports.length, words, tail: EMPTY_BYTES };
+      const { ssrc, ntpSeconds, ntpFraction, rtpTimestamp, packetCount, octetCount, reports } = packet;
+      const at = writeWords(writeHeader(start, SR, reports.length), [ssrc, ntpSeconds, ntpFraction, rtpTimestamp, packetCount, octetCount]);
+      return reports.reduce(writeReport, at);
     }
-    case 'rr': {
-      const words = [packet.ssrc];
-      for (const report of packet.reports) pushReport(words, report);
-      return { packetType: RR, count: packet.reports.length, words, tail: EMPTY_BYTES };
-    }
+    case 'rr':
+      return packet.reports.reduce(writeReport, write32(scratch, writeHeader(start, RR, packet.reports.length), packet.ssrc));
     case 'sdes':
-      return { packetType: SDES, count: packet.chunks.length, words: [], tail: chunkBytes(packet.chunks) };
-    case 'bye':
-      return {
-        packetType: BYE,
-        count: packet.ssrcs.length,
-        words: packet.ssrcs,
-        tail: packet.reason === null ? EMPTY_BYTES : reasonBytes(packet.reason),
-      };
+      return packet.chunks.reduce(writeChunk, writeHeader(start, SDES, packet.chunks.length));
+    case 'bye': {
+      const at = writeWords(writeHeader(start, BYE, packet.ssrcs.length), packet.ssrcs);
+      return packet.reason === null ? at : writeText(at, packet.reason);
+    }
     case 'app': {
-      const tail = new Uint8Array(4 + packet.data.length);
-      utf8Encoder.encodeInto(packet.name, tail.subarray(0, 4));
-      tail.set(packet.data, 4);
-      return { packetType: APP, count: packet.subtype, words: [packet.ssrc], tail };
+      const nameAt = write32(scratch, writeHeader(start, APP, packet.subtype), packet.ssrc);
+      const dataAt = write32(scratch, nameAt, 0);
+      scratchText.write(packet.name, nameAt, 4);
+      return writeBytes(dataAt, packet.data);
     }
     case 'unknown':
-      return { packetType: packet.packetType, count: packet.count, words: [], tail: packet.body };
+      return writeBytes(writeHeader(start, packet.packetType, packet.count), packet.body);
   }
 }
 
-function pushReport(words: number[], report: ReportBlock): void {
-  words.push(
+const writeHeader = (at: number, packetType: number, count: number): number =>
+  write32(scratch, at, ((0x80 | count) << 24) | ((packetType & 0xff) << 16));
+
+function writeWords(start: number, words: readonly number[]): number {
+  let at = start;
+  for (const word of words) at = write32(scratch, at, word);
+  return at;
+}
+
+const writeReport = (at: number, report: ReportBlock): number =>
+  writeWords(at, [
     report.ssrc,
     (report.fractionLost << 24) | (report.cumulativeLost & 0xff_ffff),
     report.highestSequence,
     report.jitter,
     report.lastSenderReport,
     report.delaySinceLastSenderReport,
-  );
-}
+  ]);
 
-/** Encodes length-prefixed text. */
-function reasonBytes(reason: string): Uint8Array {
-  const bytes = utf8Encoder.encode(reason);
-  const prefixed = new Uint8Array(1 + bytes.length);
-  prefixed[0] = bytes.length;
-  prefixed.set(bytes, 1);
-  return prefixed;
-}
-
-/** Each chunk ends with at least one zero byte, at a word boundary. */
-function chunkBytes(chunks: readonly { readonly ssrc: number; readonly items: readonly SdesItem[] }[]): Uint8Array {
-  const texts = chunks.map(({ items }) => items.map(({ text }) => utf8Encoder.encode(text)));
-  const lengths = texts.map((items) => 4 + alignToWord(1 + items.reduce((sum, { length }) => sum + 2 + length, 0)));
-  const bytes = new Uint8Array(lengths.reduce((sum, length) => sum + length, 0));
-  const view = new DataView(bytes.buffer);
-  let start = 0;
-  for (const [index, { ssrc, items }] of chunks.entries()) {
-    view.setUint32(start, ssrc);
-    let at = start + 4;
-    for (const [item, text] of (texts[index] as Uint8Array[]).entries()) {
-      bytes[at] = (items[item] as SdesItem).type;
-      bytes[at + 1] = text.length;
-      bytes.set(text, at + 2);
-      at += 2 + text.length;
-    }
-    start += lengths[index] as number;
+/** A chunk ends with at least one zero byte, at a word boundary. */
+function writeChunk(start: number, { ssrc, items }: { readonly ssrc: number; readonly items: readonly SdesItem[] }): number {
+  let at = write32(scratch, start, ssrc);
+  for (const { type, text } of items) {
+    scratch[at] = type;
+    at = writeText(at + 1, text);
   }
-  return bytes;
+  scratch[at] = 0;
+  return padToWord(at + 1);
+}
+
+/** The text follows its length. */
+function writeText(at: number, text: string): number {
+  const length = scratchText.write(text, at + 1);
+  scratch[at] = length;
+  return at + 1 + length;
+}
+
+function writeBytes(at: number, bytes: Uint8Array): number {
+  scratch.set(bytes, at);
+  return at + bytes.length;
+}
+
+function padToWord(start: number): number {
+  let at = start;
+  while (at % 4 !== 0) scratch[at++] = 0;
+  return at;
 }
