@@ -13,7 +13,7 @@ import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
 import type { PublisherSet, SendingSide } from './publisher-set.ts';
 import { RtcpSender } from './rtcp-sender.ts';
-import { alignToGrid, type ScheduledPeer } from './scheduler.ts';
+import { alignToGrid, type PeerScheduler, type ScheduledPeer } from './scheduler.ts';
 import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -39,6 +39,8 @@ export class MediaSession implements ScheduledPeer {
   readonly #publisher: SendingSide;
   readonly #rtcp: RtcpSender;
   readonly #rtcpSession = new RtcpSession();
+  /** Copied from `#init`, which would cost each run a cache miss. */
+  readonly #schedule: PeerScheduler;
   readonly #id: number;
   #dueMs = NEVER;
   #nackDueMs = NEVER;
@@ -58,6 +60,7 @@ export class MediaSession implements ScheduledPeer {
     this.stamps = peer.stamps;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
+    this.#schedule = init.schedule;
     this.#id = init.schedule.join(this);
     this.#tickDueMs = alignToGrid(nowMs + TICK_MS);
     this.#dropsBaseline = link.drops();
@@ -93,7 +96,7 @@ export class MediaSession implements ScheduledPeer {
     if (!this.subscriber.onPacket(bytes, start, end, atMs) || this.#nackDueMs !== NEVER) return;
     this.#nackDueMs = alignToGrid(atMs + NACK_DELAY_MS);
     // A reordered packet that is still unread must not be requested as lost.
-    this.#init.schedule.setPromptReading(this, true);
+    this.#schedule.setPromptReading(this, true);
     this.#scheduleBy(this.#nackDueMs);
   }
 
@@ -125,13 +128,13 @@ export class MediaSession implements ScheduledPeer {
   #requestRepairs(nowMs: number): void {
     const isMissing = this.subscriber.requestRepairs(nowMs);
     this.#nackDueMs = isMissing ? alignToGrid(nowMs + NACK_POLL_MS) : NEVER;
-    this.#init.schedule.setPromptReading(this, isMissing);
+    this.#schedule.setPromptReading(this, isMissing);
   }
 
   #scheduleBy(dueMs: number): void {
     if (this.#isClosed || dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
-    this.#init.schedule.setDue(this.#id, dueMs);
+    this.#schedule.setDue(this.#id, dueMs);
   }
 
   #tick(nowMs: number): void {
@@ -165,8 +168,8 @@ export class MediaSession implements ScheduledPeer {
   /** Sends an RTCP BYE and records the last interval. */
   close(nowMs: number): void {
     this.#isClosed = true;
-    this.#init.schedule.leave(this.#id);
-    this.#init.schedule.setPromptReading(this, false);
+    this.#schedule.leave(this.#id);
+    this.#schedule.setPromptReading(this, false);
     for (const kind of RTC_MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);
     this.subscriber.checkMedia(nowMs, true);
     this.#endInterval(nowMs, true);

@@ -75,7 +75,7 @@ const INTERNED_MAX = 256;
 const interned = new Map<string, unknown>();
 
 /** Connections to one server negotiate the same codecs and extensions. Every packet reads them, and one copy stays in the CPU's cache. */
-function intern<Value extends ExtensionIds | readonly RtcCodec[]>(value: Value): Value {
+function intern<Value extends ExtensionIds | SendParameters | readonly RtcCodec[]>(value: Value): Value {
   const key = JSON.stringify(value);
   if (interned.size === INTERNED_MAX) interned.clear();
   if (!interned.has(key)) interned.set(key, value);
@@ -229,7 +229,7 @@ export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[
     if (!ourSection.sends || !theirSection.receives || codec === undefined) continue;
     const rids = (ourSection.simulcast?.rids ?? []).map((rid) => (requestedRids(theirSection).includes(rid) ? rid : null));
     const activeRids = rids.map((rid) => (rid !== null && theirSection.simulcast?.paused?.includes(rid) ? null : rid));
-    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? activeRids : [], rateBpsMax };
+    sending[kind] = intern({ mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? activeRids : [], rateBpsMax });
   }
   return { sending, receiving };
 }

@@ -45,6 +45,10 @@ export interface MediaPublisherInit {
 }
 
 export class MediaPublisher implements FeedbackListener {
+  /** Copied from `#init`, which would cost each frame a cache miss. */
+  readonly #series: PeerSeries;
+  readonly #schedule: PeerScheduler;
+  readonly #preferences: Readonly<PublishPreferences>;
   readonly #init: MediaPublisherInit;
   readonly #profile: PublishProfile;
   readonly #sender: RtpSender;
@@ -72,6 +76,9 @@ export class MediaPublisher implements FeedbackListener {
   constructor(init: MediaPublisherInit, nowMs: number) {
     const { peer, party, rng, series } = init;
     const { audio, video } = party.sends;
+    this.#series = series;
+    this.#schedule = init.schedule;
+    this.#preferences = init.preferences;
     this.#init = init;
     this.#profile = party.sends;
     this.#reportMs = nowMs;
@@ -131,7 +138,7 @@ export class MediaPublisher implements FeedbackListener {
     while (alignToGrid(this.#audioDueMs) <= nowMs) {
       const dueMs = this.#audioDueMs;
       const microphone = this.#admit(nowMs - alignToGrid(dueMs)) ? this.#microphone : null;
-      this.#audioDueMs += microphone?.capture(dueMs, this.#init.preferences.isTalking) ?? AUDIO_FRAME_MS;
+      this.#audioDueMs += microphone?.capture(dueMs, this.#preferences.isTalking) ?? AUDIO_FRAME_MS;
     }
     while (alignToGrid(this.#videoDueMs) <= nowMs) {
       const dueMs = this.#videoDueMs;
@@ -146,8 +153,8 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   #admit(lateMs: number): boolean {
-    this.#init.series.sendLatenessMs.record(lateMs);
-    return this.#init.schedule.admit(lateMs);
+    this.#series.sendLatenessMs.record(lateMs);
+    return this.#schedule.admit(lateMs);
   }
 
   #videoBps(): number {
@@ -157,13 +164,13 @@ export class MediaPublisher implements FeedbackListener {
 
   #targetBps(index: number): number {
     const { isNegotiated, layer } = this.#encodings[index] as VideoEncoding;
-    const { unwantedLayers, layerBpsMax } = this.#init.preferences;
+    const { unwantedLayers, layerBpsMax } = this.#preferences;
     return isNegotiated && ((unwantedLayers >> index) & 1) === 0 ? Math.min(layer.rateBps, layerBpsMax?.[index] ?? NEVER) : 0;
   }
 
   /** Returns when the next frame of any layer is due, or NEVER if all are paused. */
   #capture(dueMs: number): number {
-    const { unwantedLayers } = this.#init.preferences;
+    const { unwantedLayers } = this.#preferences;
     if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimator?.probe();
     this.#unwantedLayers = unwantedLayers;
     const totalBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
@@ -182,7 +189,7 @@ export class MediaPublisher implements FeedbackListener {
 
   endInterval(): void {
     const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#targetBps(index), 0);
-    if (wantedBps > 0) this.#init.series.grantedRatio.record(this.#videoTrack?.isLost ? 0 : Math.min(1, this.#videoBps() / wantedBps));
+    if (wantedBps > 0) this.#series.grantedRatio.record(this.#videoTrack?.isLost ? 0 : Math.min(1, this.#videoBps() / wantedBps));
   }
 
   /** Called once a second. */
@@ -195,7 +202,7 @@ export class MediaPublisher implements FeedbackListener {
 
   reports(kind: RtcMediaKind, nowMs: number): SenderReport[] {
     return this.#sources
-      .filter(({ packets, series }) => packets > 0 && series === this.#init.series[kind])
+      .filter(({ packets, series }) => packets > 0 && series === this.#series[kind])
       .map((source) => source.report(nowMs));
   }
 
@@ -214,13 +221,13 @@ export class MediaPublisher implements FeedbackListener {
   }
 
   nack(ssrc: number, sequence: number): void {
-    this.#init.series.nacks.peer.add(1);
+    this.#series.nacks.peer.add(1);
     this.#videoTrack?.onNack(ssrc, sequence);
     this.#encodingOf(ssrc)?.resend(sequence);
   }
 
   keyframeRequest(ssrc: number): void {
-    this.#init.series.keyRequests.peer.add(1);
+    this.#series.keyRequests.peer.add(1);
     this.#encodingOf(ssrc)?.requestKeyFrame();
   }
 

@@ -17,6 +17,8 @@ const EXTENSIONS_AT = RTP_HEADER_BYTES + 4;
 /** Three seconds of the highest-rate profile. Must be a power of two. */
 const HISTORY_SIZE = 1_024;
 
+const historyAt = (sequence: number): number => 2 * (sequence & (HISTORY_SIZE - 1));
+
 /** The state of one local SSRC. */
 export class LocalSource {
   readonly ssrc: number;
@@ -64,10 +66,11 @@ export class RtpSender {
   readonly #link: WebrtcLink;
   readonly #estimator: GccEstimator | null;
   readonly #stamps: SendStamps | undefined;
-  /** Send times in quarter milliseconds, which wrap. */
-  readonly #sentQuarters: Int32Array;
-  /** Payload sizes. Negative while the packet is reported missing, and 0 once it has arrived. */
-  readonly #sentBytes: Int16Array;
+  /**
+   * Two numbers for each packet: its send time in quarter milliseconds, which wraps, and its payload size. The size is
+   * negative while the packet is reported missing, and 0 once it has arrived.
+   */
+  readonly #history: Int32Array;
   #transportSequence = 1;
   #hasTransportSequence = false;
   #usesLongHeaders = false;
@@ -78,8 +81,7 @@ export class RtpSender {
     this.#link = link;
     this.out = out;
     this.#estimator = estimator;
-    this.#sentQuarters = new Int32Array(estimator === null ? 0 : HISTORY_SIZE);
-    this.#sentBytes = new Int16Array(this.#sentQuarters.length);
+    this.#history = new Int32Array(estimator === null ? 0 : 2 * HISTORY_SIZE);
   }
 
   begin(
@@ -149,10 +151,10 @@ export class RtpSender {
     counts.packets_sent++;
     counts.bytes_sent += end;
     if (this.#hasTransportSequence) {
-      const slot = this.#transportSequence++ & (HISTORY_SIZE - 1);
+      const slot = historyAt(this.#transportSequence++);
       if (this.#estimator !== null) {
-        this.#sentQuarters[slot] = this.nowMs * 4;
-        this.#sentBytes[slot] = end - this.#at;
+        this.#history[slot] = this.nowMs * 4;
+        this.#history[slot + 1] = end - this.#at;
       }
     }
     this.#link.sendRtp(end);
@@ -162,13 +164,13 @@ export class RtpSender {
   onArrivalFeedback(sequence: number, atMs: number): void {
     const age = this.#transportSequence - unwrap16(sequence, this.#transportSequence);
     if (this.#estimator === null || age < 1 || age > HISTORY_SIZE) return;
-    const slot = sequence & (HISTORY_SIZE - 1);
-    const bytes = this.#sentBytes[slot] as number;
+    const slot = historyAt(sequence);
+    const bytes = this.#history[slot + 1] as number;
     const isMissing = Number.isNaN(atMs);
     if (bytes === 0 || (bytes < 0 && isMissing)) return;
-    this.#sentBytes[slot] = isMissing ? -bytes : 0;
+    this.#history[slot + 1] = isMissing ? -bytes : 0;
     if (bytes < 0) this.#estimator.missed(-1);
-    const ageMs = ((((this.nowMs * 4) | 0) - (this.#sentQuarters[slot] as number)) | 0) / 4;
+    const ageMs = ((((this.nowMs * 4) | 0) - (this.#history[slot] as number)) | 0) / 4;
     if (isMissing) this.#estimator.missed(1);
     else this.#estimator.arrived(this.nowMs - ageMs, atMs, Math.abs(bytes));
   }

@@ -193,7 +193,7 @@ export class MediaSubscriber {
   readonly #videoSsrcs = (): number[] => this.#tracks.flatMap(({ playback, ssrc }) => (playback === null || ssrc === null ? [] : [ssrc]));
 
   blocks(kind: RtcMediaKind, nowMs: number): ReportBlock[] {
-    return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
+    return this.#tracks.map((track) => (track.line.kind === kind ? track.block(nowMs) : null)).filter((block) => block !== null);
   }
 
   /** Called once a second. Reports each track's delivery, and reports once that a track did not start or has stopped. */

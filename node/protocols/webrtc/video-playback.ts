@@ -36,6 +36,8 @@ export class VideoPlayback {
   shortSideRatio = 1;
   needsKeyFrame = true;
   readonly #listener: VideoPlaybackListener;
+  /** False only if `#buffered` is empty, which saves most packets from fetching it from memory. */
+  #hasBuffered = false;
   readonly #buffered = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
   /** Sequence number of the next packet to decode. */
   #nextSequence = -1;
@@ -70,18 +72,20 @@ export class VideoPlayback {
       const isNewKey = keyHeight >= 0 && (timestamp !== this.#timestamp || this.needsKeyFrame);
       if (isNewKey || this.#buffered.size >= BUFFERED_PACKETS_MAX) this.#skipTo(sequence);
       this.#buffered.set(sequence, { timestamp, isLast, keyHeight });
+      this.#hasBuffered = true;
     }
     this.drain(atMs);
   }
 
   /** Decodes held packets up to the next awaited one. Must be called after giving up on a packet. */
   drain(atMs: number): void {
-    while (this.#buffered.size > 0) {
+    while (this.#hasBuffered) {
       const packet = this.#buffered.get(this.#nextSequence);
       if (packet !== undefined) {
         this.#buffered.delete(this.#nextSequence);
         this.#decode(packet.timestamp, packet.isLast, packet.keyHeight, atMs);
-      } else if (this.#listener.isAwaited(this.#nextSequence)) return;
+      } else if (this.#buffered.size === 0) this.#hasBuffered = false;
+      else if (this.#listener.isAwaited(this.#nextSequence)) return;
       else this.#skipTo(Math.min(...this.#buffered.keys()));
     }
   }
