@@ -1,12 +1,12 @@
 // The parts of the packet engine that its streams use.
 
 import type { SrtpSender } from '../codec/srtp.ts';
-import type { SrtpTable } from '../codec/srtp-table.ts';
 import type { Demux } from '../demux.ts';
 import type { Pacer } from '../pacer.ts';
 import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
 import type { ReceiveTable } from '../receive-stats.ts';
 import type { StreamImpairment, StreamImpairmentContext } from './engine-impairment.ts';
+import type { SrtpTable } from './srtp-table.ts';
 import type { IndexedTimerWheel } from './wheel.ts';
 
 /** State shared by all streams of an engine. */

@@ -10,7 +10,6 @@ import { parseRtcp } from '../codec/rtcp.ts';
 import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
-import { SrtpTable } from '../codec/srtp-table.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
@@ -49,6 +48,7 @@ import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSerie
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
 import { COMFORT_NOISE } from './silence.ts';
+import { SrtpTable } from './srtp-table.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
 /** The payload size of a G.729 silence descriptor, and the largest of an Opus DTX frame. */

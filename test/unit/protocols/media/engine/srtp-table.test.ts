@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
 import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../../../../../node/protocols/media/codec/srtp.ts';
-import { SrtpTable } from '../../../../../node/protocols/media/codec/srtp-table.ts';
+import { SrtpTable } from '../../../../../node/protocols/media/engine/srtp-table.ts';
 import { ciphers } from '../../../../support/webrtc/srtp-helpers.ts';
 
 const START = 3;

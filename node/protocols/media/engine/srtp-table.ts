@@ -4,11 +4,11 @@
 // other packet goes to the stream's sender or receiver, which first catches up with the row.
 
 import { read16, read32 } from '../../../base/binary/big-endian.ts';
+import { rtpPayloadStart } from '../codec/rtp.ts';
+import { SRTP_NOT_AUTHENTIC, type SrtpReceiver, type SrtpSender } from '../codec/srtp.ts';
+import { TAG_BYTES } from '../codec/srtp-auth.ts';
+import { KEY_WORDS, type PacketCipher } from '../codec/srtp-cipher.ts';
 import { copyInto, prefetchRows } from '../tables.ts';
-import { rtpPayloadStart } from './rtp.ts';
-import { SRTP_NOT_AUTHENTIC, type SrtpReceiver, type SrtpSender } from './srtp.ts';
-import { TAG_BYTES } from './srtp-auth.ts';
-import { KEY_WORDS, type PacketCipher } from './srtp-cipher.ts';
 
 // A stream's row. SEQUENCE and ROLLOVERS are the two parts of the next index.
 const SSRC = 0;
