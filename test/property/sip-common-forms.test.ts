@@ -1,15 +1,57 @@
-// The SIP parser has shortcuts for the usual forms of Via, From and To. Optional whitespace sends a value through the
+// The SIP parser has shortcuts for the usual forms of Via, From and To, and of a whole response. Optional whitespace sends a value through the
 // general parser instead, and both must give the same result.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { parseCommonResponse } from '../../node/protocols/sip/codec/common-response.ts';
+import { headerValues } from '../../node/protocols/sip/codec/headers.ts';
+import { headerOf } from '../../node/protocols/sip/codec/message.ts';
 import { parseSip } from '../../node/protocols/sip/codec/parse.ts';
-import { parseVia } from '../../node/protocols/sip/codec/via.ts';
+import { isMisrouted, parseVia } from '../../node/protocols/sip/codec/via.ts';
 
 const oneOf = (...texts: string[]) => fc.constantFrom(...texts);
 const joined = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((texts) => texts.join(''));
 
+const RESPONSE_LINES = [
+  '200 OK',
+  'Via: SIP/2.0/UDP 10.0.0.1:5060;branch=z9hG4bK-1;rport=5060',
+  'Record-Route: <sip:p;lr>, <sip:q;lr>',
+  'Record-Route:<sip:r;lr> ',
+  'From: "A" <sip:a>;tag=1',
+  'To: B <sip:b>;tag=2',
+  'Call-ID: 3@a',
+  'CSeq: 4 INVITE',
+  'Contact: <sip:b@10.0.0.2>',
+  'Content-Type: application/sdp',
+  'Server:',
+  'Content-Length:   3',
+];
+
+/** Returns everything that the stack can read from a response. */
+function readResponse(text: string): unknown {
+  const parsed = parseSip(Buffer.from(text));
+  if (!parsed.ok) return parsed.failure.kind;
+  const { message } = parsed;
+  const names = ['x-absent', 'rseq', ...message.headers.map(({ name }) => name)];
+  const values = names.map((name) => [headerOf(message, name), headerValues(message, name)]);
+  return { ...message, fields: message.headers, values, isMisrouted: message.kind === 'response' && isMisrouted(message) };
+}
+
 describe('common forms', () => {
+  it('of a response are parsed as by the general parser, which alone accepts a lower-case version', () => {
+    const head = RESPONSE_LINES.join('\r\n');
+    expect(parseCommonResponse(`SIP/2.0 ${head}`, Buffer.from('v=0'), 0, 3)).toMatchObject({ status: 200, toTag: '2', cseq: 4 });
+    const characters = oneOf('', ...' \t\r\n"\\<>;,:=9aé', '\r\n', '\r\n ');
+    const lines = oneOf(...RESPONSE_LINES.map((line) => `${line}\r\n`));
+    const lineStarts = fc.constantFrom(...Array.from(head.matchAll(/\n/g), ({ index }) => index + 1));
+    const edit = fc.oneof(fc.tuple(fc.nat(head.length), fc.constantFrom(0, 1, 6), characters), fc.tuple(lineStarts, fc.constant(0), lines));
+    const property = fc.property(fc.array(edit, { maxLength: 2 }), (edits) => {
+      const edited = edits.reduce((text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed), head);
+      expect(readResponse(`SIP/2.0 ${edited}\r\n\r\nv=0\r\n`)).toEqual(readResponse(`sip/2.0 ${edited}\r\n\r\nv=0\r\n`));
+    });
+    fc.assert(property, { numRuns: 2_000 });
+  });
+
   it('of Via are parsed as by the general parser', () => {
     const received = oneOf('', '', ';received=10.0.0.1', ';received=10.0.0.2', ';received=[::1]');
     const rport = oneOf('', ';rport', ';rport=0', ';rport=5060', ';rport=65536', ';rport=');

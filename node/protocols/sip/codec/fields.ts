@@ -10,10 +10,21 @@ export interface SipHeader {
   readonly value: string;
 }
 
+export interface HeaderFields {
+  /** Whether the parser has already established that there is exactly one Via value. */
+  readonly isSingleViaKnown: boolean;
+  /** Returns the index of the first field with this name at or after `from`, or -1. Indexes increase, but may have gaps. */
+  indexOf(name: string, from?: number): number;
+  valueAt(index: number): string;
+  /** Returns all fields in their original order. */
+  list(): readonly SipHeader[];
+}
+
 /** Entries per field in the span list: the canonical name, and the start and end of the value. */
 export const SPAN_ENTRIES = 3;
 
-export class HeaderFields {
+export class IndexedFields implements HeaderFields {
+  readonly isSingleViaKnown = false;
   readonly count: number;
   readonly #text: string;
   readonly #spans: readonly (string | number)[];
@@ -37,14 +48,12 @@ export class HeaderFields {
     return extractFieldValue(this.#text, this.#spans[at + 1] as number, this.#spans[at + 2] as number, this.#hasFolds);
   }
 
-  /** Returns the index of the first field with this name at or after `from`, or -1. */
   indexOf(name: string, from = 0): number {
     const spans = this.#spans;
     for (let index = from; index < this.count; index++) if (spans[index * SPAN_ENTRIES] === name) return index;
     return -1;
   }
 
-  /** Returns all fields in their original order. The list is cached. */
   list(): readonly SipHeader[] {
     this.#list ??= Array.from({ length: this.count }, (_, index) => ({ name: this.nameAt(index), value: this.valueAt(index) }));
     return this.#list;

@@ -2,7 +2,7 @@
 // mandatory fields. It continues after the first error, so that an invalid request can still get a response. parse.ts
 // and framing.ts handle the field values and the body.
 
-import { extractFieldValue, HeaderFields, SPAN_ENTRIES } from './fields.ts';
+import { extractFieldValue, type HeaderFields, IndexedFields, SPAN_ENTRIES } from './fields.ts';
 import type { SipParseFailure } from './message.ts';
 import { nameAt } from './names.ts';
 import { isSpace, isToken, parseSipNumber, readNumber } from './text.ts';
@@ -49,7 +49,7 @@ export function recordHeadProblem(
 /** Truncates untrusted text for error details, which reports retain. */
 export const quotedExcerpt = (text: string): string => JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text);
 
-const noFields = new HeaderFields('', [], false);
+const noFields = new IndexedFields('', [], false);
 
 /** `text` runs from the start line to just before the empty line. For garbage, only the problem is set. */
 export function readSipHead(text: string): SipHead {
@@ -147,7 +147,7 @@ function readHeaders(head: SipHead, text: string, from: number): void {
     }
     at = next;
   }
-  head.fields = new HeaderFields(text, spans.slice(0, spanCount), hasFolds);
+  head.fields = new IndexedFields(text, spans.slice(0, spanCount), hasFolds);
 }
 
 /**

@@ -77,11 +77,14 @@ const spellings: ReadonlyArray<readonly [name: string, compact?: string]> = [
 /** V8 interns property keys, and compares interned strings by identity instead of by content. */
 const internedLowerCase = (name: string): string => Object.keys({ [name.toLowerCase()]: true })[0] as string;
 
+/** The spellings of the standard headers, by canonical name. */
+export const WIRE_NAMES: ReadonlyMap<string, string> = new Map(spellings.map(([name]) => [internedLowerCase(name), name]));
+
 const canonicalNames = new Map<string, string>();
-const wireNames = new Map<string, string>();
+const wirePrefixes = new Map<string, string>();
 for (const [name, compact] of spellings) {
   const canonical = internedLowerCase(name);
-  wireNames.set(canonical, `${name}: `);
+  wirePrefixes.set(canonical, `${name}: `);
   for (const form of [name, canonical, name.toUpperCase()]) canonicalNames.set(form, canonical);
   if (compact !== undefined) canonicalNames.set(compact, canonical).set(compact.toUpperCase(), canonical);
 }
@@ -120,4 +123,4 @@ export function nameAt(text: string, from: number, to: number): string | null {
 }
 
 /** Maps 'call-id' to 'Call-ID: '. Unknown names keep their spelling. */
-export const wirePrefix = (name: string): string => wireNames.get(name) ?? wireNames.get(name.toLowerCase()) ?? `${name}: `;
+export const wirePrefix = (name: string): string => wirePrefixes.get(name) ?? wirePrefixes.get(name.toLowerCase()) ?? `${name}: `;

@@ -4,9 +4,10 @@
 // framing.ts.
 
 import { addressEnd } from './address.ts';
+import { parseCommonResponse } from './common-response.ts';
 import { quotedExcerpt, readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipParseResult, Via } from './message.ts';
-import { ParsedRequest, ParsedResponse } from './parsed.ts';
+import { NO_BODY, ParsedRequest, ParsedResponse } from './parsed.ts';
 import { isToken, type ParameterSlot, readNumber, readParameter, skipSpace, tokenEnd } from './text.ts';
 import { parseSentBy, parseVia } from './via.ts';
 
@@ -15,7 +16,6 @@ const LF = 0x0a;
 const SEMICOLON = 0x3b;
 const CSEQ_MAX = 2 ** 32 - 1;
 export const HEAD_END = Buffer.from('\r\n\r\n');
-const noBody = new Uint8Array(0);
 
 /** Returns a Buffer view of the same bytes, for its native search and decoding. */
 export const asBuffer = (bytes: Uint8Array): Buffer =>
@@ -41,15 +41,18 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
   const hasEnd = found >= 0 && found + HEAD_END.length <= end;
   const headTo = hasEnd ? found : end;
   if (headTo - start > SIP_HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${SIP_HEAD_BYTES_MAX} bytes`);
-  const head = readSipHead(buffer.toString('utf8', start, headTo));
-  if (!hasEnd) recordHeadProblem(head, 'header', 'no empty line after the headers');
+  const text = buffer.toString('utf8', start, headTo);
   const bodyFrom = hasEnd ? headTo + HEAD_END.length : end;
+  const common = hasEnd ? parseCommonResponse(text, buffer, bodyFrom, end) : null;
+  if (common !== null) return { ok: true, message: common };
+  const head = readSipHead(text);
+  if (!hasEnd) recordHeadProblem(head, 'header', 'no empty line after the headers');
   let bodyTo = end;
   if (head.contentLength !== null && head.contentLength >= 0) {
     bodyTo = bodyFrom + head.contentLength;
     if (bodyTo > end) recordHeadProblem(head, 'content-length', `${head.contentLength} declared, but only ${end - bodyFrom} bytes present`);
   }
-  return finishMessage(head, bodyTo === bodyFrom ? noBody : buffer.subarray(bodyFrom, Math.min(bodyTo, end)));
+  return finishMessage(head, bodyTo === bodyFrom ? NO_BODY : buffer.subarray(bodyFrom, Math.min(bodyTo, end)));
 }
 
 /** Parses the mandatory fields and builds the message or the failure. */

@@ -5,6 +5,7 @@ import type { HeaderFields, SipHeader } from './fields.ts';
 import type { SipHead } from './head.ts';
 import type { SipRequest, SipResponse, Via } from './message.ts';
 
+export const NO_BODY = new Uint8Array(0);
 const noVia: Via = { transport: '', host: '', port: null, branch: '', rport: undefined, received: null, text: '' };
 
 /** Only the parser writes the mutable fields. */
@@ -18,7 +19,7 @@ abstract class ParsedMessage {
   toTag = '';
   via = noVia;
 
-  constructor(head: SipHead, body: Uint8Array) {
+  constructor(head: Pick<SipHead, 'fields' | 'callId'>, body: Uint8Array) {
     this.fields = head.fields;
     this.body = body;
     this.callId = head.callId ?? '';
@@ -46,7 +47,7 @@ export class ParsedResponse extends ParsedMessage implements SipResponse {
   readonly status: number;
   readonly reason: string;
 
-  constructor(head: SipHead, body: Uint8Array) {
+  constructor(head: Pick<SipHead, 'fields' | 'callId' | 'status' | 'reason'>, body: Uint8Array) {
     super(head, body);
     this.status = head.status;
     this.reason = head.reason;

@@ -62,6 +62,9 @@ export function sliceTrimmed(text: string, from: number, to: number): string {
   return text.slice(first, end);
 }
 
+/** Returns a copy in one piece. V8 keeps a concatenation as a tree, and would walk it for every message that includes it. */
+export const flattened = (text: string): string => Buffer.from(text).toString();
+
 export const isSpace = (code: number): boolean => code === SPACE || code === TAB;
 
 /** Parses `text[from, to)` as decimal digits, allowing leading zeros. Returns -1 if it is not a number or exceeds `max`. */

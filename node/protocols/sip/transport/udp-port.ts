@@ -4,7 +4,7 @@
 import type { NetAddress, UdpNetwork, UdpSocket } from '../../media/udp/udp.ts';
 import { decodeStun, isResponse } from '../../webrtc/link/stun.ts';
 import { parseSip } from '../codec/parse.ts';
-import { bracketed } from '../codec/text.ts';
+import { bracketed, flattened } from '../codec/text.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import { traceSipText } from '../trace.ts';
 import type { SipCountKind, SipTransportName } from '../types.ts';
@@ -60,7 +60,7 @@ export class UdpPort implements SipPort {
     this.#init = init;
     this.#socket = socket;
     this.local = { host: init.advertisedHost, port: socket.local.port };
-    this.via = `SIP/2.0/UDP ${bracketed(this.local.host)}:${this.local.port}`;
+    this.via = flattened(`SIP/2.0/UDP ${bracketed(this.local.host)}:${this.local.port}`);
   }
 
   /** Rejects with the socket error. */
