@@ -88,6 +88,17 @@ export class NetworkLoop {
     else this.#immediate ??= setImmediate(this.runPass);
   }
 
+  /** Starts reading a group on the timer, because a burst of packets is about to arrive. It never postpones a pass. */
+  expectBurst(group: SocketGroup): void {
+    const reader = this.#readers.find((each) => each.group === group);
+    if (reader === undefined || reader.isPolling || this.#isInPass || this.#openCount === 0) return;
+    const nowMs = this.#nowMs();
+    reader.isPolling = true;
+    reader.lastReadMs = nowMs;
+    group.watch(false);
+    this.#startTimer(Math.min(this.#timerMs, nowMs + group.delayMs), nowMs);
+  }
+
   readonly onTimer = (): void => {
     this.#firedMs = this.#timerMs;
     // The timer has to be started or stopped again, whatever the next time is.

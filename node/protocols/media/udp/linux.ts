@@ -26,6 +26,8 @@ import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts
 const PACKETS_PER_PASS = 1_024;
 /** Buffer space that a millisecond of packets takes at one core's maximum rate. A smaller buffer has to be read sooner. */
 const BUFFER_BYTES_PER_MS = 512 * 1024;
+/** The responses to this many requests are read together, instead of waking the process for the first ones. */
+const BURST_PACKETS = 4;
 const MEDIA_SLOTS = RECEIVE_BATCH_PACKETS;
 const MEDIA_SLOT_BYTES = 2_048;
 const PLAIN_SLOTS = 16;
@@ -69,6 +71,7 @@ export class LinuxNetwork implements PacketNetwork {
   #receiveDelayMs = 1;
   #mediaBufferBytes = Number.POSITIVE_INFINITY;
   #isFlushScheduled = false;
+  #queuedPlainPackets = 0;
 
   constructor(calls: LinuxCalls, nowMs: () => number) {
     this.#calls = calls;
@@ -201,10 +204,19 @@ export class LinuxNetwork implements PacketNetwork {
   #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress, packetTag: number): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
     this.#batch.pushCopy(socket, bytes, to.index, packetTag);
-    if (this.#isFlushScheduled || this.#loop.isInPass) return;
+    if (this.#loop.isInPass) return;
+    if (socket.onPacket !== null) this.#queuedPlainPackets += 1;
+    if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    setImmediate(() => this.#flush());
+    setImmediate(this.#flushBetweenPasses);
   }
+
+  readonly #flushBetweenPasses = (): void => {
+    const isBurst = this.#queuedPlainPackets >= BURST_PACKETS;
+    this.#queuedPlainPackets = 0;
+    this.#flush();
+    if (isBurst) this.#loop.expectBurst(this.#plainGroup);
+  };
 
   #flush(): void {
     this.#isFlushScheduled = false;

@@ -34,7 +34,12 @@ function setUp() {
     else loop.runPass();
     return [state.timerMs, signaling.isWatching, media.isWatching];
   };
-  return pass;
+  const expectBurst = (atMs: number) => {
+    state.nowMs = atMs;
+    loop.expectBurst(signaling);
+    return [state.timerMs, signaling.isWatching, media.isWatching];
+  };
+  return Object.assign(pass, { expectBurst });
 }
 
 describe('network loop', () => {
@@ -58,6 +63,15 @@ describe('network loop', () => {
     expect(pass(0.5, 1, 0)).toEqual([1.5, false, true]);
     expect(pass(1.5, 32, 0)).toEqual([3.5, false, true]);
     expect(pass(3.5, 0, 0)).toEqual([Number.POSITIVE_INFINITY, true, true]);
+  });
+
+  it('reads an expected burst within the delay, however often it is announced, and then sleeps again', () => {
+    const pass = setUp();
+    pass(0, 0, 0);
+    expect(pass.expectBurst(10)).toEqual([11, false, true]);
+    expect(pass.expectBurst(10.5)).toEqual([11, false, true]);
+    expect(pass(11, 0, 0, 20)).toEqual([20, true, true]);
+    expect(pass.expectBurst(19.5)).toEqual([20, false, true]);
   });
 
   it('reads with a task that is due earlier or at most a millisecond later', () => {
