@@ -157,7 +157,7 @@ export class OpenExpectation implements Expectation {
     if (this.#isClosed) return;
     this.resume();
     const usable = ratio > 0 ? Math.min(1, ratio) : 0;
-    const isUsable = this.#owner.impairment === 'none' ? usable >= DELIVERY_LIMITS.usableRatioMin : usable > 0;
+    const isUsable = usable >= DELIVERY_LIMITS.usableRatioMin || (usable > 0 && this.#owner.impairment !== 'none');
     const nowMs = this.#nowMs();
     if (!isUsable && this.#isStartingAt(nowMs)) return;
     this.#count(nowMs, usable, isUsable);
