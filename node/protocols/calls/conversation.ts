@@ -47,8 +47,6 @@ const HANG_UP_WAIT_MS = 1_000;
 const DTMF_DIGIT_MS = 250;
 /** A call that is hung up sooner after the answer, as in a test of signaling alone, need not have had any media. */
 const MEDIA_CALL_MS_MIN = 500;
-/** The repeated media checks of all calls are rounded up to this grid, so that they wake the process together. */
-const MEDIA_CHECK_GRID_MS = 100;
 
 export class Conversation<C extends Call> implements CallListener {
   /** Called when media can flow. */
@@ -263,12 +261,12 @@ export class Conversation<C extends Call> implements CallListener {
    * Fails the call if no media arrives within `withinMs`. Answering and then sending nothing is the most common fault
    * of conference bridges, and signaling does not reveal it.
    */
-  #watchMedia(withinMs: number, cause: string, atMs = this.#group.clock.nowMs() + withinMs): void {
+  #watchMedia(withinMs: number, cause: string): void {
     const { clock, behavior } = this.#group;
     const { media } = this.#call;
     // A hold may end just before the next check.
     const wasExpecting = media.expectsPackets();
-    this.#mediaTimer = clock.at(atMs, () => {
+    this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#packetsAtLastCheck) {
         const rejection = media.rejection();
@@ -280,8 +278,7 @@ export class Conversation<C extends Call> implements CallListener {
       }
       media.checkVideo(withinMs);
       this.#packetsAtLastCheck = received;
-      const { silenceMax } = behavior.options.media;
-      this.#watchMedia(silenceMax, 'media-lost', Math.ceil((clock.nowMs() + silenceMax) / MEDIA_CHECK_GRID_MS) * MEDIA_CHECK_GRID_MS);
+      this.#watchMedia(behavior.options.media.silenceMax, 'media-lost');
     });
   }
 
