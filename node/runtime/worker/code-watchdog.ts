@@ -28,8 +28,10 @@ export const MEMORY_VARIABLE = 'QUILT_SCRIPT_MEMORY_MB';
 export const BLOCKED_MS_MAX = 10_000;
 const BYTES_PER_MB = 1e6;
 const CHECK_MS = 100;
+/** Fewer than one in ten interrupts find a loop over promises inside the user's code. */
+const INTERRUPTS_PER_CHECK = 4;
 /** After this many interrupts outside the user's code, a block is reported without a position. */
-const UNLOCATED_MAX = 30;
+const UNLOCATED_MAX = 120;
 const INTERRUPT_KEY = 'quilt-swarm.watchdog';
 
 /** A node starts one worker per core, and all of them may leak at the same rate. */
@@ -51,7 +53,8 @@ setInterval(() => {
   missed = beat === lastBeat ? missed + 1 : 0;
   lastBeat = beat;
   if (process.memoryUsage.rss() > bytesMax) interrupt('memory');
-  else if (missed >= checksMax) interrupt('blocked');
+  else if (missed >= checksMax)
+    for (let delayMs = 0; delayMs < ${CHECK_MS}; delayMs += ${CHECK_MS / INTERRUPTS_PER_CHECK}) setTimeout(interrupt, delayMs, 'blocked');
 }, ${CHECK_MS});`;
 
 function currentPosition(): SourcePosition | null {
@@ -74,8 +77,10 @@ function start({ blockedMsMax, memoryMbText, onProblem }: CodeWatchdogInit): voi
   };
   let isExiting = false;
   let unlocated = 0;
+  /** The last position that was found since the event loop last ran. */
+  let position: SourcePosition | null = null;
   const report = (kind: CodeProblem['kind']): void => {
-    const position = currentPosition();
+    position = currentPosition() ?? (kind === 'blocked' ? position : null);
     if (isExiting || (kind === 'exit' && position === null)) return;
     // A loop over promises spends most of its time outside the user's code, and a breakpoint is not a loop.
     unlocated = position === null ? unlocated + 1 : 0;
@@ -90,7 +95,10 @@ function start({ blockedMsMax, memoryMbText, onProblem }: CodeWatchdogInit): voi
   Object.assign(globalThis, { [Symbol.for(INTERRUPT_KEY)]: report });
   process.on('exit', () => report('exit'));
   const beats = new Int32Array(new SharedArrayBuffer(4));
-  setInterval(() => Atomics.add(beats, 0, 1), CHECK_MS).unref();
+  setInterval(() => {
+    Atomics.add(beats, 0, 1);
+    position = null;
+  }, CHECK_MS).unref();
   const workerData = { beats, checksMax: blockedMsMax / CHECK_MS, bytesMax: process.memoryUsage.rss() + memoryMb * BYTES_PER_MB };
   const thread = new Worker(THREAD_SOURCE, { eval: true, execArgv: [], workerData });
   // Without the thread, the node still kills a silent worker.
