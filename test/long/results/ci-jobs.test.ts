@@ -36,6 +36,11 @@ const [github, gitlab] = blocksOf(page)
   .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
   .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];
 
+async function setServiceTime(serviceTimeMs: number): Promise<void> {
+  const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs }) };
+  expect((await fetch(`${harness.target.url}/api/settings`, settings)).status).toBe(200);
+}
+
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
@@ -49,6 +54,8 @@ beforeAll(async () => {
     chmodSync(join(harness.folder, 'bin', name), 0o755);
   }
   harness.scenario('my-service', { endpoints: 30, holdS: 1, threshold: 'rate<0.5' });
+  // Without a service time, the latency would consist of the machine's noise, and the comparison could be undecided.
+  await setServiceTime(200);
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
@@ -101,8 +108,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
 });
 
 it('the GitLab job fails its budget when the service has become slow, and names the request', { timeout: SWARM_TIMEOUT_MS }, async () => {
-  const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs: 1000 }) };
-  expect((await fetch(`${harness.target.url}/api/settings`, settings)).status).toBe(200);
+  await setServiceTime(1000);
   const { script, artifacts } = gitlab.load;
   // The comparison is started separately, because the job would end before it when a busy machine taints the run.
   const before = await bash(script.slice(0, -1).join('\n'));
