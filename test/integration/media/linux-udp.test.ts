@@ -61,12 +61,19 @@ describe.skipIf(linuxCalls() === null)('Linux UDP network', () => {
     expect({ unsent, last: messageCounts.at(-1) }).toEqual({ unsent: rejected, last: 1 });
   });
 
-  it('puts no two packets of a stream in one train', async () => {
-    const { network, messageCounts, socket, store } = await setUp();
-    for (let packet = 0; packet < 20; packet++) socket.push(0, packet, 0, 0, store, 0, socket.local.index, packet < 10 ? 0 : 1);
+  it.each([
+    { streams: 1, packets: 20, messages: 20 },
+    { streams: 2, packets: 10, messages: 10 },
+    { streams: 70, packets: 3, messages: 6 },
+  ])('gives each of $streams streams that catch up one packet per train, in order', async ({ streams, packets, messages }) => {
+    const { network, messageCounts, received, socket, store } = await setUp();
+    const sent = Array.from({ length: streams * packets }, (_, id) => id);
+    const streamOf = (id: number): number => Math.floor(id / packets);
+    for (const id of sent) socket.push(0, 0, 0, id, store, 0, socket.local.index, streamOf(id));
     network.runPass();
-    // The second stream begins in the last train of the first.
-    expect(messageCounts).toEqual([19]);
+    await until('all have arrived', () => received.length === sent.length);
+    expect(messageCounts).toEqual([messages]);
+    expect(received.toSorted((one, other) => streamOf(one) - streamOf(other))).toEqual(sent);
   });
 
   it('reports each packet of a train that does not fit in the send buffer', async () => {

@@ -89,8 +89,9 @@ export class SendBatch {
   readonly #firstRows = new Int32Array(BATCH_PACKETS);
   readonly #lastRows = new Int32Array(BATCH_PACKETS);
   readonly #packets = new Int32Array(BATCH_PACKETS);
-  /** The latest message for a hash of address and size. Entries may be stale, so `#fits` checks them. */
-  readonly #trains = new Uint16Array(1 << TRAIN_SLOT_BITS);
+  /** Linked lists of the open trains, oldest first: the first one for each hash of address and size, and the successor of each. */
+  readonly #firstTrains = new Int16Array(1 << TRAIN_SLOT_BITS);
+  readonly #nextTrains = new Int16Array(BATCH_PACKETS);
   /** By tag, the first message that the stream may join. A filter drops a train as a whole, so a stream has one packet in each. */
   #streamMessages = new Uint16Array(0);
   #socket: Pick<UdpDescriptor, 'fd' | 'usesGso'> = { fd: -1, usesGso: false };
@@ -180,6 +181,7 @@ export class SendBatch {
     const streamMessages = this.#streamMessages;
     const usesGso = this.#socket.usesGso && !this.#isGsoUnsupported;
     const sharesTrains = usesGso && count >= SHARED_TRAINS_PACKETS_MIN;
+    if (sharesTrains) this.#firstTrains.fill(NONE);
     let messages = 0;
     for (let row = 0; row < count * ROW_INTS; row += ROW_INTS) {
       const tag = rows[row + TAG] as number;
@@ -187,10 +189,7 @@ export class SendBatch {
       if (tag < 0) {
         if (usesGso && messages > 0 && this.#fits(messages - 1, row)) message = messages - 1;
       } else if (sharesTrains) {
-        const slot = Math.imul(((rows[row + TO] as number) << 11) ^ (rows[row + BYTES] as number), 0x9e3779b1) >>> (32 - TRAIN_SLOT_BITS);
-        const train = this.#trains[slot] as number;
-        if (train < messages && train >= (streamMessages[tag] as number) && this.#fits(train, row)) message = train;
-        this.#trains[slot] = message;
+        message = this.#trainFor(row, streamMessages[tag] as number, messages);
         streamMessages[tag] = message + 1;
       }
       if (message === messages) {
@@ -203,6 +202,27 @@ export class SendBatch {
     for (let row = 0; sharesTrains && row < count * ROW_INTS; row += ROW_INTS)
       if ((rows[row + TAG] as number) >= 0) streamMessages[rows[row + TAG] as number] = 0;
     return messages;
+  }
+
+  /**
+   * Returns the oldest train from `earliest` on that a packet fits, or opens `unused`. Several trains stay open, because
+   * a stream sends several packets in a row when it catches up, which is when the offload is needed most.
+   */
+  #trainFor(row: number, earliest: number, unused: number): number {
+    const nextTrains = this.#nextTrains;
+    let links = this.#firstTrains;
+    let at =
+      Math.imul(((this.#rows[row + TO] as number) << 11) ^ (this.#rows[row + BYTES] as number), 0x9e3779b1) >>> (32 - TRAIN_SLOT_BITS);
+    for (let train = links[at] as number; train !== NONE; train = links[at] as number) {
+      if (train < earliest) {
+        links = nextTrains;
+        at = train;
+      } else if (this.#fits(train, row)) return train;
+      else links[at] = nextTrains[train] as number;
+    }
+    links[at] = unused;
+    nextTrains[unused] = NONE;
+    return unused;
   }
 
   /** Whether a packet can extend a message. Only the last packet of a train may be shorter than the others. */
