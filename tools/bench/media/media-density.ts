@@ -34,7 +34,8 @@ export function contenderOf(harness: BenchHarness, seconds: number): Contender {
         endpoints += isSustained(step) ? STEP : -STEP;
       }
       endpoints = best?.endpoints ?? STEP;
-      return { figure: best?.endpoints ?? 0, words: `${best?.cores.toFixed(2)} core, lateness p99 ${best?.latenessMsP99.toFixed(1)} ms` };
+      if (best === null) return { figure: 0, words: 'no size was sustained' };
+      return { figure: best.endpoints, words: `${best.cores.toFixed(2)} core, lateness p99 ${best.latenessMsP99.toFixed(1)} ms` };
     },
   };
 }
