@@ -106,7 +106,7 @@ lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
     const allowedPath =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/(scoreboard\.png|peers\.svg)$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !allowedPath.test(path))).toEqual([]);
     expect(paths).toEqual(
