@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { MERGE_LIMITS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import { completeGroups } from '../../node/core/delivery/window-groups.ts';
 import { addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
-import { compactTimeline } from '../../node/results/aggregate/timeline.ts';
+import { cellAt, compactTimeline } from '../../node/results/aggregate/timeline.ts';
 import {
   ANY_TIME,
   collectWindowData,
@@ -90,7 +90,13 @@ function aggregationOf(windows: readonly NodeWindow[], isWinner = (claimId: stri
 /** The summary, thresholds, timeline, locations and analysis are all computed from this state. */
 function stateOf(aggregation: RunAggregation): unknown {
   const { premises: _rulesAsked, ...state } = toStoredAggregation(aggregation);
-  return state;
+  // The order of the columns depends on the order of the windows, so the cells are compared by key.
+  const { columns, points, ...timeline } = state.aggregate.timeline;
+  const cells = [...columns.keys()].map(
+    (column) => [column, new Map([...points].map(([key, point]) => [key, cellAt(point, column)]))] as const,
+  );
+  const rest = [...points].map(([key, { load, meetings }]) => [key, { load, meetings }] as const);
+  return { ...state, aggregate: { ...state.aggregate, timeline: { ...timeline, cells: new Map(cells), points: new Map(rest) } } };
 }
 
 const sizesOf = (windows: readonly NodeWindow[], rules: MergeRules): number[] => mergeWindows(windows, rules).map(({ length }) => length);

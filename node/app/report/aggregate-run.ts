@@ -7,7 +7,7 @@ import { monotonicNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { createAggregate } from '../../results/aggregate/aggregate.ts';
-import { rollupKey } from '../../results/aggregate/timeline.ts';
+import { deleteCells, rollupKey } from '../../results/aggregate/timeline.ts';
 import { regionScope } from '../../results/aggregate/traces.ts';
 import { type AggregationFacts, violatedPrecondition } from '../../results/analysis/aggregate-preconditions.ts';
 import {
@@ -61,11 +61,9 @@ const watchersOf = async ({ watchers = [] }: AggregateRunOptions): Promise<Windo
 function dropRegions({ aggregate: { places, timeline }, premises }: RunAggregation): void {
   places.clear();
   premises.placeByNode.clear();
-  for (const key of timeline.traces) {
-    if (!key.includes(rollupKey('', regionScope('')))) continue;
-    timeline.traces.delete(key);
-    for (const { cells } of timeline.points.values()) cells.delete(key);
-  }
+  const keys = [...timeline.traces].filter((key) => key.includes(rollupKey('', regionScope(''))));
+  for (const key of keys) timeline.traces.delete(key);
+  deleteCells(timeline, keys);
 }
 
 function resume(

@@ -13,7 +13,7 @@ import type { Tags } from '../../stats/stats-types.ts';
 import { hasLostPart } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
 import { PEAK_OF_ALL_GROUPS, peakLevelOf } from './peaks.ts';
-import { addTrendCell, rollupKey } from './timeline.ts';
+import { addTrendCell, cellAt, rollupKey } from './timeline.ts';
 
 /**
  * A gauge value expires if its node has not repeated it for this long (swarm time). This is longer than one missed
@@ -193,7 +193,7 @@ export function readRecent(aggregate: Aggregate, metric: string, group: string, 
   const last = timeline.newest - Math.ceil(2 / timeline.stepS);
   const points = Math.max(1, Math.round(spanS / timeline.stepS));
   for (let key = last - points + 1; key <= last; key++) {
-    const cell = timeline.points.get(key)?.cells.get(rollupKey(metric, group));
+    const cell = cellAt(timeline.points.get(key), rollupKey(metric, group));
     if (cell === undefined) continue;
     if (cell.kind === 'trend') addTrendCell(histogram, cell);
     else if (cell.kind === 'counter') count += cell.sum;

@@ -12,7 +12,8 @@ import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from './aggregate.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
-import { type PointCell, rollupKey, type TimelinePoint } from './timeline.ts';
+import { cellAt, rollupKey, type TimelinePoint } from './timeline.ts';
+import type { PointCell } from './timeline-cells.ts';
 
 export interface Outage {
   /** Time since T0 at which the outage began. */
@@ -68,7 +69,7 @@ function pointOutcomesOf(points: readonly (readonly [number, TimelinePoint])[], 
     const sums = { counted: 0, judged: 0, failed: 0 };
     let longestMs = 0;
     for (const [rollup, metricRules] of rulesByRollup) {
-      const cell = point.cells.get(rollup);
+      const cell = cellAt(point, rollup);
       if (cell === undefined) continue;
       for (const { part, isEachJudged } of metricRules) {
         if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? maxLatencyOf(cell) : 0);
@@ -103,7 +104,7 @@ function wasDelivered({ points }: Aggregate['timeline'], group: string, fromKey:
   const rollup = rollupKey(METRIC.delivered, group);
   let [deliveredMs, expectedMs] = [0, 0];
   for (let key = Math.ceil(fromKey); key < toKey; key++) {
-    const cell = points.get(key)?.cells.get(rollup);
+    const cell = cellAt(points.get(key), rollup);
     if (cell?.kind === 'rate') [deliveredMs, expectedMs] = [deliveredMs + cell.pass, expectedMs + cell.total];
   }
   return expectedMs > 0 && deliveredMs >= expectedMs * DELIVERED_RATIO_MIN;

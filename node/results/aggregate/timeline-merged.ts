@@ -4,7 +4,7 @@
 import type { Histogram } from '../../stats/histogram.ts';
 import { createHistogram, releaseHistogram } from '../../stats/histogram.ts';
 import type { TimelineReport } from '../schemas/summary-types.ts';
-import { addTrendCell, type Timeline, type TimelinePoint } from './timeline.ts';
+import { addTrendCell, cellAt, type Timeline, type TimelinePoint } from './timeline.ts';
 
 /** The group name under which `metrics` holds the combination of all groups. */
 export const ALL_GROUPS = '*';
@@ -13,7 +13,7 @@ export const ALL_GROUPS = '*';
 export function mergedTrend(point: TimelinePoint | undefined, rollups: readonly string[]): Histogram | null {
   let merged: Histogram | null = null;
   for (const rollup of rollups) {
-    const cell = point?.cells.get(rollup);
+    const cell = cellAt(point, rollup);
     if (cell === undefined || cell.kind !== 'trend') continue;
     merged ??= createHistogram();
     addTrendCell(merged, cell);
@@ -37,7 +37,7 @@ export function readTrend<T>(point: TimelinePoint | undefined, rollups: readonly
 export function mergedRate(point: TimelinePoint | undefined, rollups: readonly string[]): { pass: number; total: number } | null {
   let merged: { pass: number; total: number } | null = null;
   for (const rollup of rollups) {
-    const cell = point?.cells.get(rollup);
+    const cell = cellAt(point, rollup);
     if (cell === undefined || cell.kind !== 'rate') continue;
     merged ??= { pass: 0, total: 0 };
     merged.pass += cell.pass;
@@ -61,7 +61,7 @@ export function sharedMetrics(rollups: ReadonlySet<string>): Map<string, string[
 export function causeColumns({ causes, stepS }: Timeline, points: readonly (TimelinePoint | undefined)[]): TimelineReport['causes'] {
   return [...causes].sort().flatMap((key) => {
     const counts = points.map((point) => {
-      const cell = point?.cells.get(key);
+      const cell = cellAt(point, key);
       return cell?.kind === 'counter' ? cell.sum : 0;
     });
     if (counts.every((count) => count === 0)) return [];

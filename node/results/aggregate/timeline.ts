@@ -5,7 +5,6 @@
 
 import {
   createHistogram,
-  type ExactStats,
   encodeHistogram,
   exactStatsOf,
   type Histogram,
@@ -16,9 +15,10 @@ import {
 import { memoizeKeys } from '../../stats/series.ts';
 import { type MeetingBits, mergeMeetingBits } from '../../stats/session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from '../../stats/stats-types.ts';
+import { decodeCell, encodeCells, type PointCell } from './timeline-cells.ts';
 
 export const TIMELINE_LIMITS = {
-  /** One hour at 1 s. Each metric and group costs about 0.5 kB per point, so 20 of them take 36 MB. */
+  /** One hour at 1 s. Each metric and group costs about 0.1 kB per point, so 20 of them take 7 MB, or more with busy histograms. */
   pointsMax: 3600,
   /** Maximum number of metric and group pairs with a time series. Others have only run totals, and are counted. */
   rollupsMax: 400,
@@ -29,16 +29,10 @@ export const TIMELINE_LIMITS = {
 /** Points this many steps older than the newest are encoded. */
 const OPEN_POINTS = 32;
 /**
- * When the step doubles, neighboring encoded histograms are only listed together, and this many points are merged with
+ * When the step doubles, neighboring encoded points are only listed together, and this many points are merged with
  * each new point. Merging all at once would block a large swarm's coordinator for longer than its lease.
  */
 const MERGES_PER_POINT = 4;
-
-type EncodedHistogram = { readonly bytes: Uint8Array; readonly extremes: ExactStats };
-export type PointCell =
-  | { readonly kind: 'trend'; open: Histogram | null; packed: readonly EncodedHistogram[] }
-  | { readonly kind: 'counter'; sum: number }
-  | { readonly kind: 'rate'; pass: number; total: number };
 
 /** Levels are integrals (level * ms over the point's span), so that a window that straddles two seconds counts proportionally in both. */
 export interface PointLoad {
@@ -49,11 +43,16 @@ export interface PointLoad {
   failed: number;
 }
 
+/** Use `cellAt` to read a cell, which is either open or encoded. */
 export interface TimelinePoint {
-  readonly cells: Map<string, PointCell>;
+  /** Shared by all points of a timeline. */
+  readonly columns: Map<string, number>;
+  /** Null while the point is encoded. */
+  open: Map<string, PointCell> | null;
+  /** Empty while the point is open. It has several parts from a doubling of the step until they are merged. */
+  encoded: readonly Uint8Array[];
   readonly load: Map<string, PointLoad>;
   meetings?: MeetingBits;
-  isPacked: boolean;
 }
 
 export interface Timeline {
@@ -64,7 +63,9 @@ export interface Timeline {
   /** Keyed by floor(swarm second / stepS). */
   points: Map<number, TimelinePoint>;
   newest: number;
-  /** Points whose cells may still have several encoded histograms. */
+  /** The position of each cell in an encoded point, by key. */
+  readonly columns: Map<string, number>;
+  /** Points that may still have several encoded parts. */
   unjoined: TimelinePoint[];
   readonly rollups: Set<string>;
   rollupsRefused: number;
@@ -80,6 +81,7 @@ export const createTimeline = (limits: Partial<{ pointsMax: number; rollupsMax: 
   stepS: 1,
   points: new Map(),
   newest: Number.NEGATIVE_INFINITY,
+  columns: new Map(),
   unjoined: [],
   rollups: new Set(),
   rollupsRefused: 0,
@@ -88,7 +90,6 @@ export const createTimeline = (limits: Partial<{ pointsMax: number; rollupsMax: 
 });
 
 export const rollupKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}`);
-const createPoint = (): TimelinePoint => ({ cells: new Map(), load: new Map(), isPacked: false });
 
 function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
   if (cell.open === null) {
@@ -99,15 +100,62 @@ function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
   return cell.open;
 }
 
+function mergeCells(into: PointCell, from: PointCell): void {
+  if (from.kind === 'trend' && into.kind === 'trend') into.packed = [...into.packed, ...from.packed];
+  else if (from.kind === 'counter' && into.kind === 'counter') into.sum += from.sum;
+  else if (from.kind === 'rate' && into.kind === 'rate') {
+    into.pass += from.pass;
+    into.total += from.total;
+  }
+}
+
+export function cellAt(point: TimelinePoint | undefined, key: string): PointCell | undefined {
+  if (point?.open !== null) return point?.open.get(key);
+  const column = point.columns.get(key);
+  if (column === undefined) return undefined;
+  let cell: PointCell | undefined;
+  for (const part of point.encoded) {
+    const decoded = decodeCell(part, column);
+    if (cell === undefined) cell = decoded;
+    else if (decoded !== undefined) mergeCells(cell, decoded);
+  }
+  return cell;
+}
+
+function openCells(point: TimelinePoint): Map<string, PointCell> {
+  if (point.open !== null) return point.open;
+  const cells = new Map<string, PointCell>();
+  for (const key of point.columns.keys()) {
+    const cell = cellAt(point, key);
+    if (cell !== undefined) cells.set(key, cell);
+  }
+  point.encoded = [];
+  point.open = cells;
+  return cells;
+}
+
 function encodePoint(point: TimelinePoint): void {
-  for (const cell of point.cells.values()) {
-    if (cell.kind !== 'trend' || (cell.open === null && cell.packed.length < 2)) continue;
+  if (point.encoded.length === 1) return;
+  const { columns } = point;
+  const cells = openCells(point);
+  for (const [key, cell] of cells) {
+    if (!columns.has(key)) columns.set(key, columns.size);
+    if (cell.kind !== 'trend' || cell.packed.length === 1) continue;
     const histogram = openHistogram(cell);
     cell.packed = [{ bytes: encodeHistogram(histogram), extremes: exactStatsOf(histogram) }];
     cell.open = null;
     releaseHistogram(histogram);
   }
-  point.isPacked = true;
+  point.encoded = [encodeCells(Array.from(columns.keys(), (key) => cells.get(key)))];
+  point.open = null;
+}
+
+export function deleteCells({ points }: Timeline, keys: readonly string[]): void {
+  if (keys.length === 0) return;
+  for (const point of points.values()) {
+    for (const key of keys) openCells(point).delete(key);
+    encodePoint(point);
+  }
 }
 
 /** Adds a trend cell's content to `into`. */
@@ -118,21 +166,21 @@ export function addTrendCell(into: Histogram, cell: PointCell): void {
 }
 
 export function addCell(point: TimelinePoint, key: string, data: SeriesData): void {
-  const found = point.cells.get(key);
+  const cells = openCells(point);
+  const found = cells.get(key);
   switch (data.kind) {
     case 'trend': {
       const cell: PointCell = found ?? { kind: 'trend', open: null, packed: [] };
       if (cell.kind !== 'trend') return;
       mergeEncoded(openHistogram(cell), data.histogram, data);
-      point.isPacked = false;
-      if (found === undefined) point.cells.set(key, cell);
+      if (found === undefined) cells.set(key, cell);
       return;
     }
     case 'counter': {
       const cell: PointCell = found ?? { kind: 'counter', sum: 0 };
       if (cell.kind !== 'counter') return;
       cell.sum += data.sum;
-      if (found === undefined) point.cells.set(key, cell);
+      if (found === undefined) cells.set(key, cell);
       return;
     }
     case 'rate': {
@@ -140,7 +188,7 @@ export function addCell(point: TimelinePoint, key: string, data: SeriesData): vo
       if (cell.kind !== 'rate') return;
       cell.pass += data.pass;
       cell.total += data.total;
-      if (found === undefined) point.cells.set(key, cell);
+      if (found === undefined) cells.set(key, cell);
       return;
     }
     case 'gauge':
@@ -159,16 +207,7 @@ function loadCell(point: TimelinePoint, group: string): PointLoad {
 /** Both points must be encoded. */
 function mergePoints(into: TimelinePoint, from: TimelinePoint): void {
   if (from.meetings !== undefined) into.meetings = mergeMeetingBits(into.meetings, from.meetings);
-  for (const [key, cell] of from.cells) {
-    const target = into.cells.get(key);
-    if (target === undefined) into.cells.set(key, cell);
-    else if (cell.kind === 'trend' && target.kind === 'trend') target.packed = [...target.packed, ...cell.packed];
-    else if (cell.kind === 'counter' && target.kind === 'counter') target.sum += cell.sum;
-    else if (cell.kind === 'rate' && target.kind === 'rate') {
-      target.pass += cell.pass;
-      target.total += cell.total;
-    }
-  }
+  into.encoded = [...into.encoded, ...from.encoded];
   for (const [group, load] of from.load) {
     const target = loadCell(into, group);
     target.ownedMs += load.ownedMs;
@@ -181,7 +220,7 @@ function mergePoints(into: TimelinePoint, from: TimelinePoint): void {
 
 /** Encodes all points, which only reduces their memory use. */
 export function compactTimeline({ points }: Timeline): void {
-  for (const point of points.values()) if (!point.isPacked) encodePoint(point);
+  for (const point of points.values()) if (point.open !== null) encodePoint(point);
 }
 
 function doubleStep(timeline: Timeline): void {
@@ -203,12 +242,12 @@ export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
   const key = Math.floor(atMs / (1000 * timeline.stepS));
   const found = timeline.points.get(key);
   if (found !== undefined) return found;
-  const created = createPoint();
+  const created: TimelinePoint = { columns: timeline.columns, open: new Map(), encoded: [], load: new Map() };
   timeline.points.set(key, created);
   for (const point of timeline.unjoined.splice(0, MERGES_PER_POINT)) encodePoint(point);
   if (key > timeline.newest) {
     timeline.newest = key;
-    for (const [otherKey, point] of timeline.points) if (!point.isPacked && otherKey < key - OPEN_POINTS) encodePoint(point);
+    for (const [otherKey, point] of timeline.points) if (point.open !== null && otherKey < key - OPEN_POINTS) encodePoint(point);
   }
   if (timeline.points.size <= timeline.pointsMax) return created;
   while (timeline.points.size > timeline.pointsMax) doubleStep(timeline);

@@ -17,7 +17,15 @@ import { sum } from '../../stats/numbers.ts';
 import { seriesLabel } from '../../stats/series.ts';
 import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
 import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
-import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+import {
+  addToTimeline,
+  addTrendCell,
+  cellAt,
+  createTimeline,
+  rollupKey,
+  type Timeline,
+  type TimelinePoint,
+} from '../aggregate/timeline.ts';
 import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
 import { deliveryEstimate, streamSubject } from './delivery.ts';
@@ -55,7 +63,7 @@ export type RunProfile = Readonly<Record<string, BlockEstimate>>;
 export const statisticKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
-type Blocks = readonly (readonly Pick<TimelinePoint, 'cells'>[])[];
+type Blocks = readonly (readonly (TimelinePoint | undefined)[])[];
 type NamedEstimate = readonly [statistic: string, estimate: BlockEstimate];
 
 const roundSignificant = (value: number): number => Number(value.toPrecision(4));
@@ -129,8 +137,8 @@ function proportionEstimates(tallies: readonly RequestTally[], denominators: rea
 function tallyOf(points: Blocks[number], subject: string): RequestTally {
   const tally = createRequestTally();
   for (const part of PARTS) {
-    for (const { cells } of points) {
-      const cell = cells.get(rollupKey(subject, part));
+    for (const point of points) {
+      const cell = cellAt(point, rollupKey(subject, part));
       if (cell?.kind === 'trend') addTrendCell(tally.latency, cell);
       else if (cell !== undefined) addSums(tally, part, cell);
     }
@@ -145,9 +153,8 @@ function tallyOf(points: Blocks[number], subject: string): RequestTally {
 function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs: number): Blocks {
   const first = Math.ceil(t0SwarmMs / 1000 / stepS) + 1;
   const count = Math.floor((t0SwarmMs + durationMs) / 1000 / stepS) - 1 - first;
-  const blocks = Array.from({ length: PROFILE_BLOCKS }, (): Pick<TimelinePoint, 'cells'>[] => []);
-  for (let index = 0; index < count; index++)
-    blocks[Math.floor(((index + 0.5) * PROFILE_BLOCKS) / count)]!.push(points.get(first + index) ?? { cells: new Map() });
+  const blocks = Array.from({ length: PROFILE_BLOCKS }, (): (TimelinePoint | undefined)[] => []);
+  for (let index = 0; index < count; index++) blocks[Math.floor(((index + 0.5) * PROFILE_BLOCKS) / count)]!.push(points.get(first + index));
   return blocks;
 }
 
@@ -161,7 +168,7 @@ function profileOf(summary: Summary, blocks: Blocks, loaded: Blocks, stepS: numb
     return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / measuredMsOf(summary)), counts, seconds)]] : [];
   };
   const momentEstimates = (subject: string, tallies: readonly RequestTally[]): NamedEstimate[] => {
-    const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
+    const { length } = blocks.flat().filter((point) => cellAt(point, rollupKey(subject, 'latency')) !== undefined);
     const curve = tallies.map(({ latency }) => latency.count);
     return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
   };
@@ -206,7 +213,7 @@ function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunPr
   const profile: Record<string, BlockEstimate> = {};
   const sumsOf = (subject: string, part: string): number[][] =>
     loaded.map((points) =>
-      points.map(({ cells }) => cells.get(rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
+      points.map((point) => cellAt(point, rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
     );
   const store = (key: string, subject: string, denominators: readonly number[]): void => {
     const areas = sumsOf(subject, PART_OF_KIND.gauge);

@@ -3,7 +3,7 @@
 
 import { createHistogram, type Histogram, valueAtPercentile } from '../../stats/histogram.ts';
 import { mergeMeetingBits, SESSION_ROW } from '../../stats/session-rows.ts';
-import { addTrendCell, rollupKey, type Timeline } from '../aggregate/timeline.ts';
+import { addTrendCell, cellAt, rollupKey, type Timeline } from '../aggregate/timeline.ts';
 import type { Impact, SessionImpact } from '../schemas/impact-types.ts';
 import { countOfAll, errorKeys, type LoadedPoint } from './signals.ts';
 
@@ -33,7 +33,7 @@ export function sessionImpactOf(period: ImpactPeriod): { sessions: SessionImpact
   const reconnects = createHistogram();
   for (const { point } of watched) {
     if (reconnects.count >= dropped) break;
-    for (const cell of keysOf(SESSION_ROW.reconnect).flatMap((key) => point.cells.get(key) ?? [])) addTrendCell(reconnects, cell);
+    for (const cell of keysOf(SESSION_ROW.reconnect).flatMap((key) => cellAt(point, key) ?? [])) addTrendCell(reconnects, cell);
   }
   const reconnected = Math.min(dropped, reconnects.count);
   const upBefore = before === undefined ? 0 : Math.round(countOfAll(before.point, keysOf(SESSION_ROW.up)) / (timeline.stepS * 1000));

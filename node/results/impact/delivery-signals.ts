@@ -4,7 +4,7 @@
 import { exactStatsOf } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { mean } from '../../stats/numbers.ts';
-import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+import { cellAt, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate } from '../aggregate/timeline-merged.ts';
 import { deliveryKey } from '../aggregate/traces.ts';
 import type { NormalRangeRule, SignalSample } from './normal-range.ts';
@@ -46,7 +46,7 @@ export function longestWaitsOf({ points, stepS }: Timeline, durationKeys: readon
   const waits = new Map<TimelinePoint, number>();
   for (const [index, point] of points) {
     const maxima = durationKeys.flatMap((key) => {
-      const cell = point.cells.get(key);
+      const cell = cellAt(point, key);
       if (cell?.kind !== 'trend') return [];
       return cell.open === null ? cell.packed.map(({ extremes }) => extremes.max) : exactStatsOf(cell.open).max;
     });

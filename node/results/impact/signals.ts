@@ -12,7 +12,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { latencyMetrics } from '../aggregate/locations.ts';
 import { overloadedPoints } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
-import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+import { cellAt, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
 import { CUT_ERRORS_KEY, deliveryKey, regionScope } from '../aggregate/traces.ts';
 import type { EndpointDeviation } from '../schemas/impact-types.ts';
@@ -74,8 +74,8 @@ const RESPONSES = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
 
 /** Returns the sum of a counter, or the sample count of any other metric. */
-export function countAt({ cells }: TimelinePoint, key: string): number {
-  const cell = cells.get(key);
+export function countAt(point: TimelinePoint, key: string): number {
+  const cell = cellAt(point, key);
   if (cell === undefined) return 0;
   if (cell.kind === 'trend') return cell.open?.count ?? cell.packed.reduce((count, { extremes }) => count + extremes.count, 0);
   return cell.kind === 'counter' ? cell.sum : cell.total;

@@ -3,7 +3,8 @@
 
 import { forEachCount, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
-import type { PointCell, TimelinePoint } from '../aggregate/timeline.ts';
+import { cellAt, type TimelinePoint } from '../aggregate/timeline.ts';
+import type { PointCell } from '../aggregate/timeline-cells.ts';
 import { ALL_GROUPS, causeColumns, mergedRate, readTrend, sharedMetrics } from '../aggregate/timeline-merged.ts';
 import type { Infer } from '../schemas/builders.ts';
 import type { TimelineReport } from '../schemas/summary-types.ts';
@@ -20,10 +21,11 @@ function metricColumns(
   rollups: readonly string[],
   stepS: number,
 ): MetricColumns {
-  const firstCellOf = (point: TimelinePoint | undefined): PointCell | undefined => {
-    for (const rollup of rollups) if (point?.cells.has(rollup)) return point.cells.get(rollup);
-    return undefined;
-  };
+  const firstCellOf = (point: TimelinePoint | undefined): PointCell | undefined =>
+    rollups
+      .values()
+      .map((rollup) => cellAt(point, rollup))
+      .find(Boolean);
   const kind = firstCellOf(points.find((point) => firstCellOf(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
     // Decode one histogram at a time, because an hour of them takes hundreds of megabytes.

@@ -28,7 +28,7 @@ declare module 'v8' {
 }
 
 /** Increment this when the aggregated state changes shape. A program that runs from sources has no build hash to detect that. */
-const CHECKPOINT_VERSION = 2;
+const CHECKPOINT_VERSION = 3;
 /** Fewer windows are aggregated in a few seconds and need no checkpoint. */
 export const CHECKPOINT_WINDOWS_MIN = 20_000;
 
@@ -114,7 +114,7 @@ function* serializeCheckpoint(program: string, checkpoint: Checkpoint): Generato
   const timeline = { ...fold.aggregate.timeline, points: new Map(), unjoined: [] };
   yield headerLine(program);
   yield* encodeSection({ ...checkpoint, fold: { ...fold, aggregate: { ...fold.aggregate, timeline } } });
-  for (const entry of fold.aggregate.timeline.points) yield* encodeSection(entry);
+  for (const [key, { columns: _, ...point }] of fold.aggregate.timeline.points) yield* encodeSection([key, point]);
 }
 
 function* readSections(bytes: Buffer): Generator<unknown> {
@@ -180,7 +180,8 @@ export function readCheckpoint(path: string, program: string): Result<Checkpoint
     const line = headerLine(program);
     if (!line.equals(body.subarray(0, line.length))) return unusableCheckpoint('it was written by another version of the program');
     const [checkpoint, ...points] = [...readSections(body.subarray(line.length))] as [Checkpoint, ...[number, TimelinePoint][]];
-    checkpoint.fold.aggregate.timeline.points = new Map(points);
+    const { timeline } = checkpoint.fold.aggregate;
+    timeline.points = new Map(points.map(([key, point]) => [key, { ...point, columns: timeline.columns }]));
     return ok(checkpoint);
   } catch (error) {
     return unusableCheckpoint(`it cannot be read: ${(error as Error).message}`);

@@ -41,8 +41,6 @@ const CHECKPOINT_INTERVAL_FACTOR = 10;
  * acknowledgments and thresholds.
  */
 const STALL_MS_MAX = 750;
-/** A larger timeline takes about STALL_MS_MAX to capture. It may have five times as many cells before the first checkpoint is due. */
-const CELLS_MAX = 300_000;
 
 export class Checkpointer {
   readonly #init: CheckpointerInit;
@@ -116,8 +114,7 @@ export class Checkpointer {
   async writeIfDue(): Promise<void> {
     if (this.#aggregation === null || this.#writing !== null || this.#aggregation.windows < this.#dueAtWindows) return;
     const { clock, log } = this.#init;
-    const { windows, aggregate } = this.#aggregation;
-    if (aggregate.timeline.points.values().reduce((sum, { cells }) => sum + cells.size, 0) > CELLS_MAX) return;
+    const { windows } = this.#aggregation;
     const beganMs = clock.nowMs();
     this.#writing = this.#write(RUN_FILES.localCheckpoint);
     const stallMs = Math.round(clock.nowMs() - beganMs);

@@ -252,14 +252,6 @@ describe('a coordinator', () => {
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(isWritten);
   });
 
-  it('skips a mid-run checkpoint that would block long enough to lose the lease', async () => {
-    const { store: checkpointer, aggregate } = await coordinate(all.slice(0, 20));
-    const cells = new Map(Array.from({ length: 400 }, (_, index) => [`${index}`, { kind: 'counter', sum: 1 } as const]));
-    for (let key = 0; key < 3600; key++) aggregate.timeline.points.set(key, { cells, load: new Map(), isPacked: true });
-    await checkpointer.writeIfDue();
-    expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(false);
-  });
-
   it('continues when the write fails', async () => {
     mkdirSync(pathOf(RUN_FILES.checkpoint));
     await finished(all.slice(0, 4));
