@@ -8,11 +8,11 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { measureDeltas } from './harness/deltas.ts';
+import { measureCounter, measureDeltas } from './harness/deltas.ts';
 import { METRICS, startEngineLoad } from './harness/engine-load.ts';
-import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
+import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from './harness/harness.ts';
 import { parseNumbers } from './harness/parse.ts';
-import { alternate, type Contender } from './harness/rounds.ts';
+import { alternate, type Contender, UPPER_BOUND } from './harness/rounds.ts';
 
 export const about = 'RTP packets received with full statistics per CPU-second against C with recvmmsg that only counts';
 
@@ -73,10 +73,25 @@ function baseline(harness: BenchHarness, seconds: number, rate: number, gatherUs
   };
 }
 
+const networkOnly = (harness: BenchHarness, seconds: number): Contender => ({
+  name: UPPER_BOUND,
+  async run() {
+    const script = `${root}tools/bench/media/harness/receive-only.ts`;
+    const receiver = harness.start('generator', process.execPath, [script, HOST, PORT, GATHER_US / 1000]);
+    await receiver.line();
+    const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, PACED_PER_S]);
+    await sleep(WARM_UP_MS);
+    const { countPerS, cores } = await measureCounter(receiver, seconds);
+    await Promise.all([sender.stop(), receiver.stop()]);
+    return { figure: countPerS / cores, words: `${countPerS.toFixed(0)} per second at ${cores.toFixed(2)} core` };
+  },
+});
+
 /** The `peers` benchmark compares the sustainable rate with C's best case. */
 export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
   engine(harness, seconds, PACED_PER_S),
   baseline(harness, seconds, PACED_PER_S, GATHER_US),
+  networkOnly(harness, seconds),
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {

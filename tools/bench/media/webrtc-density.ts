@@ -8,9 +8,9 @@
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { ROOM } from '../../lab/janus/configuration.ts';
-import { measureDeltas } from './harness/deltas.ts';
+import { measureCounter, measureDeltas } from './harness/deltas.ts';
 import { describeCores, root, sleep } from './harness/harness.ts';
-import { alternate, type Contender, type Measurement } from './harness/rounds.ts';
+import { alternate, type Contender, type Measurement, UPPER_BOUND } from './harness/rounds.ts';
 import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/janus-participants.ts';
 
 export const about = 'WebRTC participants per core at Janus, against node-datachannel';
@@ -42,20 +42,13 @@ const measureEndpoints = (
     return perCore(count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
   });
 
-const measureLibrary = (seconds: number): Promise<Measurement> =>
+const measureMinimal = (script: string, seconds: number): Promise<Measurement> =>
   withJanus(async (harness, { url }) => {
-    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, ECHO_LOAD.count]);
-    const sample = async () => {
-      program.child.stdin?.write('\n');
-      return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
-    };
+    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/${script}`, url, ECHO_LOAD.count]);
     await program.line();
     await sleep(WARM_UP_S * 1000);
-    const before = await sample();
-    await sleep(seconds * 1000);
-    const after = await sample();
-    const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
-    return perCore(ECHO_LOAD.count, perS('cpuSeconds'), perS('received') / (ECHO_LOAD.count * ECHO_LOAD.packetsPerS));
+    const { countPerS, cores } = await measureCounter(program, seconds);
+    return perCore(ECHO_LOAD.count, cores, countPerS / (ECHO_LOAD.count * ECHO_LOAD.packetsPerS));
   });
 
 const measureParticipants = (seconds: number): Promise<Measurement> =>
@@ -74,7 +67,8 @@ const measureSubscribers = (seconds: number): Promise<Measurement> =>
 
 export const contendersOf = (seconds: number): Contender[] => [
   { name: 'quilt webrtc', run: () => measureParticipants(seconds) },
-  { name: 'node-datachannel', run: () => measureLibrary(seconds) },
+  { name: 'node-datachannel', run: () => measureMinimal('library-echo.ts', seconds) },
+  { name: UPPER_BOUND, run: () => measureMinimal('transport-echo.ts', seconds) },
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {

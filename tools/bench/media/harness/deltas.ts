@@ -6,7 +6,7 @@ import { taintReasonsOf } from '../../../../node/runtime/telemetry/health.ts';
 import type { FromWorker, WorkerHealth } from '../../../../node/runtime/worker/protocol.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../../../node/stats/histogram.ts';
 import type { ErrorCount, Series } from '../../../../node/stats/stats-types.ts';
-import { type BenchProcess, nextMessage } from './harness.ts';
+import { type BenchProcess, nextMessage, sleep } from './harness.ts';
 
 export type DeltaMessage = Extract<FromWorker, { type: 'delta' }>;
 
@@ -93,4 +93,17 @@ export async function measureDeltas(program: BenchProcess, seconds: number): Pro
     taints: [...new Set(reasons.flat())],
     tally: totalsOf(deltas),
   };
+}
+
+/** Measures a program that prints its current count for each line of input. */
+export async function measureCounter(program: BenchProcess, seconds: number): Promise<{ countPerS: number; cores: number }> {
+  const sample = async () => {
+    program.child.stdin?.write('\n');
+    return { count: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
+  };
+  const before = await sample();
+  await sleep(seconds * 1000);
+  const after = await sample();
+  const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
+  return { countPerS: perS('count'), cores: perS('cpuSeconds') };
 }

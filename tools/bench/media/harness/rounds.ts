@@ -15,6 +15,9 @@ export interface Contender {
   readonly run: () => Promise<Measurement>;
 }
 
+/** The name of a contender that does only the I/O that the work cannot avoid, and thus shows how far faster protocol code could get. */
+export const UPPER_BOUND = 'I/O only';
+
 const widthOf = (contenders: readonly Contender[]): number => Math.max(...contenders.map(({ name }) => name.length));
 
 /** Returns the values of each contender, in order. Prints every round. */

@@ -2,7 +2,7 @@
 
 import type { Packages } from '../../../../node/app/doctor/install.ts';
 import { type BenchHarness, withBenchHarness } from '../../media/harness/harness.ts';
-import { type Contender, interleave } from '../../media/harness/rounds.ts';
+import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rounds.ts';
 import * as mediaCalls from '../../media/media-calls.ts';
 import * as mediaDensity from '../../media/media-density.ts';
 import * as mediaReceive from '../../media/media-receive.ts';
@@ -31,10 +31,11 @@ export interface Comparison {
 /** The measured time of each program in each round, after its warm-up. */
 const SECONDS = 4;
 
-/** The first contender is quilt-swarm. `goals` has a ratio for each of the others, by name. */
+/** The first contender is quilt-swarm. `goals` has a ratio for each of the next ones, by name. The upper bound may follow. */
 async function compare(work: string, contenders: readonly Contender[], goals: Record<string, number>, rounds: number): Promise<Row[]> {
   const [ours = [], ...peers] = await interleave(contenders, rounds, '');
-  return Object.entries(goals).map(([name, goal], index) => ({ work, ours, peer: { name, values: peers[index] ?? [] }, goal }));
+  const bound = contenders.at(-1)?.name === UPPER_BOUND ? peers.at(-1) : undefined;
+  return Object.entries(goals).map(([name, goal], index) => ({ work, ours, peer: { name, values: peers[index] ?? [] }, goal, bound }));
 }
 
 const inHarness =

@@ -11,6 +11,8 @@ export interface Row {
   /** A ratio to the peer, or a value if there is no peer. */
   readonly goal: number;
   readonly isLowerBetter?: boolean;
+  /** The result in each round of a program that does only the I/O. */
+  readonly bound?: readonly number[] | undefined;
 }
 
 export const median = (values: readonly number[]): number => quantile(values, 0.5);
@@ -29,10 +31,11 @@ const withRange = (values: readonly number[]): string =>
 /** A result that misses its goal is bold. */
 export function tableOf(rows: readonly Row[]): string {
   const lines = rows.map((row) => {
-    const { work, ours, peer, goal, isLowerBetter } = row;
+    const { work, ours, peer, goal, isLowerBetter, bound } = row;
+    const boundScore = bound === undefined ? '–' : withRange(scoresOf({ ...row, ours: bound }));
     const score = isReached(row) ? withRange(scoresOf(row)) : `**${withRange(scoresOf(row))}**`;
     const results = peer === null ? [score, '–', '–'] : [withRange(ours), `${peer.name}: ${withRange(peer.values)}`, score];
-    return `| ${[work, ...results, `${isLowerBetter ? 'At most ' : ''}${goal.toLocaleString('en')}`].join(' | ')} |`;
+    return `| ${[work, ...results, `${isLowerBetter ? 'At most ' : ''}${goal.toLocaleString('en')}`, boundScore].join(' | ')} |`;
   });
-  return ['| Measurement | quilt-swarm | Peer | Ratio | Goal |', '|---|---|---|---|---|', ...lines].join('\n');
+  return ['| Measurement | quilt-swarm | Peer | Ratio | Goal | I/O only |', '|---|---|---|---|---|---|', ...lines].join('\n');
 }
