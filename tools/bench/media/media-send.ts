@@ -1,7 +1,8 @@
 // Measures the RTP packets that the packet engine sends per CPU-second, against send.c with sendmmsg: 172-byte packets
 // of 4,000 streams, with advancing sequence, timestamp and SSRC. The engine paces each stream on its own 20 ms grid,
 // whereas the C program sends as fast as it can, which is its best case. The engine uses segmentation offload
-// (GSO), because the streams share four ports, so the C program runs both without and with it.
+// (GSO), because the streams share four ports, so the C program runs both without and with it. A second comparison gives
+// each stream its own port, as most SIP servers do, which rules out GSO.
 //
 // Both send to receive.c on the other core, which drains the sockets. Sending to an unread socket would cost only half
 // as much, because the kernel drops the packets early.
@@ -12,18 +13,24 @@ import { measureDeltas } from './harness/deltas.ts';
 import { METRICS, startEngineLoad } from './harness/engine-load.ts';
 import { type BenchHarness, type BenchProcess, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
 import { parseNumbers } from './harness/parse.ts';
-import { alternate, type Contender } from './harness/rounds.ts';
+import { alternate, type Contender, UPPER_BOUND } from './harness/rounds.ts';
 
 export const about = 'RTP packets sent per CPU-second by the packet engine against C with sendmmsg';
 
-const STREAMS = 4_000;
+interface Layout {
+  readonly streams: number;
+  readonly ports: number;
+}
+
+const SHARED_PORTS: Layout = { streams: 4_000, ports: 4 };
+/** Without GSO, 4,000 streams would saturate the core. */
+const OWN_PORTS: Layout = { streams: 2_000, ports: 2_000 };
 const PORT = 21_000;
-const PORTS = 4;
 const IDLE_S = 30;
 const WARM_UP_MS = 2_000;
 
-async function startSink(harness: BenchHarness): Promise<BenchProcess> {
-  const sink = harness.baseline('receive', 'peer', [HOST, PORT, PORTS, IDLE_S, 0]);
+async function startSink(harness: BenchHarness, { ports }: Layout): Promise<BenchProcess> {
+  const sink = harness.baseline('receive', 'peer', [HOST, PORT, ports, IDLE_S, 0]);
   await sink.line();
   return sink;
 }
@@ -35,18 +42,18 @@ async function describeSink(sink: BenchProcess): Promise<string> {
   return `${((100 * packets) / (packets + drops)).toFixed(1)} % drained`;
 }
 
-function engine(harness: BenchHarness, seconds: number): Contender {
+function engine(harness: BenchHarness, seconds: number, layout: Layout): Contender {
   return {
     name: 'quilt engine',
     async run() {
-      const sink = await startSink(harness);
+      const sink = await startSink(harness, layout);
       const { program, network } = await startEngineLoad(harness, {
-        endpoints: STREAMS,
+        endpoints: layout.streams,
         profiles: ['audio-80k'],
         isSending: true,
         isReceiving: false,
         remotePort: PORT,
-        remotePorts: PORTS,
+        remotePorts: layout.ports,
         localPorts: 1,
         localPort: null,
         remoteSsrc: null,
@@ -62,12 +69,12 @@ function engine(harness: BenchHarness, seconds: number): Contender {
   };
 }
 
-function baseline(harness: BenchHarness, seconds: number, name: string, rate: number, ...mode: 'gso'[]): Contender {
+function baseline(harness: BenchHarness, seconds: number, layout: Layout, name: string, rate: number, ...mode: 'gso'[]): Contender {
   return {
     name,
     async run() {
-      const sink = await startSink(harness);
-      const sender = harness.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate, ...mode]);
+      const sink = await startSink(harness, layout);
+      const sender = harness.baseline('send', 'generator', [HOST, 0, PORT, layout.ports, layout.streams, seconds, rate, ...mode]);
       const counters = parseNumbers(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
       const details = `${(counters.packets / counters.seconds).toFixed(0)} per second at ${(counters.cpuSeconds / counters.seconds).toFixed(2)} core, ${await describeSink(sink)}`;
       return { figure: counters.packets / counters.cpuSeconds, words: details };
@@ -76,16 +83,27 @@ function baseline(harness: BenchHarness, seconds: number, name: string, rate: nu
 }
 
 export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
-  engine(harness, seconds),
-  baseline(harness, seconds, 'C, flat out', 0),
-  baseline(harness, seconds, 'C with GSO, flat out', 0, 'gso'),
+  engine(harness, seconds, SHARED_PORTS),
+  baseline(harness, seconds, SHARED_PORTS, 'C, flat out', 0),
+  baseline(harness, seconds, SHARED_PORTS, 'C with GSO, flat out', 0, 'gso'),
+];
+
+export const ownPortContendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
+  engine(harness, seconds, OWN_PORTS),
+  baseline(harness, seconds, OWN_PORTS, 'C, flat out', 0),
+  baseline(harness, seconds, OWN_PORTS, UPPER_BOUND, OWN_PORTS.streams * 50),
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
-  out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
+  out(
+    `${SHARED_PORTS.streams} streams of 50 packets of 172 bytes per second to ${SHARED_PORTS.ports} ports of a reader; ${describeCores()}`,
+  );
   return withBenchHarness(async (harness) => {
-    const contenders = [...contendersOf(harness, seconds), baseline(harness, seconds, 'C, same pace', STREAMS * 50)];
+    const contenders = [
+      ...contendersOf(harness, seconds),
+      baseline(harness, seconds, SHARED_PORTS, 'C, same pace', SHARED_PORTS.streams * 50),
+    ];
     const [figure, best] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number];
     return { figure, unit: 'packets/CPU-second', baseline: best, reach: 0.95, reachIs: 'ratio', better: 'higher' };
   });

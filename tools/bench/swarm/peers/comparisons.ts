@@ -51,6 +51,10 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
     needs: ['cc'],
     measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95, 'C with GSO': 0.95 }),
   },
+  'media-send-own-ports': {
+    needs: ['cc'],
+    measure: inHarness('RTP packets sent, a port for each stream', mediaSend.ownPortContendersOf, { 'C with sendmmsg': 0.95 }),
+  },
   'media-receive': {
     needs: ['cc'],
     measure: inHarness('RTP packets received per CPU-second', mediaReceive.contendersOf, { 'C with recvmmsg': 0.6 }),
