@@ -264,14 +264,22 @@ export class HttpExchange implements HttpResponse {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.#clock.nowMs());
-    if (this.#body === 'count') return;
-    const bytesMax = this.#body === 'signature' ? SIGNATURE_BYTES : this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES;
-    const remainingBytes = bytesMax - (this.bodyBytes - bytes.length);
+    const remainingBytes = this.#keptBytesMax - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
     if (remainingBytes <= 0) return;
     const keptBytes = Math.min(remainingBytes, bytes.length);
     if (this.#memory !== null && !this.#reserveMemory(this.#memory, keptBytes)) return;
     this.#chunks.push(Buffer.from(bytes.subarray(0, keptBytes)));
+  }
+
+  /** False if the rest of the body is only counted. */
+  get needsBytes(): boolean {
+    return this.reader !== null || this.bodyBytes < this.#keptBytesMax;
+  }
+
+  get #keptBytesMax(): number {
+    if (this.#body === 'count') return 0;
+    return this.#body === 'signature' ? SIGNATURE_BYTES : this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES;
   }
 
   #reserveMemory(memory: BodyMemoryBudget, bytes: number): boolean {

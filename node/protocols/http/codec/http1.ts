@@ -192,6 +192,12 @@ export class ResponseParser {
     this.#partial = null;
   }
 
+  /** How many of the next bytes are certain to be body data, which the parser passes on without reading it. */
+  get bodyBytesAhead(): number {
+    if (this.#state === 'until-close') return Number.POSITIVE_INFINITY;
+    return this.#state === 'length' || this.#state === 'chunk-data' ? this.#bytesLeft : 0;
+  }
+
   /** Returns an error message, or null. The caller may overwrite the chunk afterward. */
   feed(chunk: Buffer): string | null {
     let rest: Buffer | null = chunk;

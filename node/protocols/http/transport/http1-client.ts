@@ -5,6 +5,7 @@
 
 import { connect, type Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { DirectSocket, DirectSocketListener } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import { type ResponseFields, ResponseParser, type ResponseSink, requestHead, unsendableField } from '../codec/http1.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
@@ -52,13 +53,15 @@ interface CachedHead {
   readonly head: string;
 }
 
-export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink {
+export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink, DirectSocketListener {
   readonly #init: Http1ClientInit;
   readonly #host: string;
   /** Prefix of the request target. A forward proxy needs the absolute form. */
   readonly #prefix: string;
   readonly #parser: ResponseParser = new ResponseParser(this);
   #socket: Socket | null = null;
+  /** If set, it reads the socket instead of Node. */
+  #direct: DirectSocket | null = null;
   #exchange: HttpExchange | null = null;
   /** The request that has been sent, or will be once the connection is open. */
   #request: HttpRequest | null = null;
@@ -148,7 +151,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
-    if (body === undefined) socket.write(head, 'latin1');
+    if (body === undefined && this.#direct !== null) this.#direct.write(head);
+    else if (body === undefined) socket.write(head, 'latin1');
     else {
       socket.cork();
       socket.write(head, 'latin1');
@@ -168,14 +172,16 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   #connectTcp({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
-    const { tcpLink } = this.#init;
+    const { tcpLink, throttle, sockets } = this.#init;
     const socket = tcpLink ? connectImpaired(tcpLink, { host, port }) : connect({ host, port, noDelay: true, onread: reader.options() });
     this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {
       this.#connectMs = this.#init.nowMs() - startedMs;
-      this.#init.sockets.adopt(socket, this.#connectMs);
-      if (this.#socket === socket) this.#send(socket);
+      if (this.#socket !== socket) return sockets.adopt(socket, this.#connectMs);
+      if (!tcpLink && throttle === null) this.#direct = sockets.poller?.takeOver(socket, this) ?? null;
+      sockets.adopt(socket, this.#connectMs, this.#direct ?? socket);
+      this.#send(socket);
     });
   }
 
@@ -213,7 +219,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
 
   #listen(socket: Socket, reader: SocketReader): void {
     reader.listen(socket, (bytes) => {
-      if (this.#socket === socket) this.#read(bytes);
+      if (this.#socket === socket) this.onBytes(bytes);
       this.#init.throttle?.consume(socket, bytes.length);
     });
   }
@@ -223,18 +229,22 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     // Keep the socket writable after the server's FIN, so that it can be probed.
     socket.allowHalfOpen = true;
     socket.on('error', (error) => this.#onSocketLost(socket, error));
-    const onClosed = (): void => this.#onSocketClosed(socket);
+    const onClosed = (): void => this.onPeerEnd(socket);
     socket.on('end', onClosed).on('close', onClosed);
   }
 
-  #read(bytes: Buffer): void {
+  discardableBytes(): number {
+    return this.#exchange?.needsBytes === false ? this.#parser.bodyBytesAhead : 0;
+  }
+
+  onBytes(bytes: Buffer): void {
     this.#hasReceived = true;
     this.#readMs = this.#init.nowMs();
     const problem = this.#parser.feed(bytes);
     if (problem !== null) this.#fail(new HttpClientError('HPE_GARBAGE', problem));
   }
 
-  #onSocketClosed(socket: Socket): void {
+  onPeerEnd(socket: Socket): void {
     if (this.#socket !== socket) return;
     const exchange = this.#exchange;
     const problem = exchange === null ? null : this.#parser.finish();
@@ -322,6 +332,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   #closeSocket(): void {
     const socket = this.#socket;
     this.#socket = null;
+    this.#direct = null;
     socket?.destroy();
   }
 }

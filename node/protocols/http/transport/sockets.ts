@@ -5,16 +5,19 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
+import { type SocketPoller, socketPoller } from '../../tcp/direct-socket.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { type DialCallback, type DialInit, dial } from './dial.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 
 export interface HttpSockets {
   readonly link: ConnectionSettings;
+  /** Null where direct system calls are unavailable. */
+  readonly poller: SocketPoller | null;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
   readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink'>, callback: DialCallback) => void;
   /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
-  readonly adopt: (socket: Socket, connectMs: number) => void;
+  readonly adopt: (socket: Socket, connectMs: number, counters?: ByteCounters) => void;
   /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
   readonly idleTimeouts: IdleTimeouts;
@@ -38,8 +41,11 @@ export interface HttpSocketsInit {
   readonly link: ConnectionSettings;
 }
 
+type ByteCounters = Pick<Socket, 'bytesRead' | 'bytesWritten'>;
+
 interface TrackedSocket {
   readonly socket: Socket;
+  readonly counters: ByteCounters;
   sent: number;
   received: number;
 }
@@ -48,15 +54,15 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
   const openSockets = new Set<TrackedSocket>();
 
   const count = (tracked: TrackedSocket): void => {
-    const { bytesWritten, bytesRead } = tracked.socket;
+    const { bytesWritten, bytesRead } = tracked.counters;
     metrics?.bytesSent.add(bytesWritten - tracked.sent);
     metrics?.bytesReceived.add(bytesRead - tracked.received);
     tracked.sent = bytesWritten;
     tracked.received = bytesRead;
   };
-  const adopt = (socket: Socket, connectMs: number): void => {
+  const adopt = (socket: Socket, connectMs: number, counters: ByteCounters = socket): void => {
     metrics?.connecting.record(connectMs);
-    const tracked = { socket, sent: 0, received: 0 };
+    const tracked = { socket, counters, sent: 0, received: 0 };
     openSockets.add(tracked);
     socket.on('close', () => {
       count(tracked);
@@ -65,6 +71,7 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
   };
   return {
     link,
+    poller: socketPoller(),
     adopt,
     countResent: () => metrics?.resent.add(1),
     idleTimeouts: new IdleTimeouts(),

@@ -1,4 +1,4 @@
-// Binds the Linux system calls for UDP (and for the WebSocket client's idle TCP connections) through koffi. A call adds
+// Binds the Linux system calls for UDP (and for the HTTP and WebSocket clients' TCP connections) through koffi. A call adds
 // about 30 ns to the kernel's time, because only numbers are passed. Memory lives in ArrayBuffers outside the
 // JavaScript heap, whose addresses stay valid while they are referenced. The layouts are those of 64-bit little-endian
 // Linux; elsewhere `linuxCalls` returns null and node:dgram is used.
@@ -28,6 +28,7 @@ export interface LinuxCalls {
   shutdown(fd: number, how: number): number;
   close(fd: number): number;
   send(fd: number, bytes: number, length: number, flags: number): number;
+  recv(fd: number, bytes: number, length: number, flags: number): number;
   recvmsg(fd: number, message: number, flags: number): number;
   sendmmsg(fd: number, messages: number, count: number, flags: number): number;
   recvmmsg(fd: number, messages: number, count: number, flags: number, timeout: number): number;
@@ -83,6 +84,7 @@ function load(): LinuxCalls | null {
     shutdown: libc.func('shutdown', 'int', ['int', 'int']),
     close: libc.func('close', 'int', ['int']),
     send: libc.func('send', 'int64', ['int', 'int64', 'size_t', 'int']),
+    recv: libc.func('recv', 'int64', ['int', 'int64', 'size_t', 'int']),
     recvmsg: libc.func('recvmsg', 'int64', ['int', 'int64', 'int']),
     sendmmsg: libc.func('sendmmsg', 'int', ['int', 'int64', 'uint32', 'int']),
     recvmmsg: libc.func('recvmmsg', 'int', ['int', 'int64', 'uint32', 'int', 'int64']),

@@ -1,0 +1,199 @@
+// Reads and writes a connected TCP socket with direct Linux system calls. Node enters JavaScript and runs the promise
+// callbacks once for each read, whereas here one entry serves all sockets that are ready. Bytes that nobody needs are
+// discarded in the kernel (MSG_TRUNC in tcp(7)). Node still connects and closes the socket, reports its errors, and
+// queues the data that the kernel does not accept at once.
+
+import type { Socket } from 'node:net';
+import { type Arena, createArena } from '../media/udp/arena.ts';
+import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
+import {
+  EPOLL_CLOEXEC,
+  EPOLL_CTL_ADD,
+  EPOLL_CTL_DEL,
+  EPOLL_DATA_BYTE,
+  EPOLL_EVENT_BYTES,
+  EPOLLIN,
+  MSG_DONTWAIT,
+  MSG_NOSIGNAL,
+  MSG_TRUNC,
+} from '../media/udp/linux-layout.ts';
+
+export interface DirectSocketListener {
+  /** The bytes are valid only during the call. */
+  onBytes(bytes: Buffer): void;
+  /** Returns how many of the next bytes are only counted. `onBytes` then receives their number, with arbitrary content. */
+  discardableBytes(): number;
+  /** The peer has closed its side. This replaces the socket's 'end' event. */
+  onPeerEnd(socket: Socket): void;
+}
+
+/** As many as libuv handles in one call, so that reading keeps up with the timers that send. */
+const EVENTS_MAX = 1024;
+const READ_BYTES_MAX = 256 * 1024;
+/** The first read after a write is short, so that the listener can tell from it whether the rest is needed. */
+const FIRST_READ_BYTES_MAX = 8 * 1024;
+/** Longer texts are left to Node. */
+const WRITE_BYTES_MAX = 16 * 1024;
+
+const EVENTS_AT = 0;
+/** A separate event for epoll_ctl, which may be called while the ready list is being processed. */
+const CTL_EVENT_AT = EVENTS_MAX * EPOLL_EVENT_BYTES;
+const OUT_AT = CTL_EVENT_AT + EPOLL_EVENT_BYTES;
+const IN_AT = OUT_AT + WRITE_BYTES_MAX;
+
+export class DirectSocket {
+  bytesRead = 0;
+  readonly #poller: SocketPoller;
+  readonly #socket: Socket;
+  readonly #fd: number;
+  readonly #listener: DirectSocketListener;
+  #bytesSent = 0;
+  #readBytesMax = FIRST_READ_BYTES_MAX;
+
+  constructor(poller: SocketPoller, socket: Socket, fd: number, listener: DirectSocketListener) {
+    this.#poller = poller;
+    this.#socket = socket;
+    this.#fd = fd;
+    this.#listener = listener;
+  }
+
+  /** Includes what was written to the Node socket. */
+  get bytesWritten(): number {
+    return this.#bytesSent + this.#socket.bytesWritten;
+  }
+
+  /** Writes one byte for each character. It may be mixed with writes to the Node socket. */
+  write(text: string): void {
+    const socket = this.#socket;
+    this.#readBytesMax = FIRST_READ_BYTES_MAX;
+    // The descriptor of a destroyed socket may already belong to another one.
+    const isDirect = !socket.destroyed && socket.writableLength === 0 && text.length <= WRITE_BYTES_MAX;
+    const sent = isDirect ? this.#poller.send(this.#fd, text) : 0;
+    if (sent < 0 && this.#failUnlessBusy('write')) return;
+    if (sent > 0) this.#bytesSent += sent;
+    if (sent < text.length) socket.write(text.slice(Math.max(0, sent)), 'latin1');
+  }
+
+  /** A second read completes a short first one. Anything beyond that waits for the next turn, so that no socket starves. */
+  onReadable(): void {
+    if (this.#read()) this.#read();
+  }
+
+  /** Returns true if more data is likely to be waiting. */
+  #read(): boolean {
+    if (this.#socket.destroyed) return false;
+    const discardable = Math.min(READ_BYTES_MAX, this.#listener.discardableBytes());
+    // A few bytes are not worth a system call of their own.
+    const isDiscarded = discardable >= FIRST_READ_BYTES_MAX;
+    const bytesMax = isDiscarded ? discardable : this.#readBytesMax;
+    const length = this.#poller.receive(this.#fd, bytesMax, isDiscarded ? MSG_TRUNC : 0);
+    if (length > 0) {
+      this.bytesRead += length;
+      this.#readBytesMax = READ_BYTES_MAX;
+      this.#listener.onBytes(this.#poller.received(length));
+    } else if (length === 0) {
+      this.#poller.unwatch(this.#fd);
+      this.#listener.onPeerEnd(this.#socket);
+    } else this.#failUnlessBusy('read');
+    return length === bytesMax && (!isDiscarded || length === READ_BYTES_MAX);
+  }
+
+  /** Destroys the socket with the error that Node would report for the last call. Returns false if the call can be repeated. */
+  #failUnlessBusy(syscall: 'read' | 'write'): boolean {
+    const code = this.#poller.calls.errnoName();
+    if (code === 'EAGAIN' || code === 'EWOULDBLOCK' || code === 'EINTR') return false;
+    this.#socket.destroy(Object.assign(new Error(`${syscall} ${code}`), { code, syscall }));
+    return true;
+  }
+}
+
+/** The epoll instance and the buffers that all direct sockets of a process share. */
+export class SocketPoller {
+  readonly calls: LinuxCalls;
+  readonly #arena: Arena;
+  readonly #in: Buffer;
+  readonly #out: Buffer;
+  readonly #inAddress: number;
+  readonly #outAddress: number;
+  /** Indexed by file descriptor. */
+  readonly #sockets: (DirectSocket | undefined)[] = [];
+  #openCount = 0;
+  #epollFd = -1;
+  #handle: PollHandle | null = null;
+  /** Consecutive reads often have the same length, and consecutive writes the same text. */
+  #lastReceived: Buffer;
+  #lastSent = '';
+
+  constructor(calls: LinuxCalls) {
+    this.calls = calls;
+    this.#arena = createArena(calls, IN_AT + READ_BYTES_MAX);
+    this.#in = Buffer.from(this.#arena.bytes.buffer, IN_AT, READ_BYTES_MAX);
+    this.#out = Buffer.from(this.#arena.bytes.buffer, OUT_AT, WRITE_BYTES_MAX);
+    this.#inAddress = this.#arena.addressOf(IN_AT);
+    this.#outAddress = this.#arena.addressOf(OUT_AT);
+    this.#lastReceived = this.#in;
+  }
+
+  /** Call this from the socket's 'connect' listener. Returns null, and leaves the socket to Node, if the kernel cannot watch it. */
+  takeOver(socket: Socket, listener: DirectSocketListener): DirectSocket | null {
+    const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+    if (this.#epollFd < 0) this.#epollFd = this.calls.epollCreate(EPOLL_CLOEXEC);
+    if (this.#control(EPOLL_CTL_ADD, fd) < 0) return null;
+    socket.pause();
+    const direct = new DirectSocket(this, socket, fd, listener);
+    this.#sockets[fd] = direct;
+    this.#handle ??= this.calls.poll(this.#epollFd, () => this.#readAll());
+    if (this.#openCount++ === 0) this.#handle.start();
+    socket.on('close', () => {
+      // Closing the descriptor has removed it from the epoll instance, and its number may be in use again.
+      if (this.#sockets[fd] === direct) this.#sockets[fd] = undefined;
+      // An active handle would keep the process from exiting.
+      if (--this.#openCount === 0) this.#handle?.stop();
+    });
+    return direct;
+  }
+
+  unwatch(fd: number): void {
+    this.#control(EPOLL_CTL_DEL, fd);
+  }
+
+  send(fd: number, text: string): number {
+    if (text !== this.#lastSent) this.#out.write(text, 'latin1');
+    this.#lastSent = text;
+    return this.calls.send(fd, this.#outAddress, text.length, MSG_DONTWAIT | MSG_NOSIGNAL);
+  }
+
+  receive(fd: number, bytesMax: number, flags: number): number {
+    return this.calls.recv(fd, this.#inAddress, bytesMax, MSG_DONTWAIT | flags);
+  }
+
+  /** Returns the bytes of the last `receive`. */
+  received(length: number): Buffer {
+    if (this.#lastReceived.length !== length) this.#lastReceived = this.#in.subarray(0, length);
+    return this.#lastReceived;
+  }
+
+  #control(operation: number, fd: number): number {
+    this.#arena.view.setUint32(CTL_EVENT_AT, EPOLLIN, true);
+    this.#arena.view.setInt32(CTL_EVENT_AT + EPOLL_DATA_BYTE, fd, true);
+    return this.calls.epollCtl(this.#epollFd, operation, fd, this.#arena.addressOf(CTL_EVENT_AT));
+  }
+
+  #readAll(): void {
+    const { view, addressOf } = this.#arena;
+    const ready = this.calls.epollWait(this.#epollFd, addressOf(EVENTS_AT), EVENTS_MAX, 0);
+    for (let index = 0; index < ready; index++)
+      this.#sockets[view.getInt32(EVENTS_AT + index * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true)]?.onReadable();
+  }
+}
+
+let poller: SocketPoller | null | undefined;
+
+/** Returns null where direct system calls are unavailable. The first call takes milliseconds, so it must not delay a request. */
+export function socketPoller(): SocketPoller | null {
+  if (poller === undefined) {
+    const calls = linuxCalls();
+    poller = calls === null ? null : new SocketPoller(calls);
+  }
+  return poller;
+}
