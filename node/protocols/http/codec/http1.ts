@@ -100,12 +100,13 @@ function framingOf(head: string): Framing | string {
   return { kind: 'length', bytes: Number(length) };
 }
 
-/** The fields of a response are often read several times in a row. Keeping them with each response would cost memory during think times. */
-let lastFields = { head: '', fields: parseFields('') };
+/** The fields of recent heads, by their length. Keeping them with each response would cost memory during think times. */
+const recentFields = recentHeads.map(() => ({ head: '', fields: parseFields('') }));
 
 function fieldsOf(head: string): Record<string, string | string[]> {
-  if (lastFields.head !== head) lastFields = { head, fields: parseFields(head) };
-  return lastFields.fields;
+  const recent = recentFields[head.length % recentFields.length] as (typeof recentFields)[number];
+  if (recent.head !== head) Object.assign(recent, { head, fields: parseFields(head) });
+  return recent.fields;
 }
 
 function parseFields(head: string): Record<string, string | string[]> {
