@@ -1,6 +1,6 @@
 // Benchmark `hls-density`: the number of viewers that one core of the generator sustains, with all metrics on. The
 // stream is live, at 1 Mbit/s in two-second segments, from nginx on another core. The baseline makes the same requests
-// with undici. Only the CPU time of the generator's process is counted.
+// with undici, and the lower bound only their system calls. Only the CPU time of the generator's process is counted.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
@@ -43,14 +43,17 @@ const players = (harness: BenchHarness, seconds: number, origin: string, http2 =
   },
 });
 
-const undici = (harness: BenchHarness, seconds: number, origin: string): Contender => ({
-  name: 'undici',
+const SCRIPTS = { undici: 'bodies.ts', 'lower bound': 'lower-bound.ts' };
+
+const client = (name: keyof typeof SCRIPTS, harness: BenchHarness, seconds: number, origin: string): Contender => ({
+  name,
   async run() {
     const program = harness.start('generator', process.execPath, [
-      `${root}tools/bench/web/hls-density/bodies.ts`,
+      `${root}tools/bench/web/hls-density/${SCRIPTS[name]}`,
       VIEWERS,
       origin,
       SEGMENT_S * 1000,
+      (BPS * SEGMENT_S) / 8,
     ]);
     const sample = async () => {
       program.child.stdin?.write('\n');
@@ -66,6 +69,7 @@ const undici = (harness: BenchHarness, seconds: number, origin: string): Contend
   },
 });
 
+/** The contenders are quilt-swarm, `undici` and `lower bound`. */
 export async function withContenders<T>(
   seconds: number,
   work: (contenders: Contender[], harness: BenchHarness, stream: LiveStream) => Promise<T>,
@@ -74,7 +78,11 @@ export async function withContenders<T>(
   const origin = `http://${HOST}:${stream.httpPort}`;
   try {
     return await withBenchHarness((harness) =>
-      work([players(harness, seconds, origin), undici(harness, seconds, origin)], harness, stream),
+      work(
+        [players(harness, seconds, origin), client('undici', harness, seconds, origin), client('lower bound', harness, seconds, origin)],
+        harness,
+        stream,
+      ),
     );
   } finally {
     await stream.close();
