@@ -98,5 +98,7 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
   }
   await evaluation;
   printLine(`  coordinator: longest stall during evaluation ${Math.round(stallMs)} ms`);
+  // The checkpoint is written after the evaluation.
+  await collector.stop();
   runFolder.close();
 }
