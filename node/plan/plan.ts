@@ -80,10 +80,10 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
   return { hash: hashOfPlan(scenario, content), ...content, shards: shards.map(withMeasuredCost) };
 }
 
-function withMeasuredCost(shard: Shard): Shard {
-  const factor = COST_FACTORS.get(shard.type);
-  return factor === undefined ? shard : { ...shard, costMillicores: Math.round(shard.costMillicores * factor) };
-}
+/** Corrects a cost that was computed from the declared cost of the shard's type. */
+export const measuredCostOf = ({ type }: Shard, declaredMillicores: number): number => declaredMillicores * (COST_FACTORS.get(type) ?? 1);
+
+const withMeasuredCost = (shard: Shard): Shard => ({ ...shard, costMillicores: Math.round(measuredCostOf(shard, shard.costMillicores)) });
 
 /** Returns the number of endpoint shards of each group, in the order of the groups. */
 export function stripeCounts({ shards }: Plan): number[] {

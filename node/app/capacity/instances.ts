@@ -3,6 +3,7 @@
 // launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
+import { measuredCostOf } from '../../plan/plan.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { generatorCores } from '../../results/capacity/results.ts';
@@ -19,14 +20,14 @@ const defaultRegions = (): string[] =>
     isOwn || !first ? [] : [`${provider}:${first.region}`],
   );
 
-/** Returns the plan with `factor` times the endpoints, at their declared costs. */
+/** Returns the plan with `factor` times the endpoints, at their planned costs before rounding. */
 export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
     .map((shard) => ({
       ...shard,
       activeMax: Math.ceil(shard.activeMax * factor),
-      costMillicores: scenario.groups[shard.groupIndex]!.costMillicores * shard.activeMax * factor,
+      costMillicores: measuredCostOf(shard, scenario.groups[shard.groupIndex]!.costMillicores * shard.activeMax * factor),
     }));
   return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
 }

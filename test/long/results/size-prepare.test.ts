@@ -1,10 +1,11 @@
 // Tests how a capacity search prepares real scenarios, and which instances it recommends afterward.
 
 import { expect, it } from 'vitest';
-import { generatorSize } from '../../../node/app/capacity/instances.ts';
+import { generatorSize, scaledPlan } from '../../../node/app/capacity/instances.ts';
 import { prepareSearch, type SearchFlags } from '../../../node/app/capacity/prepare.ts';
 import type { Extras } from '../../../node/app/options/extras.ts';
 import { levelAt } from '../../../node/plan/load-profile.ts';
+import type { Plan } from '../../../node/plan/plan-types.ts';
 import type { SearchStep } from '../../../node/results/capacity/types.ts';
 import { sum } from '../../../node/stats/numbers.ts';
 
@@ -40,6 +41,14 @@ it('assigns each type its measured fraction of the cores', async () => {
   const shares = new Map(Object.entries({ http: { value: 0.25, low: 0.2, high: 0.3 }, websocket: { value: 0.75, low: 0.7, high: 0.8 } }));
   const size = await generatorSize(search.value, { steps, split: { shares } }, 2000, ['aws:us-east-1']);
   expect(Object.fromEntries(size!.types.map(({ type, cores }) => [type, cores]))).toEqual({ http: 2.5, websocket: 7.5 });
+});
+
+it('scales the same WebRTC cost that plan and launch use', async () => {
+  const search = await prepare('sfu', { from: 160 });
+  if (!search.ok) throw new Error(JSON.stringify(search.problems));
+  const { run } = search.value;
+  const costOf = ({ shards }: Plan) => sum(shards.filter(({ type }) => type === 'webrtc').map(({ costMillicores }) => costMillicores));
+  expect(costOf(scaledPlan(run, 10).plan) / costOf(run.plan)).toBeCloseTo(10, 0);
 });
 
 it('splits the first step into enough shards for all nodes, or reports that it cannot', async () => {
