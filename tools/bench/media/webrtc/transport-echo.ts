@@ -16,7 +16,12 @@ const raise = (error: unknown): never => {
 const network = createUdpNetwork({ nowMs: monotonicNowMs });
 const links = createLinks({ clock: createTimers({ nowMs: monotonicNowMs, onFired: ignore, onError: raise }), network });
 const listener: LinkListener = {
-  ...{ candidate: ignore, reached: ignore, secured: ignore, rtcp: ignore, rejected: ignore, channel: ignore },
+  candidate: ignore,
+  reached: ignore,
+  secured: ignore,
+  rtcp: ignore,
+  rejected: ignore,
+  channel: ignore,
   rtp: (bytes, start) => countEcho(bytes[start + 1]),
   failed: ({ detail }) => raise(new Error(detail)),
 };
