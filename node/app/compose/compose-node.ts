@@ -38,6 +38,7 @@ import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
+import { limitYoungGeneration } from './young-generation.ts';
 
 /**
  * Time without a coordinator after which a node with `waitsLongerForCoordinator` exits. It covers a laptop that lost
@@ -184,19 +185,13 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     await store.value.close();
     return mesh;
   }
-  const isLedBySeed = init.isLedBySeed === true;
   const config: NodeConfig = {
     self: self.nodeId,
-    role: init.role,
-    voter: isLedBySeed ? init.role === 'witness' : init.role !== 'scout' && init.isVoter !== false,
+    ...membershipConfigOf(init),
     founder: init.founder ?? self.nodeId,
     capabilities: await capabilitiesOf(init),
     addresses: init.isRelayed === true ? await relayedAddresses(mesh.value) : mesh.value.addresses(),
     version: init.version,
-    expectNodes: init.expectNodes,
-    expectWitnesses: init.witnesses,
-    minNodes: init.minNodes,
-    isLedBySeed,
     ...timingConfigOf(init),
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
@@ -224,16 +219,32 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     readScenario: readScenarioLazily,
     extrasFolder: init.extrasFolder ?? undefined,
     renderSummary: summaryText,
-    statisticsPath: init.isLedBySeed === true && init.expectNodes <= UNTHREADED_NODES_MAX ? undefined : entryPaths().statistics,
+    statisticsPath: isUnthreaded(init) ? undefined : entryPaths().statistics,
     ownSeries: ownSeriesOf(init),
     artifacts: init.artifacts,
     outputs: init.outputs,
     ...init.host,
   });
   handlers.bind(node.handlers);
+  if (!config.voter || isUnthreaded(init)) limitYoungGeneration(createRuntimeClock(monotonicNowMs, wallNowMs), node.exited);
   const control = await openControl(dataFolder, node);
   const exited = node.exited.finally(() => control?.close());
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
+}
+
+/** Whether a voter processes the statistics on its main thread. */
+const isUnthreaded = ({ isLedBySeed, expectNodes }: ComposeInit): boolean => isLedBySeed === true && expectNodes <= UNTHREADED_NODES_MAX;
+
+function membershipConfigOf({
+  role,
+  isVoter,
+  isLedBySeed = false,
+  expectNodes,
+  witnesses,
+  minNodes,
+}: ComposeInit): Pick<NodeConfig, 'role' | 'voter' | 'isLedBySeed' | 'expectNodes' | 'expectWitnesses' | 'minNodes'> {
+  const voter = isLedBySeed ? role === 'witness' : role !== 'scout' && isVoter !== false;
+  return { role, voter, isLedBySeed, expectNodes, expectWitnesses: witnesses, minNodes };
 }
 
 function timingConfigOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'isolatedMsMax'> {

@@ -1,6 +1,6 @@
 // Benchmark `soak`: whether the memory and the file descriptors of nodes and workers stay flat over three hours of
 // scenarios/conference.yaml on two nodes. Every endpoint leaves after five seconds and is replaced, so that a leak per
-// call shows. `--minutes` sets another duration.
+// call shows. `--minutes` sets another duration, and `--meetings` another load.
 //
 // The first third is a warm-up, in which the heaps reach their size. Growth is the median of the last third of the
 // samples relative to the median of the middle third. The result is the largest growth of any process.
@@ -34,11 +34,11 @@ function growthOf(samples: readonly ProcessSample[], key: 'residentBytes' | 'des
   return percent;
 }
 
-export const bench = ({ quick, minutes = quick ? 0.1 : 180 }: BenchOptions): Promise<BenchResult> =>
+export const bench = ({ quick, minutes = quick ? 0.1 : 180, meetings = MEETINGS }: BenchOptions): Promise<BenchResult> =>
   withSwarmHarness(async (harness) => {
     // The hold outlasts the sampling, so that no sample sees the end of the run.
-    const variables = { meetings: MEETINGS, stay: `${STAY_S}s`, hold: `${minutes * 61 + 8}s` };
-    out(`${MEETINGS * ENDPOINTS_PER_MEETING} endpoints that stay for ${STAY_S} s, for ${minutes} minutes`);
+    const variables = { meetings, stay: `${STAY_S}s`, hold: `${minutes * 61 + 8}s` };
+    out(`${meetings * ENDPOINTS_PER_MEETING} endpoints that stay for ${STAY_S} s, for ${minutes} minutes`);
     const conference = await startConference(harness, { variables, rampS: 3, nodes: 2, isPinned: false });
     const samples: ProcessSample[] = [];
     for (let index = 1; index <= SAMPLES; index++) {

@@ -1,0 +1,32 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+
+const moduleUrl = new URL('../../../../node/app/compose/young-generation.ts', import.meta.url).href;
+
+// V8's flags apply to a whole process.
+const script = `
+import { getHeapSpaceStatistics } from 'node:v8';
+import { limitYoungGeneration } from ${JSON.stringify(moduleUrl)};
+let check;
+const { promise, resolve } = Promise.withResolvers();
+limitYoungGeneration({ after: (_, callback) => ((check = callback), () => (check = undefined)) }, promise);
+const survivors = new Array(200_000);
+function megabytesAfterAllocating() {
+  for (let index = 0; index < 2_000_000; index++) {
+    survivors[index % survivors.length] = { index };
+    if (index % 5000 === 0) check?.();
+  }
+  return getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size / 2 ** 20;
+}
+const limited = megabytesAfterAllocating();
+resolve();
+await promise;
+console.log(JSON.stringify([limited, megabytesAfterAllocating()]));
+`;
+
+it('keeps the young generation from growing until the limit is lifted', () => {
+  const args = ['--no-allocation-site-pretenuring', '--input-type=module', '--eval', script];
+  const [limited, lifted] = JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }));
+  expect(limited).toBeLessThanOrEqual(32);
+  expect(lifted).toBeGreaterThan(32);
+});
