@@ -7,6 +7,7 @@
 // with the better C variant.
 
 import { out } from '../../../node/adapters/terminal.ts';
+import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { measureCounter, measureDeltas } from './harness/deltas.ts';
 import { METRICS, startEngineLoad } from './harness/engine-load.ts';
@@ -57,11 +58,11 @@ function engine(harness: BenchHarness, seconds: number, rate: number): Contender
   };
 }
 
-function baseline(harness: BenchHarness, seconds: number, rate: number, gatherUs: number): Contender {
+function baseline(harness: BenchHarness, seconds: number, rate: number, gatherUs: number, ...mode: 'timestamps'[]): Contender {
   return {
-    name: `C${gatherUs > 0 ? ', batching' : ''}, ${rateName(rate)}`,
+    name: `C${gatherUs > 0 ? ', batching' : ''}, ${[...mode, rateName(rate)].join(', ')}`,
     async run() {
-      const receiver = harness.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs]);
+      const receiver = harness.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs, ...mode]);
       await receiver.line();
       const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds, rate]);
       await sender.line((seconds + 10) * 1000);
@@ -77,7 +78,7 @@ const networkOnly = (harness: BenchHarness, seconds: number): Contender => ({
   name: UPPER_BOUND,
   async run() {
     const script = `${root}tools/bench/media/harness/receive-only.ts`;
-    const receiver = harness.start('generator', process.execPath, [script, HOST, PORT, GATHER_US / 1000]);
+    const receiver = harness.start('generator', process.execPath, [...WORKER_FLAGS, script, HOST, PORT, GATHER_US / 1000]);
     await receiver.line();
     const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, PACED_PER_S]);
     await sleep(WARM_UP_MS);
@@ -91,6 +92,7 @@ const networkOnly = (harness: BenchHarness, seconds: number): Contender => ({
 export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
   engine(harness, seconds, PACED_PER_S),
   baseline(harness, seconds, PACED_PER_S, GATHER_US),
+  baseline(harness, seconds, PACED_PER_S, GATHER_US, 'timestamps'),
   networkOnly(harness, seconds),
 ];
 

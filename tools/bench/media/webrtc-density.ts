@@ -6,6 +6,7 @@
 // is that count divided by the generator process's CPU usage, including its idle overhead.
 
 import { out } from '../../../node/adapters/terminal.ts';
+import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { ROOM } from '../../lab/janus/configuration.ts';
 import { measureCounter, measureDeltas } from './harness/deltas.ts';
@@ -42,9 +43,14 @@ const measureEndpoints = (
     return perCore(count, (1000 * cpuSeconds) / elapsedMs, tally.sum('webrtc_packets_received') / (count * packetsPerS * seconds));
   });
 
-const measureMinimal = (script: string, seconds: number): Promise<Measurement> =>
+const measureMinimal = (script: string, seconds: number, nodeFlags: readonly string[] = []): Promise<Measurement> =>
   withJanus(async (harness, { url }) => {
-    const program = harness.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/${script}`, url, ECHO_LOAD.count]);
+    const program = harness.start('generator', process.execPath, [
+      ...nodeFlags,
+      `${root}tools/bench/media/webrtc/${script}`,
+      url,
+      ECHO_LOAD.count,
+    ]);
     await program.line();
     await sleep(WARM_UP_S * 1000);
     const { countPerS, cores } = await measureCounter(program, seconds);
@@ -68,7 +74,7 @@ const measureSubscribers = (seconds: number): Promise<Measurement> =>
 export const contendersOf = (seconds: number): Contender[] => [
   { name: 'quilt webrtc', run: () => measureParticipants(seconds) },
   { name: 'node-datachannel', run: () => measureMinimal('library-echo.ts', seconds) },
-  { name: UPPER_BOUND, run: () => measureMinimal('transport-echo.ts', seconds) },
+  { name: UPPER_BOUND, run: () => measureMinimal('transport-echo.ts', seconds, WORKER_FLAGS) },
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {

@@ -11,7 +11,7 @@ import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { describeCores } from '../media/harness/harness.ts';
 import { chartOf } from './peers/chart.ts';
 import { COMPARISONS, PACKAGES } from './peers/comparisons.ts';
-import { isReached, type Row, tableOf } from './peers/table.ts';
+import { isMissed, type Row, tableOf } from './peers/table.ts';
 
 export const about = 'density against SIPp, C, node-datachannel, undici, k6 and wrk, in one table';
 export const minutesMax = 60;
@@ -45,5 +45,6 @@ export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, in
   out(`\n${tableOf(rows)}\n`);
   if (failures.length > 0) throw new Error(failures.join('\n'));
   if (chart !== undefined) writeFileSync(chart, chartOf(rows));
-  return { figure: rows.filter(isReached).length, unit: 'goals reached', baseline: null, reach: rows.length, better: 'higher' };
+  const goals = rows.filter(({ goal }) => goal !== null).length;
+  return { figure: goals - rows.filter(isMissed).length, unit: 'goals reached', baseline: null, reach: goals, better: 'higher' };
 }

@@ -20,12 +20,14 @@ export const UPPER_BOUND = 'I/O only';
 
 const widthOf = (contenders: readonly Contender[]): number => Math.max(...contenders.map(({ name }) => name.length));
 
-/** Returns the values of each contender, in order. Prints every round. */
+/** Returns the values of each contender, in order. Prints every round. Another contender begins each round. */
 export async function interleave(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[][]> {
   const width = widthOf(contenders);
   const values: number[][] = contenders.map(() => []);
   for (let round = 0; round < rounds; round++) {
-    for (const [index, contender] of contenders.entries()) {
+    for (let turn = 0; turn < contenders.length; turn++) {
+      const index = (round + turn) % contenders.length;
+      const contender = contenders[index] as Contender;
       const { figure, words: detail } = await contender.run();
       values[index]?.push(figure);
       out(`${`  ${contender.name.padEnd(width)} ${Math.round(figure).toString().padStart(9)} ${unit}`.trimEnd()}; ${detail}`);

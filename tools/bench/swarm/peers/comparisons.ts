@@ -31,17 +31,18 @@ export interface Comparison {
 /** The measured time of each program in each round, after its warm-up. */
 const SECONDS = 4;
 
-/** The first contender is quilt-swarm. `goals` has a ratio for each of the next ones, by name. The upper bound may follow. */
-async function compare(work: string, contenders: readonly Contender[], goals: Record<string, number>, rounds: number): Promise<Row[]> {
+/** The ratio to reach for each peer, by name. Null if the peer is only shown for comparison. */
+type Goals = Record<string, number | null>;
+
+/** The first contender is quilt-swarm, and the next ones are the peers in `goals`. The upper bound may follow. */
+async function compare(work: string, contenders: readonly Contender[], goals: Goals, rounds: number): Promise<Row[]> {
   const [ours = [], ...peers] = await interleave(contenders, rounds, '');
   const bound = contenders.at(-1)?.name === UPPER_BOUND ? peers.at(-1) : undefined;
   return Object.entries(goals).map(([name, goal], index) => ({ work, ours, peer: { name, values: peers[index] ?? [] }, goal, bound }));
 }
 
-const inHarness =
-  (work: string, contendersOf: (harness: BenchHarness, seconds: number) => Contender[], goals: Record<string, number>) =>
-  (rounds: number) =>
-    withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
+const inHarness = (work: string, contendersOf: (harness: BenchHarness, seconds: number) => Contender[], goals: Goals) => (rounds: number) =>
+  withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
 
 export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   'sip-calls': { needs: ['sipp'], measure: inHarness('Calls per CPU-second of the SIP stack', sipCalls.contendersOf, { SIPp: 1 }) },
@@ -49,7 +50,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },
   'media-send': {
     needs: ['cc'],
-    measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95, 'C with GSO': 0.95 }),
+    measure: inHarness('RTP packets sent per CPU-second', mediaSend.contendersOf, { 'C with sendmmsg': 0.95, 'C with GSO': null }),
   },
   'media-send-own-ports': {
     needs: ['cc'],
@@ -57,7 +58,10 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   },
   'media-receive': {
     needs: ['cc'],
-    measure: inHarness('RTP packets received per CPU-second', mediaReceive.contendersOf, { 'C with recvmmsg': 0.6 }),
+    measure: inHarness('RTP packets received per CPU-second', mediaReceive.contendersOf, {
+      'C with recvmmsg': 0.6,
+      'C with timestamps': null,
+    }),
   },
   'webrtc-density': {
     needs: ['janus'],

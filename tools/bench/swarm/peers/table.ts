@@ -8,8 +8,8 @@ export interface Row {
   /** The result of each round. */
   readonly ours: readonly number[];
   readonly peer: { readonly name: string; readonly values: readonly number[] } | null;
-  /** A ratio to the peer, or a value if there is no peer. */
-  readonly goal: number;
+  /** A ratio to the peer, or a value if there is no peer. Null if the row is only shown for comparison. */
+  readonly goal: number | null;
   readonly isLowerBetter?: boolean;
   /** The result in each round of a program that does only the I/O. */
   readonly bound?: readonly number[] | undefined;
@@ -21,7 +21,8 @@ export const median = (values: readonly number[]): number => quantile(values, 0.
 export const scoresOf = ({ ours, peer }: Row): number[] =>
   ours.map((value, round) => value / (peer === null ? 1 : (peer.values[round] ?? Number.NaN)));
 
-export const isReached = (row: Row): boolean => (row.isLowerBetter ? median(scoresOf(row)) <= row.goal : median(scoresOf(row)) >= row.goal);
+export const isMissed = (row: Row): boolean =>
+  row.goal !== null && !(row.isLowerBetter ? median(scoresOf(row)) <= row.goal : median(scoresOf(row)) >= row.goal);
 
 export const formatValue = (value: number): string => (value < 10 ? value.toFixed(2) : Number(value.toPrecision(3)).toLocaleString('en'));
 
@@ -33,9 +34,9 @@ export function tableOf(rows: readonly Row[]): string {
   const lines = rows.map((row) => {
     const { work, ours, peer, goal, isLowerBetter, bound } = row;
     const boundScore = bound === undefined ? '–' : withRange(scoresOf({ ...row, ours: bound }));
-    const score = isReached(row) ? withRange(scoresOf(row)) : `**${withRange(scoresOf(row))}**`;
+    const score = isMissed(row) ? `**${withRange(scoresOf(row))}**` : withRange(scoresOf(row));
     const results = peer === null ? [score, '–', '–'] : [withRange(ours), `${peer.name}: ${withRange(peer.values)}`, score];
-    return `| ${[work, ...results, `${isLowerBetter ? 'At most ' : ''}${goal.toLocaleString('en')}`, boundScore].join(' | ')} |`;
+    return `| ${[work, ...results, `${isLowerBetter ? 'At most ' : ''}${goal?.toLocaleString('en') ?? '–'}`, boundScore].join(' | ')} |`;
   });
   return ['| Measurement | quilt-swarm | Peer | Ratio | Goal | I/O only |', '|---|---|---|---|---|---|', ...lines].join('\n');
 }
