@@ -39,7 +39,7 @@ export interface LoopTimer {
 export class NetworkLoop {
   readonly #nowMs: () => number;
   readonly #work: () => boolean;
-  readonly #readers: { readonly group: SocketGroup; lastReadMs: number; isPolling: boolean }[];
+  readonly #readers: { readonly group: SocketGroup; lastReadMs: number; isPolling: boolean; expectsBurst: boolean }[];
   readonly #nodeTimer = createNodeTimer(() => this.onTimer());
   #timer = this.#nodeTimer;
   /** When the timer will fire (Infinity if it is stopped), and when it was last due. */
@@ -54,7 +54,7 @@ export class NetworkLoop {
   constructor({ nowMs, work, groups }: NetworkLoopInit) {
     this.#nowMs = nowMs;
     this.#work = work;
-    this.#readers = groups.map((group) => ({ group, lastReadMs: Number.NEGATIVE_INFINITY, isPolling: false }));
+    this.#readers = groups.map((group) => ({ group, lastReadMs: Number.NEGATIVE_INFINITY, isPolling: false, expectsBurst: false }));
   }
 
   get isInPass(): boolean {
@@ -91,7 +91,9 @@ export class NetworkLoop {
   /** Starts reading a group on the timer, because a burst of packets is about to arrive. It never postpones a pass. */
   expectBurst(group: SocketGroup): void {
     const reader = this.#readers.find((each) => each.group === group);
-    if (reader === undefined || reader.isPolling || this.#isInPass || this.#openCount === 0) return;
+    if (reader === undefined || this.#isInPass || this.#openCount === 0) return;
+    reader.expectsBurst = true;
+    if (reader.isPolling) return;
     const nowMs = this.#nowMs();
     reader.isPolling = true;
     reader.lastReadMs = nowMs;
@@ -131,7 +133,10 @@ export class NetworkLoop {
       const { delayMs, passPackets } = reader.group;
       const isFrequent = passPackets * delayMs > nowMs - reader.lastReadMs;
       if (passPackets > 0) reader.lastReadMs = nowMs;
-      reader.isPolling = (reader.isPolling || isFrequent) && nowMs - reader.lastReadMs < delayMs && this.#openCount > 0;
+      // An expected burst is no sign that more packets follow, and a read that finds none would waste a wake-up.
+      const isBurstRead = reader.expectsBurst && passPackets > 0;
+      reader.isPolling = (reader.isPolling || isFrequent) && !isBurstRead && nowMs - reader.lastReadMs < delayMs && this.#openCount > 0;
+      reader.expectsBurst &&= reader.isPolling;
       reader.group.watch(!reader.isPolling);
       if (reader.isPolling) readMs = Math.min(readMs, nowMs + Math.max(delayMs, passPackets < BUSY_PACKETS ? 0 : 2 * TICK_MS));
     }

@@ -50,6 +50,15 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(network.counters()).toMatchObject({ packetsSent: 2, packetsReceived: 2, receiveDrops: 0 });
   });
 
+  it('sends text of any size as UTF-8, in order with bytes', async () => {
+    openNetwork();
+    const [a, b] = [await listen('127.0.0.1'), await listen('127.0.0.1')];
+    const messages = ['é', Buffer.from('bytes'), '', ...new Array<string>(4).fill('€'.repeat(21_835)), 'a'.repeat(65_507), 'last'];
+    for (const message of messages) a.socket.send(message, b.socket.local);
+    await until('all have arrived', () => b.received.length === messages.length);
+    expect(b.received.map(({ text }) => text)).toEqual(messages.map((message) => Buffer.from(message).toString('latin1')));
+  });
+
   it('sends packet trains that arrive as the original packets', async () => {
     openNetwork().setSink({ packet() {}, unsent() {} });
     const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, usesGso: true });

@@ -76,7 +76,7 @@ export function recordingUdp(network: UdpNetwork, story: string, messages: Recor
         flush: () => socket.flush(),
         close: () => socket.close(),
         send(bytes, to) {
-          record(true, to, bytes);
+          record(true, to, Buffer.from(bytes));
           socket.send(bytes, to);
         },
       };

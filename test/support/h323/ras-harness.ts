@@ -43,7 +43,12 @@ export class RasHarness {
       const port = init.port || this.#nextPort++;
       this.sockets.set(port, init);
       const close = (): void => void this.sockets.delete(port);
-      return { local: addresses.intern(HOST, port), send: (bytes, to) => this.deliver(bytes, port, to.port), flush() {}, close };
+      return {
+        local: addresses.intern(HOST, port),
+        send: (bytes, to) => this.deliver(Buffer.from(bytes), port, to.port),
+        flush() {},
+        close,
+      };
     },
   };
 

@@ -104,7 +104,8 @@ export function createTargetTestNetwork(): TargetTestNetwork {
       const port = init.port === 0 ? nextPort++ : init.port;
       if (sockets.has(port)) throw Object.assign(new Error('in use'), { code: 'EADDRINUSE' });
       sockets.set(port, init);
-      const send = (bytes: Uint8Array, to: NetAddress): void => void sent.push({ fromPort: port, to, bytes: Uint8Array.from(bytes) });
+      const send = (message: Uint8Array | string, to: NetAddress): void =>
+        void sent.push({ fromPort: port, to, bytes: new Uint8Array(Buffer.from(message)) });
       return { local: address(init.host, port), send, flush() {}, close: () => void sockets.delete(port) };
     },
     counters: () => ({ packetsSent: sent.length, packetsReceived: 0, sendFailures: new Map(), receiveDrops: 0 }),

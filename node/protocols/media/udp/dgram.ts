@@ -81,7 +81,7 @@ export class DgramNetwork implements PacketNetwork {
     const socket = await this.#bind({ ...init, onDatagram });
     return {
       local: this.#localOf(socket, init),
-      send: (bytes, to) => this.#send(socket, Uint8Array.from(bytes), to, -1),
+      send: (message, to) => this.#send(socket, Buffer.from(message), to, -1),
       flush() {},
       close: () => this.#close(socket),
     };

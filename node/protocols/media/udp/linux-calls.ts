@@ -111,8 +111,8 @@ function poll(koffi: typeof Koffi, fd: number, callback: () => void): PollHandle
       });
     }
   };
-  const handle = koffi.node.poll(fd, { readable: true }, onReadable);
-  return { start: () => handle.start({ readable: true }, onReadable), stop: () => handle.stop(), close: () => handle.close() };
+  const handle = koffi.node.poll(fd, onReadable);
+  return { start: () => handle.start(onReadable), stop: () => handle.stop(), close: () => handle.close() };
 }
 
 /** Creates an error like those of Node's sockets, with `code`, `syscall` and the address in the message. */

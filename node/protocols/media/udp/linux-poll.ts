@@ -5,7 +5,16 @@
 import type { LoopTimer, SocketGroup } from '../network-loop.ts';
 import { type Arena, createArena } from './arena.ts';
 import type { LinuxCalls, PollHandle } from './linux-calls.ts';
-import { CLOCK_MONOTONIC, EPOLL_CLOEXEC, EPOLL_CTL_ADD, EPOLL_DATA_BYTE, EPOLL_EVENT_BYTES, EPOLLIN, TFD_CLOEXEC } from './linux-layout.ts';
+import {
+  CLOCK_MONOTONIC,
+  EPOLL_CLOEXEC,
+  EPOLL_CTL_ADD,
+  EPOLL_CTL_MOD,
+  EPOLL_DATA_BYTE,
+  EPOLL_EVENT_BYTES,
+  EPOLLIN,
+  TFD_CLOEXEC,
+} from './linux-layout.ts';
 
 /** Maximum number of sockets of a group that one pass reads. */
 export const EVENTS_MAX = 256;
@@ -14,15 +23,19 @@ const ITIMERSPEC_BYTES = 32;
 const VALUE_SECONDS = 4;
 const VALUE_NANOSECONDS = 6;
 
-/** It has a descriptor only while it has sockets. */
+/**
+ * It has descriptors only while it has sockets. Node watches its epoll instance through a second one, the gate, because
+ * closing and opening the gate takes a third of the time of stopping and starting a watch.
+ */
 export class EpollGroup implements SocketGroup {
   delayMs = 1;
   passPackets = 0;
   readonly #calls: LinuxCalls;
   readonly #onReadable: () => void;
   readonly #events: Arena;
-  readonly #added: Arena;
+  readonly #event: Arena;
   #fd = -1;
+  #gateFd = -1;
   #size = 0;
   #handle: PollHandle | null = null;
   #isWatching = false;
@@ -31,36 +44,45 @@ export class EpollGroup implements SocketGroup {
     this.#calls = calls;
     this.#onReadable = onReadable;
     this.#events = createArena(calls, EVENTS_MAX * EPOLL_EVENT_BYTES);
-    this.#added = createArena(calls, EPOLL_EVENT_BYTES);
+    this.#event = createArena(calls, EPOLL_EVENT_BYTES);
   }
 
   /** Returns the name of the call that failed, or null. Call `remove` for the socket in both cases. */
   add(fd: number, id: number): string | null {
     this.#size += 1;
-    if (this.#fd < 0) this.#fd = this.#calls.epollCreate(EPOLL_CLOEXEC);
-    if (this.#fd < 0) return 'epoll_create1';
-    const event = this.#added;
-    event.view.setUint32(0, EPOLLIN, true);
-    event.view.setInt32(EPOLL_DATA_BYTE, id, true);
-    return this.#calls.epollCtl(this.#fd, EPOLL_CTL_ADD, fd, event.addressOf(0)) < 0 ? 'epoll_ctl' : null;
+    const calls = this.#calls;
+    if (this.#handle === null) {
+      if (this.#fd < 0) this.#fd = calls.epollCreate(EPOLL_CLOEXEC);
+      if (this.#gateFd < 0) this.#gateFd = calls.epollCreate(EPOLL_CLOEXEC);
+      if (this.#fd < 0 || this.#gateFd < 0) return 'epoll_create1';
+      if (!this.#control(this.#gateFd, EPOLL_CTL_ADD, this.#fd, 0, 0)) return 'epoll_ctl';
+      this.#handle = calls.poll(this.#gateFd, this.#onReadable);
+    }
+    return this.#control(this.#fd, EPOLL_CTL_ADD, fd, EPOLLIN, id) ? null : 'epoll_ctl';
   }
 
   /** Accounts for a socket that was closed, which removed it from the epoll instance. */
   remove(): void {
-    if (--this.#size > 0 || this.#fd < 0) return;
+    if (--this.#size > 0) return;
     this.#handle?.close();
     this.#handle = null;
     this.#isWatching = false;
-    this.#calls.close(this.#fd);
+    for (const fd of [this.#gateFd, this.#fd]) if (fd >= 0) this.#calls.close(fd);
+    this.#gateFd = -1;
     this.#fd = -1;
   }
 
   watch(isWatching: boolean): void {
-    if (isWatching === this.#isWatching || this.#fd < 0) return;
+    if (isWatching === this.#isWatching || this.#handle === null) return;
     this.#isWatching = isWatching;
-    if (!isWatching) this.#handle?.stop();
-    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#fd, this.#onReadable);
-    else this.#handle.start();
+    this.#control(this.#gateFd, EPOLL_CTL_MOD, this.#fd, isWatching ? EPOLLIN : 0, 0);
+  }
+
+  #control(epollFd: number, operation: number, fd: number, events: number, id: number): boolean {
+    const event = this.#event;
+    event.view.setUint32(0, events, true);
+    event.view.setInt32(EPOLL_DATA_BYTE, id, true);
+    return this.#calls.epollCtl(epollFd, operation, fd, event.addressOf(0)) === 0;
   }
 
   /** Returns the number of readable sockets, whose IDs `idAt` then gives. */

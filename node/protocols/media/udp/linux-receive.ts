@@ -47,6 +47,8 @@ export interface BatchReceiver {
   /** Fills the slots from a socket and returns the number of packets. */
   receive(fd: number): number;
   offsetAt(slot: number): number;
+  /** Returns a view of a packet that fits its slot. */
+  packetAt(slot: number): Buffer;
   /** Negative if the packet was longer than a slot. */
   lengthAt(slot: number): number;
   /** Returns the index of the sender's address, or -1 if it is unknown. */
@@ -66,6 +68,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
   const bytesAt = controlsAt + slots * CONTROL_BYTES;
   const arena = createArena(calls, bytesAt + slots * slotBytes);
   const { words } = arena;
+  const { buffer } = words;
   const base = arena.addressOf(0);
   const timestamps = createKernelTimestamps(calls, nowMs);
   const lookup = unknownSenders === 'add' ? addresses.add : addresses.find;
@@ -96,6 +99,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
       return usedSlots;
     },
     offsetAt: (slot) => bytesAt + slot * slotBytes,
+    packetAt: (slot) => Buffer.from(buffer, bytesAt + slot * slotBytes, words[slot * MMSGHDR_WORDS + MSG_LEN]),
     lengthAt(slot) {
       const header = slot * MMSGHDR_WORDS;
       const length = words[header + MSG_LEN] as number;

@@ -34,6 +34,8 @@ const BATCH_PACKETS = 512;
 /** The largest UDP payload of IPv4 (65,535 - 20 - 8). */
 export const DATAGRAM_BYTES_MAX = 65_507;
 const RTP_HEADER_BYTES = 12;
+/** The most bytes that one UTF-16 code unit takes in UTF-8. */
+const UTF8_BYTES_MAX = 3;
 /** Buffer for the headers and copies of one batch. It must hold a packet of the maximum size. */
 const COPY_BYTES = 192 * 1024;
 /**
@@ -81,6 +83,7 @@ export class SendBatch {
   readonly #sockaddrs: SockaddrTable;
   readonly #report: SendReport;
   readonly #arena: Arena;
+  readonly #buffer: Buffer;
   readonly #base: number;
   readonly #rows = new Int32Array(BATCH_PACKETS * ROW_INTS);
   /** Keeps the payload memory alive at least until the kernel has read it. */
@@ -104,6 +107,7 @@ export class SendBatch {
     this.#sockaddrs = sockaddrs;
     this.#report = report;
     this.#arena = createArena(calls, COPIES_AT + COPY_BYTES);
+    this.#buffer = Buffer.from(this.#arena.bytes.buffer);
     this.#base = this.#arena.addressOf(0);
     const { words } = this.#arena;
     for (let message = 0; message < BATCH_PACKETS; message++) {
@@ -147,6 +151,14 @@ export class SendBatch {
     this.#arena.bytes.set(bytes, this.#end - length);
   }
 
+  /** Like `pushCopy` for text that belongs to no stream. It is encoded as UTF-8 directly into the batch. */
+  pushText(socket: UdpDescriptor, text: string, to: number): void {
+    const bytesMax = UTF8_BYTES_MAX * text.length;
+    if (bytesMax > DATAGRAM_BYTES_MAX) return this.pushCopy(socket, Buffer.from(text), to, -1);
+    this.#makeRoom(socket, bytesMax);
+    this.#addRow(socket, this.#buffer.write(text, this.#end), 0, to, -1);
+  }
+
   flush(): void {
     const count = this.#count;
     if (count === 0) return;
@@ -158,11 +170,15 @@ export class SendBatch {
     this.#submit(0, messages);
   }
 
-  #addRow(socket: UdpDescriptor, ownBytes: number, payloadBytes: number, to: number, tag: number): number {
+  #makeRoom(socket: UdpDescriptor, ownBytes: number): void {
     if (this.#count === BATCH_PACKETS || socket !== this.#socket || this.#end + ownBytes > COPIES_AT + COPY_BYTES) {
       this.flush();
       this.#socket = socket;
     }
+  }
+
+  #addRow(socket: UdpDescriptor, ownBytes: number, payloadBytes: number, to: number, tag: number): number {
+    this.#makeRoom(socket, ownBytes);
     if (tag >= this.#streamMessages.length) this.#streamMessages = new Uint16Array(2 * tag + 1);
     const rows = this.#rows;
     const row = this.#count++ * ROW_INTS;

@@ -136,7 +136,7 @@ export class LinuxNetwork implements PacketNetwork {
     const socket = this.#open(init, -1, init.onPacket);
     return {
       local: socket.local,
-      send: (bytes, to) => this.#send(socket, bytes, to, -1),
+      send: (message, to) => this.#send(socket, message, to, -1),
       flush: () => this.#flush(),
       close: () => this.#close(socket),
     };
@@ -201,14 +201,15 @@ export class LinuxNetwork implements PacketNetwork {
     this.#timer = timer;
   }
 
-  #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress, packetTag: number): void {
+  #send(socket: OpenSocket, message: Uint8Array | string, to: NetAddress, packetTag: number): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
-    this.#batch.pushCopy(socket, bytes, to.index, packetTag);
+    if (typeof message === 'string') this.#batch.pushText(socket, message, to.index);
+    else this.#batch.pushCopy(socket, message, to.index, packetTag);
     if (this.#loop.isInPass) return;
     if (socket.onPacket !== null) this.#queuedPlainPackets += 1;
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    setImmediate(this.#flushBetweenPasses);
+    process.nextTick(this.#flushBetweenPasses);
   }
 
   readonly #flushBetweenPasses = (): void => {
@@ -275,9 +276,8 @@ export class LinuxNetwork implements PacketNetwork {
       if (count > 0) this.#recordDrops(socket, plain.dropsAt(count - 1));
       for (let slot = 0; slot < count && socket.isOpen; slot++) {
         const from = plain.fromAt(slot);
-        const offset = plain.offsetAt(slot);
         if (from < 0) continue;
-        onPacket(plain.bytes.subarray(offset, offset + plain.lengthAt(slot)), this.#addresses.at(from), plain.receivedAtMs(slot));
+        onPacket(plain.packetAt(slot), this.#addresses.at(from), plain.receivedAtMs(slot));
       }
     }
     return total;

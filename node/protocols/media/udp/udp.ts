@@ -32,8 +32,8 @@ export interface UdpSocketInit {
 
 export interface UdpSocket {
   readonly local: NetAddress;
-  /** Copies `bytes` (at most 65,507) and sends them in order, no later than the end of this event loop iteration. */
-  readonly send: (bytes: Uint8Array, to: NetAddress) => void;
+  /** Copies a message (at most 65,507 bytes, with text as UTF-8) and sends it in order, no later than the end of this event loop iteration. */
+  readonly send: (message: Uint8Array | string, to: NetAddress) => void;
   /** Passes all queued packets to the kernel immediately. */
   readonly flush: () => void;
   readonly close: () => void;

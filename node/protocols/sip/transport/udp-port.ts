@@ -14,8 +14,6 @@ import type { SipConnectionPool } from './connection-pool.ts';
 const DATAGRAM_BYTES_MAX = 65_507;
 /** Size of the path cache. Paths are cheap to recreate, and senders that use many ports must not exhaust memory. */
 const PATHS_MAX = 20_000;
-const scratchMemory = new ArrayBuffer(DATAGRAM_BYTES_MAX * 3);
-const scratch = Buffer.from(scratchMemory);
 
 class UdpPath implements SipPath {
   readonly transport = 'udp';
@@ -54,6 +52,8 @@ export class UdpPort implements SipPort {
   readonly #init: UdpPortInit;
   readonly #socket: UdpSocket;
   readonly #paths = new Map<NetAddress, UdpPath>();
+  /** Most messages come from the same server as the previous one. */
+  #lastPath: UdpPath | null = null;
   #isOpen = true;
 
   private constructor(init: UdpPortInit, socket: UdpSocket) {
@@ -93,15 +93,9 @@ export class UdpPort implements SipPort {
     if (!this.#isOpen) return false;
     const { trace } = this.#init.events;
     if (trace !== undefined) traceSipText(trace, 'sent', message, this.#path(to));
-    if (typeof message !== 'string') {
-      if (message.length > DATAGRAM_BYTES_MAX) return false;
-      this.#socket.send(message, to);
-      return true;
-    }
-    if (message.length > DATAGRAM_BYTES_MAX) return false;
-    const length = scratch.write(message);
-    if (length > DATAGRAM_BYTES_MAX) return false;
-    this.#socket.send(new Uint8Array(scratchMemory, 0, length), to);
+    // Only a long text has to be measured, because a character takes at most three bytes.
+    if (3 * message.length > DATAGRAM_BYTES_MAX && Buffer.byteLength(message) > DATAGRAM_BYTES_MAX) return false;
+    this.#socket.send(message, to);
     return true;
   }
 
@@ -127,12 +121,14 @@ export class UdpPort implements SipPort {
   }
 
   #path(remote: NetAddress): UdpPath {
+    if (this.#lastPath?.remote === remote) return this.#lastPath;
     let path = this.#paths.get(remote);
     if (path === undefined) {
       if (this.#paths.size >= PATHS_MAX) this.#paths.clear();
       path = new UdpPath(this, remote);
       this.#paths.set(remote, path);
     }
+    this.#lastPath = path;
     return path;
   }
 }

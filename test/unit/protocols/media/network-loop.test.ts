@@ -74,6 +74,14 @@ describe('network loop', () => {
     expect(pass.expectBurst(19.5)).toEqual([20, false, true]);
   });
 
+  it('sleeps right after it has read an expected burst, and polls again if packets keep arriving', () => {
+    const pass = setUp();
+    pass(0, 0, 0);
+    pass.expectBurst(10);
+    expect(pass(11, 20, 0)).toEqual([Number.POSITIVE_INFINITY, true, true]);
+    expect(pass(11.5, 1, 0)).toEqual([12.5, false, true]);
+  });
+
   it('reads with a task that is due earlier or at most a millisecond later', () => {
     const pass = setUp();
     pass(0, 0, 1);
