@@ -34,13 +34,16 @@ function readResponse(text: string): unknown {
   const { message } = parsed;
   const names = ['x-absent', 'rseq', ...message.headers.map(({ name }) => name)];
   const values = names.map((name) => [headerOf(message, name), headerValues(message, name)]);
-  return { ...message, fields: message.headers, values, isMisrouted: message.kind === 'response' && isMisrouted(message) };
+  const { headers, body, bodyText, callId, cseq, cseqMethod, fromTag, toTag, via, branch } = message;
+  const statusLine = message.kind === 'response' ? [message.status, message.reason, isMisrouted(message)] : null;
+  return { statusLine, headers, values, body: [...body], bodyText, callId, cseq, cseqMethod, fromTag, toTag, via, branch };
 }
 
 describe('common forms', () => {
   it('of a response are parsed as by the general parser, which alone accepts a lower-case version', () => {
     const head = RESPONSE_LINES.join('\r\n');
-    expect(parseCommonResponse(`SIP/2.0 ${head}`, Buffer.from('v=0'), 0, 3)).toMatchObject({ status: 200, toTag: '2', cseq: 4 });
+    const bytes = Buffer.from(`SIP/2.0 ${head}\r\n\r\nv=0`);
+    expect(parseCommonResponse(bytes, 0, bytes.length)).toMatchObject({ status: 200, toTag: '2', cseq: 4 });
     const characters = oneOf('', ...' \t\r\n"\\<>;,:=9aé', '\r\n', '\r\n ');
     const lines = oneOf(...RESPONSE_LINES.map((line) => `${line}\r\n`));
     const lineStarts = fc.constantFrom(...Array.from(head.matchAll(/\n/g), ({ index }) => index + 1));
@@ -50,6 +53,21 @@ describe('common forms', () => {
       expect(readResponse(`SIP/2.0 ${edited}\r\n\r\nv=0\r\n`)).toEqual(readResponse(`sip/2.0 ${edited}\r\n\r\nv=0\r\n`));
     });
     fc.assert(property, { numRuns: 2_000 });
+  });
+
+  it.each([
+    ...['0', '1', '05060', '59999', '64999', '65535', '65536', '70000'].flatMap((port) => [
+      [':5060', `:${port}`],
+      ['=5060', `=${port}`],
+    ]),
+    ['v=0', 'é=0'],
+    ['v=0', 'v=é'],
+    ['v=0', 'v'],
+    ['v=0', 'v=0\r\nRSeq: 1'],
+    ['Server:', 'Server: RSeq: 1'],
+  ])('of a response with %j replaced by %j are parsed as by the general parser', (from, to) => {
+    const rest = `${RESPONSE_LINES.join('\r\n')}\r\n\r\nv=0`.replace(from, to);
+    expect(readResponse(`SIP/2.0 ${rest}`)).toEqual(readResponse(`sip/2.0 ${rest}`));
   });
 
   it('of Via are parsed as by the general parser', () => {

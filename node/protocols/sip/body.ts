@@ -2,7 +2,6 @@
 // extraction from a message.
 
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
-import { asBuffer } from './codec/parse.ts';
 
 export const SDP_TYPE = 'application/sdp';
 /** A multipart body (RFC 5621), in which gateways combine the SDP with ISUP, location or recording metadata. */
@@ -11,9 +10,8 @@ export const sdpHeaders: readonly SipHeader[] = [{ name: 'content-type', value: 
 
 /** Returns the session description of a message, or null. */
 export function sdpOf(message: SipRequest | SipResponse): string | null {
-  const { body } = message;
-  if (body.length === 0) return null;
-  const text = asBuffer(body).toString();
+  const text = message.bodyText;
+  if (text === '') return null;
   const type = headerOf(message, 'content-type') ?? '';
   return /^\s*multipart\//i.test(type) ? sdpPart(text, type) : text;
 }

@@ -1,92 +1,148 @@
 // A shortcut for the responses that most servers send: standard header names, no folded lines, and the mandatory fields
-// in the order of this stack's requests. One regular expression validates such a head and extracts those fields, several
-// times faster than head.ts. Any other head, valid or not, is left to the general parser.
+// in the order of this stack's requests. One regular expression validates such a head and extracts the fields that find
+// its transaction and dialog, and the rest is parsed on demand. Any other head, valid or not, is left to the general parser.
 
 import type { HeaderFields, SipHeader } from './fields.ts';
 import { HEADERS_MAX, readSipHead } from './head.ts';
-import type { SipResponse } from './message.ts';
+import type { SipResponse, Via } from './message.ts';
 import { WIRE_NAMES } from './names.ts';
-import { NO_BODY, ParsedResponse } from './parsed.ts';
-import { sliceTrimmed } from './text.ts';
-import { COMMON_VIA_GROUPS, COMMON_VIA_PATTERN, commonViaOf } from './via.ts';
+import { readNumber, sliceTrimmed } from './text.ts';
+import { parseVia } from './via.ts';
 
 /** The fields whose value or repetition the general parser checks. */
 const CHECKED_NAMES = ['Via', 'From', 'To', 'Call-ID', 'CSeq', 'Content-Type', 'Content-Length', 'Max-Forwards'];
-const OTHER_FIELDS = String.raw`(?:\r\n(?:${[...WIRE_NAMES.values()].filter((name) => !CHECKED_NAMES.includes(name)).join('|')}):.*)*`;
+/** The repetition is lazy, so that the long list of names is not tried for the mandatory field that follows. */
+const OTHER_FIELDS = String.raw`(?:\r\n(?:${[...WIRE_NAMES.values()].filter((name) => !CHECKED_NAMES.includes(name)).join('|')}):.*)*?`;
 const ADDRESS = String.raw`(?:"[^"\\\r\n]*" ?|[^"<\r\n]*)<[^>\r\n]*>`;
+/** 1 to 65535. */
+const PORT = String.raw`(?:[1-5]\d{0,4}|[6-9]\d{0,3}|6[0-4]\d{3}|65[0-4]\d\d|655[0-2]\d|6553[0-5])`;
+const RECEIVED = String.raw`(?:;received=[\d.]+)?`;
 
 const COMMON_HEAD = new RegExp(
   [
-    String.raw`^SIP/2\.0 ([1-6]\d\d) (.*)`,
-    String.raw`\r\nVia: (${COMMON_VIA_PATTERN})${OTHER_FIELDS}`,
-    String.raw`\r\nFrom: ${ADDRESS};tag=([\w.-]+)`,
+    String.raw`^SIP/2\.0 [1-6]\d\d .*`,
+    String.raw`\r\nVia: SIP/2\.0/[A-Z]+ [\w.-]+:${PORT}${RECEIVED};branch=([\w.-]+)(?:;rport(?:=${PORT})?)?${RECEIVED}${OTHER_FIELDS}`,
+    String.raw`\r\nFrom: ${ADDRESS};tag=[\w.-]+`,
     String.raw`\r\nTo: ${ADDRESS}(?:;tag=([\w.-]+))?`,
-    String.raw`\r\nCall-ID: ([!-~]+)`,
+    String.raw`\r\nCall-ID: [!-~]+`,
     String.raw`\r\nCSeq: (\d{1,9}) ([A-Z]+)${OTHER_FIELDS}`,
     String.raw`(?:\r\nContent-Type:.*${OTHER_FIELDS})?`,
-    String.raw`\r\nContent-Length: +(\d{1,9})$`,
+    String.raw`\r\nContent-Length: +(\d{1,9})\r\n\r\n`,
   ].join(''),
 );
 
 // The groups of `COMMON_HEAD`.
-const STATUS = 1;
-const REASON = 2;
-const VIA = 3;
-const FROM_TAG = VIA + COMMON_VIA_GROUPS + 1;
-const TO_TAG = FROM_TAG + 1;
-const CALL_ID = FROM_TAG + 2;
-const CSEQ = FROM_TAG + 3;
-const CSEQ_METHOD = FROM_TAG + 4;
-const CONTENT_LENGTH = FROM_TAG + 5;
+const BRANCH = 1;
+const TO_TAG = 2;
+const CSEQ = 3;
+const CSEQ_METHOD = 4;
+const CONTENT_LENGTH = 5;
 
+const STATUS_AT = 'SIP/2.0 '.length;
+const REASON_AT = 'SIP/2.0 200 '.length;
+const HEAD_END = '\r\n\r\n';
+const LF = 0x0a;
+const FIRST_BYTE = 'S'.charCodeAt(0);
+/** The whole message is decoded and kept as one string, which would be wasteful for a larger one. */
+const MESSAGE_BYTES_MAX = 4_096;
 /** A head of this length cannot have too many fields, because no standard name is shorter than this one. */
 const HEAD_LENGTH_MAX = HEADERS_MAX * '\r\nDate:'.length;
 
-/** `text` is the head without the empty line, and the body starts at `bytes[bodyFrom]`. Returns null for any other form. */
-export function parseCommonResponse(text: string, bytes: Uint8Array, bodyFrom: number, end: number): SipResponse | null {
-  const match = text.length <= HEAD_LENGTH_MAX ? COMMON_HEAD.exec(text) : null;
-  if (match === null) return null;
-  const via = commonViaOf(match, VIA);
-  const bodyTo = bodyFrom + Number(match[CONTENT_LENGTH]);
-  if (via === null || bodyTo > end) return null;
-  const head = {
-    status: Number(match[STATUS]),
-    reason: match[REASON] as string,
-    callId: match[CALL_ID] as string,
-    fields: new CommonFields(text),
-  };
-  const response = new ParsedResponse(head, bodyTo === bodyFrom ? NO_BODY : bytes.subarray(bodyFrom, bodyTo));
-  response.via = via;
-  response.fromTag = match[FROM_TAG] as string;
-  response.toTag = match[TO_TAG] ?? '';
-  response.cseq = Number(match[CSEQ]);
-  response.cseqMethod = match[CSEQ_METHOD] as string;
-  return response;
+const numberOf = (digits: string): number => readNumber(digits, 0, digits.length, 999_999_999);
+
+/** Parses the message `bytes[from, to)`. Returns null for any other form. */
+export function parseCommonResponse(bytes: Buffer, from: number, to: number): SipResponse | null {
+  if (bytes[from] !== FIRST_BYTE || to - from > MESSAGE_BYTES_MAX) return null;
+  const text = bytes.toString('utf8', from, to);
+  const match = COMMON_HEAD.exec(text);
+  if (match === null || match[0].length > HEAD_LENGTH_MAX) return null;
+  const hasSingleBytes = text.length === to - from;
+  const bodyFrom = hasSingleBytes ? from + match[0].length : bytes.indexOf(HEAD_END, from) + HEAD_END.length;
+  const bodyTo = bodyFrom + numberOf(match[CONTENT_LENGTH] as string);
+  return bodyTo > to ? null : new CommonResponse(match, bytes, bodyFrom, bodyTo, hasSingleBytes);
 }
 
-const LINE_STARTS = new Map(Array.from(WIRE_NAMES, ([canonical, written]) => [canonical, `\n${written}:`]));
+const LABELS = new Map(Array.from(WIRE_NAMES, ([canonical, written]) => [canonical, `${written}:`]));
 
-/** Finds a field by searching the head for its name. Its index is the offset of the preceding line feed. */
-class CommonFields implements HeaderFields {
+/** Finds a field by searching the head for its name. Its index is the offset of its line. */
+class CommonResponse implements SipResponse, HeaderFields {
+  readonly kind = 'response';
   readonly isSingleViaKnown = true;
-  readonly #text: string;
+  readonly status: number;
+  readonly branch: string;
+  readonly toTag: string;
+  readonly cseq: number;
+  readonly cseqMethod: string;
+  /** Includes the empty line. */
+  readonly #head: string;
+  /** The whole message, if each of its characters is one byte. */
+  readonly #text: string | null;
+  readonly #bytes: Buffer;
+  readonly #bodyFrom: number;
+  readonly #bodyTo: number;
 
-  constructor(text: string) {
-    this.#text = text;
+  constructor(match: RegExpExecArray, bytes: Buffer, bodyFrom: number, bodyTo: number, hasSingleBytes: boolean) {
+    this.status = readNumber(match.input, STATUS_AT, STATUS_AT + 3, 699);
+    this.branch = match[BRANCH] as string;
+    this.toTag = match[TO_TAG] ?? '';
+    this.cseq = numberOf(match[CSEQ] as string);
+    this.cseqMethod = match[CSEQ_METHOD] as string;
+    this.#head = match[0];
+    this.#text = hasSingleBytes ? match.input : null;
+    this.#bytes = bytes;
+    this.#bodyFrom = bodyFrom;
+    this.#bodyTo = bodyTo;
+  }
+
+  get fields(): HeaderFields {
+    return this;
+  }
+
+  get headers(): readonly SipHeader[] {
+    return this.list();
+  }
+
+  get reason(): string {
+    return this.#head.slice(REASON_AT, this.#head.indexOf('\r'));
+  }
+
+  get via(): Via {
+    return parseVia(this.valueAt(this.indexOf('via'))) as Via;
+  }
+
+  get callId(): string {
+    return this.valueAt(this.indexOf('call-id'));
+  }
+
+  get fromTag(): string {
+    const from = this.valueAt(this.indexOf('from'));
+    return from.slice(from.lastIndexOf('=') + 1);
+  }
+
+  get body(): Uint8Array {
+    return this.#bytes.subarray(this.#bodyFrom, this.#bodyTo);
+  }
+
+  get bodyText(): string {
+    const at = this.#head.length;
+    return this.#text?.slice(at, at + this.#bodyTo - this.#bodyFrom) ?? this.#bytes.toString('utf8', this.#bodyFrom, this.#bodyTo);
   }
 
   indexOf(name: string, from = 0): number {
-    const lineStart = LINE_STARTS.get(name);
-    return lineStart === undefined ? -1 : this.#text.indexOf(lineStart, from);
+    const label = LABELS.get(name);
+    if (label === undefined) return -1;
+    // A search that includes the preceding line feed is slower, because it stops at every line.
+    let at = this.#head.indexOf(label, from);
+    while (at >= 0 && this.#head.charCodeAt(at - 1) !== LF) at = this.#head.indexOf(label, at + 1);
+    return at;
   }
 
   valueAt(index: number): string {
-    const text = this.#text;
-    const end = text.indexOf('\r', index);
-    return sliceTrimmed(text, text.indexOf(':', index) + 1, end < 0 ? text.length : end);
+    const head = this.#head;
+    return sliceTrimmed(head, head.indexOf(':', index) + 1, head.indexOf('\r', index));
   }
 
   list(): readonly SipHeader[] {
-    return readSipHead(this.#text).fields.list();
+    return readSipHead(this.#head.slice(0, -HEAD_END.length)).fields.list();
   }
 }

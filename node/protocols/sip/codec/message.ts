@@ -28,6 +28,8 @@ interface SipMessageBase {
   readonly fields: HeaderFields;
   readonly headers: readonly SipHeader[];
   readonly body: Uint8Array;
+  /** The body, decoded as UTF-8. */
+  readonly bodyText: string;
   readonly callId: string;
   readonly cseq: number;
   readonly cseqMethod: string;
@@ -35,6 +37,8 @@ interface SipMessageBase {
   readonly fromTag: string;
   readonly toTag: string;
   readonly via: Via;
+  /** The same as `via.branch`, but it may be known without parsing the Via. */
+  readonly branch: string;
 }
 
 export interface SipRequest extends SipMessageBase {

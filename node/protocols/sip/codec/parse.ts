@@ -37,14 +37,14 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
   let start = Math.max(from, 0);
   while (start < end && (buffer[start] === CR || buffer[start] === LF)) start++;
   if (start >= end) return failure('garbage', 'empty');
+  const common = parseCommonResponse(buffer, start, end);
+  if (common !== null) return { ok: true, message: common };
   const found = buffer.indexOf(HEAD_END, start);
   const hasEnd = found >= 0 && found + HEAD_END.length <= end;
   const headTo = hasEnd ? found : end;
   if (headTo - start > SIP_HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${SIP_HEAD_BYTES_MAX} bytes`);
   const text = buffer.toString('utf8', start, headTo);
   const bodyFrom = hasEnd ? headTo + HEAD_END.length : end;
-  const common = hasEnd ? parseCommonResponse(text, buffer, bodyFrom, end) : null;
-  if (common !== null) return { ok: true, message: common };
   const head = readSipHead(text);
   if (!hasEnd) recordHeadProblem(head, 'header', 'no empty line after the headers');
   let bodyTo = end;

@@ -19,7 +19,7 @@ abstract class ParsedMessage {
   toTag = '';
   via = noVia;
 
-  constructor(head: Pick<SipHead, 'fields' | 'callId'>, body: Uint8Array) {
+  constructor(head: SipHead, body: Uint8Array) {
     this.fields = head.fields;
     this.body = body;
     this.callId = head.callId ?? '';
@@ -27,6 +27,15 @@ abstract class ParsedMessage {
 
   get headers(): readonly SipHeader[] {
     return this.fields.list();
+  }
+
+  get branch(): string {
+    return this.via.branch;
+  }
+
+  get bodyText(): string {
+    const { body } = this;
+    return body.length === 0 ? '' : Buffer.from(body.buffer, body.byteOffset, body.length).toString();
   }
 }
 
@@ -47,7 +56,7 @@ export class ParsedResponse extends ParsedMessage implements SipResponse {
   readonly status: number;
   readonly reason: string;
 
-  constructor(head: Pick<SipHead, 'fields' | 'callId' | 'status' | 'reason'>, body: Uint8Array) {
+  constructor(head: SipHead, body: Uint8Array) {
     super(head, body);
     this.status = head.status;
     this.reason = head.reason;

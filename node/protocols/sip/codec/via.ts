@@ -47,32 +47,33 @@ function transportIndex(value: string): number {
 /** Parses the first Via of a field value, or returns null if it is malformed. `text` excludes any further comma-separated values. */
 export function parseVia(value: string): Via | null {
   const match = COMMON_VIA.exec(value);
-  const common = match === null ? null : commonViaOf(match, 0);
+  const common = match === null ? null : commonViaOf(match);
   if (common !== null) return common;
   const via = parseSentBy(value);
   return via !== null && readParameters(value, via) ? via : null;
 }
 
-/** A single Via as this stack sends it and servers return it, with the parameters of RFC 3581 in their usual places. */
-export const COMMON_VIA_PATTERN = String.raw`SIP/2\.0/([A-Z]+) ([\w.-]+):([1-9]\d{0,4})(?:;received=([\d.]+))?;branch=([\w.-]+)(?:;rport(?:=(\d{1,5})|()))?(?:;received=([\d.]+))?`;
-export const COMMON_VIA_GROUPS = 8;
-/** Takes a third of the time of the general parser. */
-const COMMON_VIA = new RegExp(`^${COMMON_VIA_PATTERN}$`);
+/**
+ * A single Via as this stack sends it and servers return it, with the parameters of RFC 3581 in their usual places. It
+ * takes a third of the time of the general parser.
+ */
+const COMMON_VIA =
+  /^SIP\/2\.0\/([A-Z]+) ([\w.-]+):([1-9]\d{0,4})(?:;received=([\d.]+))?;branch=([\w.-]+)(?:;rport(?:=(\d{1,5})|()))?(?:;received=([\d.]+))?$/;
 
-/** Builds the Via that `COMMON_VIA_PATTERN` matched as the group `at`. Returns null if a port is out of range. */
-export function commonViaOf(match: RegExpExecArray, at: number): Via | null {
-  const port = parseSipNumber(match[at + 3] as string, PORT_MAX);
-  const rportText = match[at + 6];
-  const rport = rportText !== undefined ? parseSipNumber(rportText, PORT_MAX) : match[at + 7] === undefined ? undefined : null;
+/** Builds the Via that `COMMON_VIA` matched. Returns null if a port is out of range. */
+function commonViaOf(match: RegExpExecArray): Via | null {
+  const port = parseSipNumber(match[3] as string, PORT_MAX);
+  const rportText = match[6];
+  const rport = rportText !== undefined ? parseSipNumber(rportText, PORT_MAX) : match[7] === undefined ? undefined : null;
   if (port < 0 || rport === -1) return null;
   return {
-    transport: match[at + 1] as string,
-    host: match[at + 2] as string,
+    transport: match[1] as string,
+    host: match[2] as string,
     port,
-    branch: match[at + 5] as string,
+    branch: match[5] as string,
     rport,
-    received: match[at + 8] ?? match[at + 4] ?? null,
-    text: match[at] as string,
+    received: match[8] ?? match[4] ?? null,
+    text: match[0],
   };
 }
 
@@ -136,11 +137,11 @@ export function viaParametersOf(via: Via): SipParameters {
 
 /** A response with a second Via is meant for another element, so a client discards it (RFC 3261, 8.1.3.3; RFC 4475, 3.3.10). */
 export function isMisrouted(response: SipResponse): boolean {
-  const { fields, via } = response;
+  const { fields } = response;
   if (fields.isSingleViaKnown) return false;
   const first = fields.indexOf('via');
   // The field starts with the first value's text, so any extra length is a second value.
-  return first < 0 || fields.indexOf('via', first + 1) >= 0 || fields.valueAt(first).length !== via.text.length;
+  return first < 0 || fields.indexOf('via', first + 1) >= 0 || fields.valueAt(first).length !== response.via.text.length;
 }
 
 /**
