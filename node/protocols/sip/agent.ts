@@ -90,7 +90,7 @@ export class Agent implements SipAgent, StackAgent {
     const id = parseReplaces(value);
     if (id === null) return 400;
     const call = this.#core.calls.get(id.localTag);
-    const isOwn = call instanceof BaseSipCall && this.#identity.calls.get(id.localTag) === call;
+    const isOwn = call instanceof BaseSipCall && this.#identity.calls[call.agentIndex] === call;
     if (!isOwn || call.callId !== id.callId || call.dialogWith(id.remoteTag) === null || call.state() === 'early') return 481;
     if (call.state() !== 'established') return 603;
     return id.isEarlyOnly ? 486 : call;
@@ -109,12 +109,12 @@ export class Agent implements SipAgent, StackAgent {
 
   #add(call: BaseSipCall): void {
     this.#core.calls.set(call.localTag, call);
-    this.#identity.calls.set(call.localTag, call);
+    this.#identity.addCall(call);
   }
 
   cut(): void {
     const { init, port, calls } = this.#identity;
-    for (const call of [...calls.values()]) call.cut();
+    for (const call of [...calls]) call.cut();
     if (init.localSocket === 'own') port.cut();
     for (const registration of this.#registrations) if (registration.state() === 'registered') registration.refresh();
   }
@@ -123,7 +123,7 @@ export class Agent implements SipAgent, StackAgent {
     if (this.#isClosed) return;
     this.#isClosed = true;
     const { init, port, calls } = this.#identity;
-    for (const call of [...calls.values()]) call.drop();
+    for (const call of [...calls]) call.drop();
     for (const registration of this.#registrations) registration.drop();
     this.#registrations.clear();
     const { agents, agentsByPort, paths } = this.#core;

@@ -53,6 +53,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   dueMs = NEVER;
   slot: TimerWheelSlot | null = null;
 
+  agentIndex = -1;
+
   abstract readonly direction: 'out' | 'in';
   abstract readonly remoteUri: string;
   readonly callId: string;
@@ -164,7 +166,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     this.listener = null;
     this.core.calls.delete(this.localTag);
     this.core.wheel.schedule(this, NEVER);
-    this.identity.calls.delete(this.localTag);
+    this.identity.removeCall(this);
     if (this.#offer !== null) this.#offer.isDropped = true;
     if (this.#peerOffer !== null) this.core.servers.abandon(this.#peerOffer);
   }

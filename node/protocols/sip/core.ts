@@ -3,9 +3,9 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
-import type { TransientMap } from '../../base/transient-map.ts';
 import type { SipHeader, SipRequest } from './codec/message.ts';
 import type { SipDialog } from './dialog.ts';
+import type { IdMap } from './id-map.ts';
 import type { SipIdGenerator } from './ids.ts';
 import type { SipPath, SipPort } from './path.ts';
 import type { ClientTransactions } from './transaction/client-transactions.ts';
@@ -55,7 +55,7 @@ export interface SipCore {
   /** Call timers: retransmissions, session timers and glare backoff. */
   readonly wheel: TimerWheel<SipStackCall>;
   /** Keyed by local tag, which is the To tag in the peer's requests. */
-  readonly calls: TransientMap<string, SipStackCall>;
+  readonly calls: IdMap<SipStackCall>;
   /** Keyed by the user part of the Contact. */
   readonly agents: Map<string, StackAgent>;
   /** Agents that have a dedicated socket. */

@@ -1,7 +1,6 @@
 // A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
 // constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
 
-import { TransientMap } from '../../base/transient-map.ts';
 import { SDP_TYPE } from './body.ts';
 import { formatAddress } from './codec/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
@@ -32,6 +31,13 @@ export const SUPPORTED_SIP_METHODS = [
 
 const ignoreResponses: ClientTransactionOwner = { onResponse: () => {}, onNoResponse: () => {} };
 
+interface AgentCall {
+  /** The position in `AgentIdentity.calls`, or -1. */
+  agentIndex: number;
+  drop(): void;
+  cut(): void;
+}
+
 /** It also takes over transactions whose call has ended, to handle late 2xx responses. */
 export class AgentIdentity implements ClientTransactionOwner {
   readonly core: SipCore;
@@ -52,8 +58,8 @@ export class AgentIdentity implements ClientTransactionOwner {
   readonly capabilityHeaders: readonly SipHeader[];
   /** Headers for 2xx responses to INVITE and UPDATE, and for provisional responses that create a dialog. */
   readonly responseHeaders: readonly SipHeader[];
-  /** The calls in progress, by local tag. */
-  readonly calls = new TransientMap<string, { drop(): void; cut(): void }>();
+  /** The calls in progress, in no particular order. */
+  readonly calls: AgentCall[] = [];
   readonly #credentials: AgentCredentials;
 
   constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
@@ -88,6 +94,18 @@ export class AgentIdentity implements ClientTransactionOwner {
       { name: 'supported', value: extensions },
       { name: 'server', value: init.userAgentName },
     ];
+  }
+
+  addCall(call: AgentCall): void {
+    call.agentIndex = this.calls.push(call) - 1;
+  }
+
+  removeCall(call: AgentCall): void {
+    if (call.agentIndex < 0) return;
+    const last = this.calls.pop() as AgentCall;
+    if (last !== call) this.calls[call.agentIndex] = last;
+    last.agentIndex = call.agentIndex;
+    call.agentIndex = -1;
   }
 
   credentials(method: string, uri: string, body: string): string {

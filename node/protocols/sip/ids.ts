@@ -20,6 +20,15 @@ const DIGIT_VALUES = Array.from({ length: 128 }, (_, code) => (DIGITS.includes(c
 /** Returns the value of the digit at an index, or NaN for any other character. */
 export const digitValue = (id: string, at: number): number => DIGIT_VALUES[id.charCodeAt(at)] ?? Number.NaN;
 
+export const COUNTER_END_VALUES = 4_096;
+
+/** Returns the low bits of the counter that ends a branch or tag, and an arbitrary value of that range for other text. */
+export function counterEnd(id: string): number {
+  const { length } = id;
+  const value = (digitValue(id, length - 3) * ID_RADIX + digitValue(id, length - 2)) * ID_RADIX + digitValue(id, length - 1);
+  return value & (COUNTER_END_VALUES - 1);
+}
+
 /** The placeholder for a word of 32 bits, at five bits per digit. */
 const WORD = '0000000';
 

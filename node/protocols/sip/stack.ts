@@ -1,9 +1,9 @@
 // Creates a SIP stack: opens its sockets, creates its tables and connects them. It also defines the default limits.
 
 import { TimerWheel } from '../../base/timer-wheel.ts';
-import { TransientMap } from '../../base/transient-map.ts';
 import { Agent } from './agent.ts';
 import type { SipCore, SipStackCall } from './core.ts';
+import { IdMap } from './id-map.ts';
 import { createSipIdGenerator } from './ids.ts';
 import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
 import type { SipPort, SipPortEvents } from './path.ts';
@@ -112,7 +112,7 @@ function createCore(init: SipStackInit): SipCore {
     clients: new ClientTransactions(transactions),
     servers: new ServerTransactions(transactions),
     wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
-    calls: new TransientMap(),
+    calls: new IdMap(),
     agents: new Map(),
     agentsByPort: new Map(),
     paths: new Map(),

@@ -4,9 +4,9 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
-import { TransientMap } from '../../../base/transient-map.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
+import { IdMap } from '../id-map.ts';
 import type { SipPath } from '../path.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
 import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
@@ -101,7 +101,7 @@ export interface TransactionsInit {
 export class ClientTransactions {
   readonly #init: TransactionsInit;
   readonly #wheel: TimerWheel<ClientTransaction>;
-  readonly #byKey = new TransientMap<string, ClientTransaction>();
+  readonly #byKey = new IdMap<ClientTransaction>();
   readonly #lingering: LingeringTransactions;
   /** The transactions that fail if a connection breaks. */
   #byStream = new WeakMap<SipPath, Set<ClientTransaction>>();
@@ -140,7 +140,7 @@ export class ClientTransactions {
 
   /** Returns false if no transaction matches. */
   receive(response: SipResponse, atMs: number): boolean {
-    const transaction = this.#byKey.get(keyOf(response.via.branch, response.cseqMethod));
+    const transaction = this.#byKey.get(keyOf(response.branch, response.cseqMethod));
     if (transaction === undefined) return this.#receiveLate(response, atMs);
     if (transaction.method !== response.cseqMethod) return false;
     const { status } = response;
@@ -187,8 +187,8 @@ export class ClientTransactions {
 
   /** Treats a response as the states 'completed' (non-INVITE) and 'accepted' do. */
   #receiveLate(response: SipResponse, atMs: number): boolean {
-    const { via, cseqMethod, status } = response;
-    const entry = this.#lingering.find(via.branch, atMs);
+    const { branch, cseqMethod, status } = response;
+    const entry = this.#lingering.find(branch, atMs);
     if (entry === undefined || cseqMethod !== (typeof entry === 'string' ? entry : 'INVITE')) return false;
     if (status < 200) this.#init.count('late-response', 1);
     else if (status < 300 && typeof entry !== 'string') entry.terminateUnwantedDialog(response);
@@ -278,7 +278,7 @@ const EVICTION_SCAN_MAX = 16;
 
 /** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
 export function findOldestEvictable<T extends { readonly key: string }>(
-  byKey: TransientMap<string, T>,
+  byKey: Pick<IdMap<T>, 'values' | 'delete' | 'set'>,
   isEvictable: (each: T) => boolean,
 ): T | null {
   let scannedCount = 0;
