@@ -6,6 +6,9 @@
 // offsets between machines are estimated from round trips (core/clock.ts). `wallNowMs` is used for file names, for
 // certificate and ticket expiry, and to detect clock steps.
 
+// The global `performance` is an accessor, which would be called for every reading.
+import { performance } from 'node:perf_hooks';
+
 /** hrtime and performance.now read the same clock. performance.now is three times faster because it allocates no BigInt. */
 const bootOffsetMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 

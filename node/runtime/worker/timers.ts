@@ -27,7 +27,7 @@ const BATCH_MS_MAX = 3;
 const SLEEP_MS_MAX = 3_600_000;
 
 export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
-  const heap: TimerEntry[] = [];
+  const heap = new TimerHeap();
   let nextSequence = 0;
   let cancelled = 0;
   let timeout: NodeJS.Timeout | null = null;
@@ -42,7 +42,7 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
     armedForMs = Number.POSITIVE_INFINITY;
   };
   const arm = (): void => {
-    const first = heap[0];
+    const first = heap.first();
     if (first === undefined || first.atMs >= armedForMs) return;
     disarm();
     armedForMs = first.atMs;
@@ -65,7 +65,7 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
   const fireBatch = (): void => {
     const untilMs = nowMs() + BATCH_MS_MAX;
     for (let fired = 0; fired < BATCH_MAX; fired++) {
-      const first = heap[0];
+      const first = heap.first();
       if (first === undefined) return;
       if (first.callback !== null) {
         const firedMs = nowMs();
@@ -73,7 +73,7 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
         if (lateMs < 0 || (fired > 0 && firedMs > untilMs)) break;
         onFired(lateMs);
       } else cancelled--;
-      pop(heap);
+      heap.pop();
       const { callback } = first;
       first.callback = null;
       try {
@@ -85,7 +85,7 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
   };
   const at = (atMs: number, callback: () => void): TimerEntry => {
     const entry: TimerEntry = { atMs, order: nextSequence++, callback };
-    push(heap, entry);
+    heap.push(entry);
     arm();
     return entry;
   };
@@ -95,9 +95,9 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
     cancelled++;
     // Canceled entries stay in the heap until they reach the top. Once they are the majority, the heap is rebuilt
     // without them.
-    if (cancelled > 1000 && cancelled > heap.length / 2) {
+    if (cancelled > 1000 && cancelled > heap.size / 2) {
       cancelled = 0;
-      rebuild(heap);
+      heap.retain(({ callback }) => callback !== null);
     }
   };
   return {
@@ -105,10 +105,10 @@ export function createTimers({ nowMs, onFired, onError }: TimersInit): Timers {
     at,
     cancel,
     until: createUntil(nowMs, at, cancel),
-    waiting: () => heap.length - cancelled,
+    waiting: () => heap.size - cancelled,
     close() {
       disarm();
-      heap.length = 0;
+      heap.retain(() => false);
     },
   };
 }
@@ -166,43 +166,71 @@ function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['canc
   };
 }
 
-const isBefore = (left: TimerEntry, right: TimerEntry): boolean =>
-  left.atMs < right.atMs || (left.atMs === right.atMs && left.order < right.order);
+/** A binary heap of entries. It compares copies of their due times, because reading each entry's own is a cache miss. */
+class TimerHeap {
+  #entries: TimerEntry[] = [];
+  #timesMs: number[] = [];
 
-function push(heap: TimerEntry[], entry: TimerEntry): void {
-  let index = heap.length;
-  heap.push(entry);
-  while (index > 0) {
-    const parent = (index - 1) >> 1;
-    const parentEntry = heap[parent] as TimerEntry;
-    if (!isBefore(entry, parentEntry)) break;
-    heap[index] = parentEntry;
-    index = parent;
+  get size(): number {
+    return this.#entries.length;
   }
-  heap[index] = entry;
-}
 
-function pop(heap: TimerEntry[]): void {
-  const last = heap.pop() as TimerEntry;
-  if (heap.length > 0) siftDown(heap, 0, last);
-}
-
-/** Sifts `entry` down from position `from`. */
-function siftDown(heap: TimerEntry[], from: number, entry: TimerEntry): void {
-  let index = from;
-  for (;;) {
-    let child = 2 * index + 1;
-    if (child >= heap.length) break;
-    if (child + 1 < heap.length && isBefore(heap[child + 1] as TimerEntry, heap[child] as TimerEntry)) child++;
-    if (!isBefore(heap[child] as TimerEntry, entry)) break;
-    heap[index] = heap[child] as TimerEntry;
-    index = child;
+  first(): TimerEntry | undefined {
+    return this.#entries[0];
   }
-  heap[index] = entry;
-}
 
-function rebuild(heap: TimerEntry[]): void {
-  const kept = heap.filter((entry) => entry.callback !== null);
-  heap.length = 0;
-  for (const entry of kept) push(heap, entry);
+  push(entry: TimerEntry): void {
+    const { atMs } = entry;
+    let index = this.#entries.length;
+    this.#entries.push(entry);
+    this.#timesMs.push(atMs);
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (!this.#isBefore(index, parent)) break;
+      this.#swap(index, parent);
+      index = parent;
+    }
+  }
+
+  pop(): void {
+    const entries = this.#entries;
+    const timesMs = this.#timesMs;
+    const last = entries.length - 1;
+    let index = 0;
+    for (let child = 1; child < last; child = 2 * index + 1) {
+      if (child + 1 < last && this.#isBefore(child + 1, child)) child++;
+      if (!this.#isBefore(child, last)) break;
+      this.#move(child, index);
+      index = child;
+    }
+    this.#move(last, index);
+    entries.pop();
+    timesMs.pop();
+  }
+
+  #isBefore(left: number, right: number): boolean {
+    const leftMs = this.#timesMs[left] as number;
+    const rightMs = this.#timesMs[right] as number;
+    return leftMs === rightMs ? (this.#entries[left] as TimerEntry).order < (this.#entries[right] as TimerEntry).order : leftMs < rightMs;
+  }
+
+  #move(from: number, to: number): void {
+    this.#entries[to] = this.#entries[from] as TimerEntry;
+    this.#timesMs[to] = this.#timesMs[from] as number;
+  }
+
+  #swap(one: number, other: number): void {
+    const entry = this.#entries[one] as TimerEntry;
+    const atMs = this.#timesMs[one] as number;
+    this.#move(other, one);
+    this.#entries[other] = entry;
+    this.#timesMs[other] = atMs;
+  }
+
+  retain(isKept: (entry: TimerEntry) => boolean): void {
+    const kept = this.#entries.filter(isKept);
+    this.#entries = [];
+    this.#timesMs = [];
+    for (const entry of kept) this.push(entry);
+  }
 }
