@@ -1,13 +1,14 @@
 // Benchmark `hls-density`: the number of viewers that one core of the generator sustains, with all metrics on. The
 // stream is live, at 1 Mbit/s in two-second segments, from nginx on another core. The baseline makes the same requests
-// with undici, and the lower bound only their system calls. Only the CPU time of the generator's process is counted.
+// with undici, and a third program makes only their system calls. Only the CPU time of the generator's process is
+// counted.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { measureDeltas } from '../media/harness/deltas.ts';
 import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from '../media/harness/harness.ts';
 import { startLoadedWorker } from '../media/harness/loaded-worker.ts';
-import { alternate, type Contender, type Measurement } from '../media/harness/rounds.ts';
+import { alternate, type Contender, type Measurement, UPPER_BOUND } from '../media/harness/rounds.ts';
 import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
 
 export const about = 'viewers of a 1 Mbit/s stream per core, compared with reading the bodies with undici';
@@ -43,7 +44,7 @@ const players = (harness: BenchHarness, seconds: number, origin: string, http2 =
   },
 });
 
-const SCRIPTS = { undici: 'bodies.ts', 'lower bound': 'lower-bound.ts' };
+const SCRIPTS = { undici: 'bodies.ts', [UPPER_BOUND]: 'io-only.ts' };
 
 const client = (name: keyof typeof SCRIPTS, harness: BenchHarness, seconds: number, origin: string): Contender => ({
   name,
@@ -69,7 +70,6 @@ const client = (name: keyof typeof SCRIPTS, harness: BenchHarness, seconds: numb
   },
 });
 
-/** The contenders are quilt-swarm, `undici` and `lower bound`. */
 export async function withContenders<T>(
   seconds: number,
   work: (contenders: Contender[], harness: BenchHarness, stream: LiveStream) => Promise<T>,
@@ -79,7 +79,7 @@ export async function withContenders<T>(
   try {
     return await withBenchHarness((harness) =>
       work(
-        [players(harness, seconds, origin), client('undici', harness, seconds, origin), client('lower bound', harness, seconds, origin)],
+        [players(harness, seconds, origin), client('undici', harness, seconds, origin), client(UPPER_BOUND, harness, seconds, origin)],
         harness,
         stream,
       ),

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { cpuSecondsOf } from '../../../bench-helpers.ts';
 import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../../lab/swarm-harness.ts';
-import { type BenchHarness, HOST, pinnedTo, withBenchHarness } from '../../media/harness/harness.ts';
-import { type Contender, interleave } from '../../media/harness/rounds.ts';
+import { type BenchHarness, HOST, pinnedTo, root, withBenchHarness } from '../../media/harness/harness.ts';
+import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rounds.ts';
 import { startLiveStream } from '../../web/hls-density/stream.ts';
 import type { Row } from './table.ts';
 
@@ -110,6 +110,7 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
     'quilt-swarm': () => startQuilt(lab, load),
     k6: () => startK6(lab, load),
     wrk: () => startProgram(lab, 'wrk', ['-t1', `-c${CONNECTIONS}`, '-d5m', lab.url]),
+    [UPPER_BOUND]: () => startProgram(lab, process.execPath, [`${root}tools/bench/web/http-rate/io-only.ts`, `${CONNECTIONS}`, lab.url]),
   };
   return Object.entries(starters).map(([name, start]) => ({
     name,

@@ -25,7 +25,7 @@ function watch(): void {
   };
   const socket = connect({ host: hostname, port: Number(port), noDelay: true }, () => {
     direct = poller?.takeOver(socket, listener);
-    if (!direct) throw new Error('the lower bound needs 64-bit Linux and koffi');
+    if (!direct) throw new Error('direct system calls need 64-bit Linux and koffi');
   });
   setInterval(() => {
     isPlaylistPending = true;
