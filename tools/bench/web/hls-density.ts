@@ -5,7 +5,7 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { measureDeltas } from '../media/harness/deltas.ts';
+import { measureCounter, measureDeltas } from '../media/harness/deltas.ts';
 import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from '../media/harness/harness.ts';
 import { startLoadedWorker } from '../media/harness/loaded-worker.ts';
 import { alternate, type Contender, type Measurement, UPPER_BOUND } from '../media/harness/rounds.ts';
@@ -56,17 +56,10 @@ const client = (name: keyof typeof SCRIPTS, harness: BenchHarness, seconds: numb
       SEGMENT_S * 1000,
       (BPS * SEGMENT_S) / 8,
     ]);
-    const sample = async () => {
-      program.child.stdin?.write('\n');
-      return { segments: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
-    };
     await sleep(RAMP_S * 1000 + SETTLE_MS);
-    const before = await sample();
-    await sleep(seconds * 1000);
-    const after = await sample();
+    const { countPerS, cores } = await measureCounter(program, seconds);
     await program.stop('SIGKILL');
-    const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
-    return perCore(perS('cpuSeconds'), perS('segments'));
+    return perCore(cores, countPerS);
   },
 });
 
