@@ -13,7 +13,7 @@ export function sdpOf(message: SipRequest | SipResponse): string | null {
   const text = message.bodyText;
   if (text === '') return null;
   const type = headerOf(message, 'content-type') ?? '';
-  return /^\s*multipart\//i.test(type) ? sdpPart(text, type) : text;
+  return type !== SDP_TYPE && /^\s*multipart\//i.test(type) ? sdpPart(text, type) : text;
 }
 
 function sdpPart(body: string, type: string): string | null {

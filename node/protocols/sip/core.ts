@@ -11,6 +11,7 @@ import type { SipPath, SipPort } from './path.ts';
 import type { ClientTransactions } from './transaction/client-transactions.ts';
 import type { ServerTransaction, ServerTransactions } from './transaction/server-transactions.ts';
 import type { DestinationResolver } from './transport/destinations.ts';
+import type { PathCache } from './transport/path-cache.ts';
 import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './types.ts';
 
 export interface SipStackCall extends TimerWheelItem {
@@ -61,7 +62,7 @@ export interface SipCore {
   /** Agents that have a dedicated socket. */
   readonly agentsByPort: Map<SipPort, StackAgent>;
   /** Cache of recent next hops, by port and URI. */
-  readonly paths: Map<SipPort, Map<string, SipPath>>;
+  readonly paths: Map<SipPort, PathCache>;
   /** Registrations, keyed by the path they were made over. */
   readonly bindings: Map<SipPath, Set<PathBinding>>;
   /** The next shared keep-alive of each UDP path in `bindings`. */

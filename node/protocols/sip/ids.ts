@@ -20,12 +20,16 @@ const DIGIT_VALUES = Array.from({ length: 128 }, (_, code) => (DIGITS.includes(c
 /** Returns the value of the digit at an index, or NaN for any other character. */
 export const digitValue = (id: string, at: number): number => DIGIT_VALUES[id.charCodeAt(at)] ?? Number.NaN;
 
+const LETTER_A = 'a'.charCodeAt(0);
 export const COUNTER_END_VALUES = 4_096;
 
 /** Returns the low bits of the counter that ends a branch or tag, and an arbitrary value of that range for other text. */
 export function counterEnd(id: string): number {
-  const { length } = id;
-  const value = (digitValue(id, length - 3) * ID_RADIX + digitValue(id, length - 2)) * ID_RADIX + digitValue(id, length - 1);
+  let value = 0;
+  for (let at = Math.max(0, id.length - 3); at < id.length; at++) {
+    const code = id.charCodeAt(at);
+    value = value * ID_RADIX + (code >= LETTER_A ? code - LETTER_A + 10 : code & 15);
+  }
   return value & (COUNTER_END_VALUES - 1);
 }
 

@@ -5,6 +5,7 @@ import type { SipCore } from './core.ts';
 import type { SipPath, SipPort } from './path.ts';
 import { type RequestAddressing, requestText } from './request-text.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { PathCache } from './transport/path-cache.ts';
 import type { NoResponseCause } from './types.ts';
 
 export interface SipHop extends RequestAddressing {
@@ -14,8 +15,6 @@ export interface SipHop extends RequestAddressing {
 
 /** Larger requests risk fragmentation. The limit is the MTU minus 200 bytes, or 1300 if the MTU is unknown. */
 const LARGE_BYTES = 1300;
-/** Size of each port's next-hop cache, which would otherwise grow with every peer's Contact. */
-const PATHS_MAX = 10_000;
 
 /** Calls back with the path to a hop, synchronously if it is cached, or with an error. */
 export function withPath(
@@ -51,10 +50,9 @@ function cachedPath(core: SipCore, port: SipPort, hopUri: string): SipPath | nul
 function cachePath(core: SipCore, port: SipPort, hopUri: string, path: SipPath): void {
   let paths = core.paths.get(port);
   if (paths === undefined) {
-    paths = new Map();
+    paths = new PathCache();
     core.paths.set(port, paths);
   }
-  if (paths.size >= PATHS_MAX) paths.clear();
   paths.set(hopUri, path);
 }
 

@@ -1,6 +1,7 @@
 // Receives packets in batches with recvmmsg, into fixed slots. The kernel's receive time and drop count are read from
 // fixed offsets in the control data.
 
+import { Buffer } from 'node:buffer';
 import type { AddressTable } from './addresses.ts';
 import { createArena, writePointer } from './arena.ts';
 import { createKernelTimestamps } from './kernel-timestamps.ts';

@@ -3,6 +3,7 @@
 // parses the others on demand, and request-check.ts rejects well-formed but unsupported requests. For streams, see
 // framing.ts.
 
+import { Buffer } from 'node:buffer';
 import { addressEnd } from './address.ts';
 import { parseCommonResponse } from './common-response.ts';
 import { quotedExcerpt, readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';

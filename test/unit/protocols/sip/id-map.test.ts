@@ -7,7 +7,7 @@ import { createSipIdGenerator } from '../../../../node/protocols/sip/ids.ts';
 
 it('keeps entries of any key while their slots are reused, and lists the oldest first', () => {
   const ids = createSipIdGenerator(createRng(1).float);
-  const keys = ['', 'a', 'z9hG4bK-1 CANCEL', 'z9hG4bK-2 CANCEL', ...Array.from({ length: 10_000 }, ids.branch)];
+  const keys = ['', 'z9hG4bK-1 CANCEL', 'z9hG4bK-2 CANCEL', 'a', ...Array.from({ length: 10_000 }, ids.branch)];
   const map = new IdMap<number>();
   const model = new Map<string, number>();
   for (const each of [map, model]) {
