@@ -22,7 +22,7 @@ const NONE = -1;
  * The engine's passes run on this grid, and its streams start on it. It divides the usual packet times, so every audio
  * packet is due exactly at a pass. A coarser grid would save wake-ups, but would send larger bursts and later video.
  */
-const GRID_MS = 2;
+export const GRID_MS = 2;
 
 export const alignToGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 

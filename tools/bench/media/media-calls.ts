@@ -6,14 +6,16 @@
 // Calls per core is extrapolated from the CPU usage at a fixed load, so a full run finally tests that number and shows
 // its p99 lateness.
 
+import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
+import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { METRICS } from './harness/engine-load.ts';
-import { type BenchHarness, type BenchProcess, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
+import { type BenchHarness, type BenchProcess, describeCores, HOST, root, sleep, withBenchHarness } from './harness/harness.ts';
 import { LATENESS_MS_MAX } from './harness/ladder.ts';
 import { parseNumbers } from './harness/parse.ts';
-import { alternate, type Contender } from './harness/rounds.ts';
+import { alternate, type Contender, UPPER_BOUND } from './harness/rounds.ts';
 import { requireCallsEstablished, startSipWorker } from './harness/sip-worker.ts';
 import { requireSipp, startUacWithAudio, startUas } from './harness/sipp.ts';
 
@@ -101,10 +103,24 @@ async function measureWorker(
   return { cores, words: details, latenessMsP99 };
 }
 
-async function measureSipp(harness: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
-  const peer = await startPeer(harness);
+function startSipp(harness: BenchHarness, calls: number, seconds: number): BenchProcess {
   const holdMs = RAMP_S * 1000 + SETTLE_MS + seconds * 1000 + 30_000;
-  const uac = startUacWithAudio(harness, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
+  return startUacWithAudio(harness, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
+}
+
+const startAudioOnly = (harness: BenchHarness, calls: number): BenchProcess =>
+  harness.start('generator', process.execPath, [
+    ...WORKER_FLAGS,
+    join(root, 'tools/bench/media/harness/audio-only.ts'),
+    HOST,
+    ECHO_PORT,
+    calls,
+  ]);
+
+/** Measures a generator that reports no statistics. */
+async function measureProgram(harness: BenchHarness, calls: number, seconds: number, start: typeof startSipp): Promise<SteadyResult> {
+  const peer = await startPeer(harness);
+  const uac = start(harness, calls, seconds);
   await sleep(RAMP_S * 1000 + SETTLE_MS);
   await peer.readCounters();
   const startMs = performance.now();
@@ -141,7 +157,8 @@ async function verifyExtrapolation(harness: BenchHarness, extrapolated: number, 
 
 export const contendersOf = (harness: BenchHarness, seconds: number, calls = CALLS): Contender[] => [
   contender('quilt sip', calls, () => measureWorker(harness, calls, seconds, 'shared')),
-  contender('SIPp', calls, () => measureSipp(harness, calls, seconds)),
+  contender('SIPp', calls, () => measureProgram(harness, calls, seconds, startSipp)),
+  contender(UPPER_BOUND, calls, () => measureProgram(harness, calls, seconds, startAudioOnly)),
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
@@ -159,7 +176,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => measureWorker(harness, calls, seconds, 'own')));
       else if (!quick)
         out(`  quilt sip, own ports      not run with ${calls} calls: it sustains ${ownPortsCallsPerCore.toFixed(0)} per core`);
-      const [figure, baseline, ownPortsResult] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number?];
+      const [figure, baseline, , ownPortsResult] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number, number?];
       ownPortsCallsPerCore = ownPortsResult ?? ownPortsCallsPerCore;
       results.push([figure, baseline]);
     }

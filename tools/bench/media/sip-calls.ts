@@ -5,10 +5,11 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import type { PartyConfig } from './harness/call-party.ts';
 import { type BenchHarness, describeCores, withBenchHarness } from './harness/harness.ts';
 import { shellTimesOf } from './harness/parse.ts';
 import { resultOf, startParty } from './harness/parties.ts';
-import { alternate, type Contender } from './harness/rounds.ts';
+import { alternate, type Contender, UPPER_BOUND } from './harness/rounds.ts';
 import { requireSipp, startUas, uacCommand } from './harness/sipp.ts';
 
 export const about = "complete SIP calls per CPU-second against SIPp's uac scenario";
@@ -21,13 +22,13 @@ const HOLD_MS = 100;
 const WARM_UP_S = 12;
 const LIMIT_S = 30;
 
-function stack(harness: BenchHarness, seconds: number): Contender {
+function party(name: string, signalling: PartyConfig['signalling'], harness: BenchHarness, seconds: number): Contender {
   return {
-    name: 'quilt sip stack',
+    name,
     async run() {
       const uas = await startUas(harness, UAS_PORT);
       const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * WARM_UP_S, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
-      const caller = await startParty(harness, { signalling: { sip: 'udp' }, port: UAS_PORT, rate });
+      const caller = await startParty(harness, { signalling, port: UAS_PORT, rate });
       const { completed, failed, cpuSeconds, elapsedMs, retransmissions } = await resultOf(caller);
       for (const each of [caller, uas]) await each.stop('SIGKILL');
       const details = `${completed} calls at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, failed ${JSON.stringify(failed)}, ${retransmissions} retransmissions`;
@@ -62,7 +63,11 @@ function sipp(harness: BenchHarness, seconds: number): Contender {
   };
 }
 
-export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [stack(harness, seconds), sipp(harness, seconds)];
+export const contendersOf = (harness: BenchHarness, seconds: number): Contender[] => [
+  party('quilt sip stack', { sip: 'udp' }, harness, seconds),
+  sipp(harness, seconds),
+  party(UPPER_BOUND, 'canned', harness, seconds),
+];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();

@@ -58,7 +58,7 @@ const TASK_HORIZON_MS = 50;
 /** A periodic task waits this long for a pass that runs anyway. */
 const TASK_SLACK_MS = 8;
 /** Statistics use the kernel's receive times, so reading late delays only the reaction to a keyframe request or a digit. */
-const RECEIVE_DELAY_MS = 4;
+export const RECEIVE_DELAY_MS = 4;
 /**
  * If 5% of one second's packets are this late, receivers notice the generator's scheduling, because a packet leaves
  * together with the next one. A single 30 ms stall (garbage collection, a busy shared core) affects 3% and shows only

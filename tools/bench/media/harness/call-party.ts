@@ -11,13 +11,15 @@ import { createSipStack } from '../../../../node/protocols/sip/stack.ts';
 import type { SipEventListener } from '../../../../node/protocols/sip/types.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 import { type CallRate, type CallResult, callAtRate, type Dial } from './call-rate.ts';
+import { openCannedCalls } from './canned-calls.ts';
 
 const HOST = '127.0.0.1';
 
 export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: H323Procedures };
 
 export interface PartyConfig {
-  readonly signalling: Signalling;
+  /** 'canned' is a caller without a stack (canned-calls.ts). */
+  readonly signalling: Signalling | 'canned';
   /** The callee's port. */
   readonly port: number;
   /** Null makes this process the callee. */
@@ -122,9 +124,15 @@ async function openH323(procedures: H323Procedures, { port, rate }: PartyConfig)
   };
 }
 
+function open(config: PartyConfig): Promise<Dial> {
+  const { signalling, port } = config;
+  if (signalling === 'canned') return openCannedCalls(components.network, HOST, port, sdp);
+  return 'sip' in signalling ? openSip(signalling.sip, config) : openH323(signalling.h323, config);
+}
+
 async function runParty(config: PartyConfig): Promise<void> {
-  const { signalling, rate } = config;
-  const dial = await ('sip' in signalling ? openSip(signalling.sip, config) : openH323(signalling.h323, config));
+  const { rate } = config;
+  const dial = await open(config);
   const reportReady = (): void => void process.send?.('ready');
   if (rate === null) return reportReady();
   const result = await callAtRate(clock, rate, dial, reportReady);
