@@ -235,8 +235,8 @@ export class Pacer<Source> {
     this.#nowMs = nowMs;
     this.#dueCount = 0;
     this.#wheel.advance(nowMs, this.#collect);
-    this.#groupDueStreams();
-    for (let at = 0; at < this.#dueGroups.length; at++) {
+    const groupCount = this.#groupDueStreams();
+    for (let at = 0; at < groupCount; at++) {
       const group = this.#dueGroups[at] as number;
       let stream = this.#groupHead[group] as number;
       this.#groupHead[group] = NONE;
@@ -246,7 +246,6 @@ export class Pacer<Source> {
         stream = next;
       }
     }
-    this.#dueGroups.length = 0;
     return this.#wheel.quietUntilMs(HORIZON_MS);
   }
 
@@ -255,7 +254,9 @@ export class Pacer<Source> {
     else this.#dueStreams[this.#dueCount++] = entry >> 1;
   };
 
-  #groupDueStreams(): void {
+  /** Returns the number of groups in `#dueGroups`. */
+  #groupDueStreams(): number {
+    let groupCount = 0;
     prefetchRows(this.#ints, INTS, this.#dueStreams, this.#dueCount);
     this.#output.prefetch?.(this.#dueStreams, this.#dueCount);
     for (let index = 0; index < this.#dueCount; index++) {
@@ -263,10 +264,11 @@ export class Pacer<Source> {
       if (this.#scripts[stream] === null) continue;
       const group = this.#ints[stream * INTS + GROUP] as number;
       const head = this.#groupHead[group] as number;
-      if (head === NONE) this.#dueGroups.push(group);
+      if (head === NONE) this.#dueGroups[groupCount++] = group;
       this.#ints[stream * INTS + NEXT_OF_GROUP] = head;
       this.#groupHead[group] = stream;
     }
+    return groupCount;
   }
 
   #send(stream: number, nowMs: number): void {

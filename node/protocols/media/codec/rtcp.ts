@@ -205,7 +205,10 @@ export function writeRtcp(packets: readonly RtcpPacket[]): Uint8Array {
     write16(scratch, start + 2, (end - start - HEADER_BYTES) / 4);
   }
   assert(end <= scratch.length, 'an RTCP compound must fit into a datagram');
-  return scratch.slice(0, end);
+  // Buffer's pool makes this several times faster than a copy with its own memory.
+  const copy = Buffer.allocUnsafe(end);
+  scratchText.copy(copy, 0, 0, end);
+  return new Uint8Array(copy.buffer, copy.byteOffset, end);
 }
 
 // The following functions write to `scratch` and return the next offset.
