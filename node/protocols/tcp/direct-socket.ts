@@ -1,7 +1,7 @@
 // Reads and writes a connected TCP socket with direct Linux system calls. Node enters JavaScript and runs the promise
 // callbacks once for each read, whereas here one entry serves all sockets that are ready. Bytes that nobody needs are
 // discarded in the kernel (MSG_TRUNC in tcp(7)). Node still connects and closes the socket, reports its errors, and
-// queues the data that the kernel does not accept at once.
+// takes the socket back if the kernel does not accept a write at once.
 
 import type { Socket } from 'node:net';
 import { type Arena, createArena } from '../media/udp/arena.ts';
@@ -30,6 +30,8 @@ export interface DirectSocketListener {
 /** As many as libuv handles in one call, so that reading keeps up with the timers that send. */
 const EVENTS_MAX = 1024;
 const READ_BYTES_MAX = 256 * 1024;
+/** Per socket and turn of the event loop, as in libuv. With fewer, a busy loop prolongs responses; with more, other sockets starve. */
+const READS_MAX = 32;
 /** The first read after a write is short, so that the listener can tell from it whether the rest is needed. */
 const FIRST_READ_BYTES_MAX = 8 * 1024;
 /** Longer texts are left to Node. */
@@ -42,12 +44,13 @@ const OUT_AT = CTL_EVENT_AT + EPOLL_EVENT_BYTES;
 const IN_AT = OUT_AT + WRITE_BYTES_MAX;
 
 export class DirectSocket {
-  bytesRead = 0;
   readonly #poller: SocketPoller;
   readonly #socket: Socket;
   readonly #fd: number;
   readonly #listener: DirectSocketListener;
   #bytesSent = 0;
+  #bytesReceived = 0;
+  #isHandedBack = false;
   #readBytesMax = FIRST_READ_BYTES_MAX;
 
   constructor(poller: SocketPoller, socket: Socket, fd: number, listener: DirectSocketListener) {
@@ -55,6 +58,11 @@ export class DirectSocket {
     this.#socket = socket;
     this.#fd = fd;
     this.#listener = listener;
+  }
+
+  /** Includes what the Node socket has read. */
+  get bytesRead(): number {
+    return this.#bytesReceived + this.#socket.bytesRead;
   }
 
   /** Includes what was written to the Node socket. */
@@ -74,28 +82,39 @@ export class DirectSocket {
     if (sent < text.length) socket.write(text.slice(Math.max(0, sent)), 'latin1');
   }
 
-  /** A second read completes a short first one. Anything beyond that waits for the next turn, so that no socket starves. */
+  /**
+   * Call this after writing. If Node has queued data, it also reads the socket from now on, and reports through the
+   * socket's own events. Node reads before it continues a write, whereas with two readiness lists the write could fail
+   * first, and the response of a peer that has rejected the data would be lost.
+   */
+  handBackIfQueued(): void {
+    if (this.#socket.writableLength === 0 || this.#isHandedBack || this.#socket.destroyed) return;
+    this.#isHandedBack = true;
+    this.#poller.unwatch(this.#fd);
+    this.#socket.resume();
+  }
+
   onReadable(): void {
-    if (this.#read()) this.#read();
+    for (let reads = 0; reads < READS_MAX; reads++) if (!this.#read()) return;
   }
 
   /** Returns true if more data is likely to be waiting. */
   #read(): boolean {
-    if (this.#socket.destroyed) return false;
+    if (this.#isHandedBack || this.#socket.destroyed) return false;
     const discardable = Math.min(READ_BYTES_MAX, this.#listener.discardableBytes());
     // A few bytes are not worth a system call of their own.
     const isDiscarded = discardable >= FIRST_READ_BYTES_MAX;
     const bytesMax = isDiscarded ? discardable : this.#readBytesMax;
     const length = this.#poller.receive(this.#fd, bytesMax, isDiscarded ? MSG_TRUNC : 0);
     if (length > 0) {
-      this.bytesRead += length;
+      this.#bytesReceived += length;
       this.#readBytesMax = READ_BYTES_MAX;
       this.#listener.onBytes(this.#poller.received(length));
     } else if (length === 0) {
       this.#poller.unwatch(this.#fd);
       this.#listener.onPeerEnd(this.#socket);
     } else this.#failUnlessBusy('read');
-    return length === bytesMax && (!isDiscarded || length === READ_BYTES_MAX);
+    return length === bytesMax;
   }
 
   /** Destroys the socket with the error that Node would report for the last call. Returns false if the call can be repeated. */

@@ -1,9 +1,9 @@
 // Tests direct system calls on TCP sockets against a server on loopback.
 
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type DirectSocket, socketPoller } from '../../../node/protocols/tcp/direct-socket.ts';
+import { DirectSocket, type SocketPoller, socketPoller } from '../../../node/protocols/tcp/direct-socket.ts';
 
 /** `discardable` is given the number of bytes received so far. */
 async function open(discardable: (offset: number) => number = () => 0) {
@@ -46,6 +46,14 @@ describe.runIf(socketPoller() !== null)('a direct socket', () => {
     const text = received().toString('latin1');
     expect([text.slice(0, 4), text.includes('secret'), text.slice(bodyEnd)]).toEqual(['head', false, 'next']);
     expect(direct.bytesRead).toBe(bodyEnd + 4);
+  });
+
+  it.each([0, Number.POSITIVE_INFINITY])('reads up to 8 MiB in one turn, as Node does: %d discardable', (discardable) => {
+    const poller = { receive: (_: number, bytesMax: number) => bytesMax, received: () => Buffer.alloc(0) } as unknown as SocketPoller;
+    const listener = { onBytes: () => {}, discardableBytes: () => discardable, onPeerEnd: () => {} };
+    const direct = new DirectSocket(poller, new Socket(), 0, listener);
+    direct.onReadable();
+    expect(Math.ceil(direct.bytesRead / 2 ** 20)).toBe(8);
   });
 
   it('keeps writes in order when the kernel does not accept them at once', async () => {

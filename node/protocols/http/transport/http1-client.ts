@@ -60,7 +60,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   readonly #prefix: string;
   readonly #parser: ResponseParser = new ResponseParser(this);
   #socket: Socket | null = null;
-  /** If set, it reads the socket instead of Node. */
+  /** If set, it reads the socket instead of Node, until it hands it back. */
   #direct: DirectSocket | null = null;
   #exchange: HttpExchange | null = null;
   /** The request that has been sent, or will be once the connection is open. */
@@ -160,6 +160,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       else for (const chunk of body) socket.write(chunk);
       socket.uncork();
     }
+    this.#direct?.handBackIfQueued();
   }
 
   #connect(): void {
