@@ -170,7 +170,7 @@ function findBareLfHead(bytes: Buffer): BareLfHead | undefined {
   return { length: end.index + end[0].length, text: text.slice(0, end.index + 1).replace(/\r?\n/g, '\r\n') };
 }
 
-type State = 'idle' | 'head' | 'length' | 'until-close' | 'chunk-line' | 'chunk-data' | 'chunk-end' | 'trailer';
+type State = 'idle' | 'head' | 'length' | 'until-close' | 'chunk-line' | 'chunk-data' | 'chunk-end' | 'trailer' | 'complete';
 
 /** Parses the successive responses of one connection. It cannot be used after an error. */
 export class ResponseParser {
@@ -181,6 +181,7 @@ export class ResponseParser {
   #bytesLeft = 0;
   /** The start of an incomplete head or line. */
   #partial: Buffer | null = null;
+  #isRestDropped = false;
 
   constructor(sink: ResponseSink) {
     this.#sink = sink;
@@ -193,19 +194,30 @@ export class ResponseParser {
     this.#partial = null;
   }
 
-  /** How many of the next bytes are certain to be body data, which the parser passes on without reading it. */
-  get bodyBytesAhead(): number {
-    if (this.#state === 'until-close') return Number.POSITIVE_INFINITY;
-    return this.#state === 'length' || this.#state === 'chunk-data' ? this.#bytesLeft : 0;
+  /**
+   * How many of the next bytes the parser does not look at. That includes any beyond a declared length, because their
+   * mere presence rules out reusing the connection.
+   */
+  get opaqueBytesAhead(): number {
+    if (this.#state === 'length' || this.#state === 'until-close') return Number.POSITIVE_INFINITY;
+    return this.#state === 'chunk-data' ? this.#bytesLeft : 0;
+  }
+
+  /** The sink calls this when it closes the connection during `feed`, because it may already be serving another request. */
+  dropRestOfChunk(): void {
+    this.#isRestDropped = true;
   }
 
   /** Returns an error message, or null. The caller may overwrite the chunk afterward. */
   feed(chunk: Buffer): string | null {
     let rest: Buffer | null = chunk;
-    while (rest !== null && rest.length > 0) {
+    this.#isRestDropped = false;
+    while (rest !== null && rest.length > 0 && !this.#isRestDropped) {
       const next: Buffer | string | null = this.#step(rest);
       if (typeof next === 'string') return next;
       rest = next;
+      // Extra bytes must not be taken for the next response (RFC 9112, 6.3).
+      if (this.#state === 'complete' && !this.#isRestDropped) this.#end(this.#head?.isReusable === true && !rest?.length);
     }
     return null;
   }
@@ -214,7 +226,7 @@ export class ResponseParser {
   finish(): string | null {
     if (this.#state === 'idle') return null;
     if (this.#state !== 'until-close') return 'closed before the response was complete';
-    this.#end();
+    this.#end(false);
     return null;
   }
 
@@ -222,6 +234,7 @@ export class ResponseParser {
   #step(bytes: Buffer): Buffer | string | null {
     switch (this.#state) {
       case 'idle':
+      case 'complete':
         return 'unexpected bytes after the response';
       case 'head':
         return this.#readHead(bytes);
@@ -261,10 +274,10 @@ export class ResponseParser {
     this.#head = head;
     this.#sink.onHead(head.status, head.fields);
     const { framing } = head;
-    if (this.#isBodiless || head.status === 204 || head.status === 304 || framing.kind === 'none') this.#end();
+    if (this.#isBodiless || head.status === 204 || head.status === 304 || framing.kind === 'none') this.#state = 'complete';
     else if (framing.kind === 'chunked') this.#state = 'chunk-line';
     else if (framing.kind === 'until-close') this.#state = 'until-close';
-    else if (framing.bytes === 0) this.#end();
+    else if (framing.bytes === 0) this.#state = 'complete';
     else {
       this.#bytesLeft = framing.bytes;
       this.#state = 'length';
@@ -276,9 +289,7 @@ export class ResponseParser {
     this.#bytesLeft -= bodyPart.length;
     this.#sink.onData(bodyPart);
     const rest = bodyPart.length === bytes.length ? null : bytes.subarray(bodyPart.length);
-    if (this.#bytesLeft > 0) return rest;
-    if (this.#state === 'length') this.#end();
-    else this.#state = 'chunk-end';
+    if (this.#bytesLeft === 0) this.#state = this.#state === 'length' ? 'complete' : 'chunk-end';
     return rest;
   }
 
@@ -302,7 +313,7 @@ export class ResponseParser {
       if (line !== '') return 'chunk longer than its declared size';
       this.#state = 'chunk-line';
     } else if (this.#state === 'trailer') {
-      if (line === '') this.#end();
+      if (line === '') this.#state = 'complete';
     } else {
       const size = /^([0-9a-f]{1,12})[ \t]*(;.*)?$/i.exec(line)?.[1];
       if (size === undefined) return `invalid chunk size: ${JSON.stringify(line.slice(0, 40))}`;
@@ -312,8 +323,7 @@ export class ResponseParser {
     return null;
   }
 
-  #end(): void {
-    const isReusable = this.#state !== 'until-close' && (this.#head?.isReusable ?? false);
+  #end(isReusable: boolean): void {
     this.#state = 'idle';
     this.#head = null;
     this.#sink.onEnd(isReusable);

@@ -235,7 +235,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   discardableBytes(): number {
-    return this.#exchange?.needsBytes === false ? this.#parser.bodyBytesAhead : 0;
+    return this.#exchange?.needsBytes === false ? this.#parser.opaqueBytesAhead : 0;
   }
 
   onBytes(bytes: Buffer): void {
@@ -334,6 +334,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const socket = this.#socket;
     this.#socket = null;
     this.#direct = null;
+    this.#parser.dropRestOfChunk();
     socket?.destroy();
   }
 }
