@@ -58,8 +58,9 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   ) {
     super(identity, request.callId, atMs);
     this.dialog = createDialog(this.localTag);
-    // The body is copied, because it is a view of a reused buffer.
-    this.request = { ...request, headers: request.headers, body: request.body.slice() };
+    // Spreading leaves out the getters. The body is copied, because it is a view of a reused buffer.
+    const { headers, branch, bodyText } = request;
+    this.request = { ...request, headers, branch, bodyText, body: new Uint8Array(request.body) };
     this.sdp = sdpOf(request);
     this.remoteUri = addressHeader(request, 'from')?.uri ?? '';
     this.peerAllowsUpdate = headerOf(request, 'allow')?.includes('UPDATE') ?? false;

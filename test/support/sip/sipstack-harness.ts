@@ -82,7 +82,12 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
           const delays = network.deliveryPolicy(text, local, to);
           network.onSent(text, local, to, delays);
           for (const delayMs of delays) {
-            clock.at(clock.nowMs() + delayMs, () => sockets.get(to)?.onPacket(Buffer.from(copy), local, clock.nowMs()));
+            clock.at(clock.nowMs() + delayMs, () => {
+              const received = Buffer.from(copy);
+              sockets.get(to)?.onPacket(received, local, clock.nowMs());
+              // A real network reuses its receive buffer.
+              received.fill(0);
+            });
           }
         },
         flush: () => {},

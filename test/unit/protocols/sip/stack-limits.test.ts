@@ -65,6 +65,17 @@ describe('limits', () => {
   });
 });
 
+describe('an incoming call', () => {
+  it('keeps its whole INVITE after the receive buffer is reused', async () => {
+    const calls: SipIncomingCall[] = [];
+    const { clock, invite } = await createPair({}, (call) => void calls.push(call));
+    invite();
+    clock.runTo(100);
+    const { branch, via, body, bodyText } = (calls[0] as SipIncomingCall).request;
+    expect([branch, bodyText, Buffer.from(body).toString()]).toEqual([via.branch, SDP, SDP]);
+  });
+});
+
 describe('an agent that closes', () => {
   it('during an incoming call retains no state, and ignores later retransmissions', async () => {
     const { clock, here: callerHost, there: calleeHost, called: callee, events, invite } = await createPair();
