@@ -157,7 +157,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
 
   it('has a watchdog that exits when its time to live expires', async () => {
-    const { messages } = await startWatchdog('quilt_1', journal.folder, 0, runtime);
+    const { messages } = await startWatchdog('quilt_1', journal.folder, monotonicNowMs(), runtime);
     let last: unknown;
     for await (const message of messages) last = message;
     expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
