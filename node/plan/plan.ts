@@ -32,7 +32,7 @@ const MEETING_COST_MILLICORES = 1;
 /**
  * The measured CPU time of an endpoint type, relative to the cost that it declares. Declared costs are part of the plan
  * hash, which must not change between releases, so a type that has become faster is corrected here, after hashing.
- * `npm run bench -- webrtc-density` measures 1.6 millicores for a participant that declares 2.3.
+ * `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant that declares 2.3.
  */
 const COST_FACTORS: ReadonlyMap<string, number> = new Map([['webrtc', 0.7]]);
 
