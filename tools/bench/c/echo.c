@@ -1,14 +1,18 @@
-// Usage: echo HOST PORT PORTS
+// Usage: echo HOST PORT PORTS [gso]
 // Echoes every UDP packet on PORTS sockets, as the cheapest possible peer for a media generator. It also measures the
 // lateness of PCMU packets (payload type 0) independently of the generator, from the kernel's receive time and the RTP
 // timestamp. The earliest packet of each stream since the last report counts as on time. A line on stdin requests a
 // report for the time since the previous one, and the program exits when stdin closes.
+//
+// With `gso`, consecutive packets of equal size from one peer are returned as one message, which the kernel splits (UDP
+// segmentation offload). That saves CPU time only here: the peer still receives every packet separately.
 
 #include "rtp.h"
 #include <linux/sock_diag.h>
+#include <netinet/udp.h>
 #include <sys/epoll.h>
 
-enum { TABLE = 1 << 17, BUCKETS = 10000, BUCKETS_PER_MS = 10, TICKS_PER_MS = 8, HEADER_BYTES = 12 };
+enum { TABLE = 1 << 17, BUCKETS = 10000, BUCKETS_PER_MS = 10, TICKS_PER_MS = 8, HEADER_BYTES = 12, TRAIN_BYTES_MAX = 65507 };
 
 struct stream {
   uint64_t key; // 0 marks a free slot.
@@ -25,6 +29,7 @@ static uint8_t control[BATCH][CMSG_SPACE(sizeof(struct timespec))];
 static struct sockaddr_in peers[BATCH];
 static struct iovec vectors[BATCH];
 static struct mmsghdr messages[BATCH];
+static int uses_gso;
 
 static struct stream *stream_of(uint64_t key, int *is_new) {
   uint32_t at = (key * 0x9e3779b97f4a7c15u) >> 47;
@@ -62,6 +67,30 @@ static double quantile_ms(double quantile) {
   return 0;
 }
 
+static int can_extend(const struct msghdr *train, int packet) {
+  size_t size = train->msg_iov->iov_len;
+  return size > 0 && size == vectors[packet].iov_len && (train->msg_iovlen + 1) * size <= TRAIN_BYTES_MAX &&
+         memcmp(train->msg_name, &peers[packet], sizeof peers[packet]) == 0;
+}
+
+/** Merges the received messages into fewer ones, in the same order. Returns their number. */
+static int merge_into_trains(int count) {
+  int trains = 0;
+  for (int i = 0; i < count; i++) {
+    if (trains == 0 || !can_extend(&messages[trains - 1].msg_hdr, i)) {
+      messages[trains++] = messages[i];
+      continue;
+    }
+    struct msghdr *train = &messages[trains - 1].msg_hdr;
+    train->msg_iovlen++;
+    train->msg_controllen = CMSG_SPACE(sizeof(uint16_t));
+    struct cmsghdr *segment = train->msg_control;
+    *segment = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(uint16_t)), .cmsg_level = SOL_UDP, .cmsg_type = UDP_SEGMENT};
+    *(uint16_t *)CMSG_DATA(segment) = vectors[i].iov_len;
+  }
+  return trains;
+}
+
 static void serve(int fd) {
   for (int i = 0; i < BATCH; i++) {
     vectors[i] = (struct iovec){.iov_base = bytes[i], .iov_len = PACKET_BYTES_MAX};
@@ -78,6 +107,7 @@ static void serve(int fd) {
     messages[i].msg_hdr.msg_controllen = 0;
   }
   if (count > 0) packets += count;
+  if (uses_gso) count = merge_into_trains(count);
   for (int done = 0; done < count;) {
     int n = sendmmsg(fd, messages + done, count - done, 0);
     if (n < 0) refused++; // Only this packet failed; continue with the next.
@@ -103,6 +133,7 @@ static void report(const int *sockets, long ports) {
 int main(int argc, char **argv) {
   die_with_parent();
   long port = number(argc, argv, 2), ports = number(argc, argv, 3);
+  uses_gso = argc > 4;
   int poller = epoll_create1(0), on = 1;
   int *sockets = calloc(ports, sizeof *sockets);
   for (long i = 0; i < ports; i++) {

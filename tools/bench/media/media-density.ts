@@ -20,14 +20,14 @@ const STEPS = [500, 1_000, 1_500, 1_750, 2_000, 2_250, 2_500, 3_000];
 const STEPS_QUICK = [750, 1_500];
 
 /** Each round starts at the result of the previous one, and goes up or down to the largest count that is sustained. */
-export function contenderOf(harness: BenchHarness, seconds: number): Contender {
+export function contenderOf(harness: BenchHarness, seconds: number, isRealTime: boolean): Contender {
   let endpoints = GOAL;
   return {
-    name: 'quilt engine',
+    name: isRealTime ? 'quilt engine, real-time priority' : 'quilt engine',
     async run() {
       let best: LadderStep | null = null;
       for (let hasFailed = false; endpoints > 0 && !(hasFailed && best !== null); ) {
-        const step = await runStep(harness, endpoints, seconds);
+        const step = await runStep(harness, endpoints, seconds, { isRealTime });
         out(ladderRow(step));
         if (isSustained(step)) best = step;
         else hasFailed = true;
@@ -47,7 +47,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const results: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
-      const step = await runStep(harness, endpoints, seconds);
+      const step = await runStep(harness, endpoints, seconds, { quick });
       results.push(step);
       out(ladderRow(step));
       if (isSaturated(step)) break;

@@ -38,7 +38,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const results: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
-      const step = await runStep(harness, endpoints, seconds);
+      const step = await runStep(harness, endpoints, seconds, { quick });
       results.push(step);
       out(ladderRow(step));
     }

@@ -7,14 +7,16 @@ import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-
 import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { type MeasuredSpan, measureDeltas } from './deltas.ts';
 import { METRICS, startEngineLoad } from './engine-load.ts';
-import { type BenchHarness, HOST, sleep } from './harness.ts';
+import { type BenchHarness, HOST, makeRealTime, sleep } from './harness.ts';
 import { parseNumbers } from './parse.ts';
 
 export const PROFILES = ['audio-80k', 'video-150k'] as const;
 const PORT = 21_000;
 /** Several ports, so that their receive buffers can hold the packets that arrive while the echo waits for its core. */
 const PORTS = 8;
-const WARM_UP_MS = 2_500;
+/** The streams start within 3 s. Their quality intervals and RTCP reports begin 5 s later, and V8 then compiles that code. */
+const WARM_UP_MS = 12_000;
+const WARM_UP_MS_QUICK = 3_000;
 /** Maximum send lateness of a packet. */
 export const LATENESS_MS_MAX = 5;
 const SATURATED_CORES = 0.97;
@@ -40,8 +42,14 @@ export interface LadderStep {
 /** The steal column of /proc/stat counts ticks of 10 ms. */
 const stolenMs = (): number => Number(readFileSync('/proc/stat', 'latin1').split(/\s+/, 9)[8]) * 10;
 
-export async function runStep(harness: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
-  const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+export interface StepOptions {
+  readonly quick?: boolean | undefined;
+  /** Whether the generator's main thread takes precedence over all other threads on its core. */
+  readonly isRealTime?: boolean;
+}
+
+export async function runStep(harness: BenchHarness, endpoints: number, seconds: number, options: StepOptions): Promise<LadderStep> {
+  const echo = harness.baseline('echo', 'peer', [HOST, PORT, PORTS, 'gso']);
   await echo.line();
   const readEchoCounters = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
     echo.child.stdin?.write('\n');
@@ -58,7 +66,8 @@ export async function runStep(harness: BenchHarness, endpoints: number, seconds:
     localPort: null,
     remoteSsrc: null,
   });
-  await sleep(WARM_UP_MS);
+  await sleep(options.quick === true ? WARM_UP_MS_QUICK : WARM_UP_MS);
+  if (options.isRealTime === true) makeRealTime(program.pid);
   const before = await readEchoCounters();
   const [startMs, stolenBeforeMs] = [performance.now(), stolenMs()];
   const span = await measureDeltas(program, seconds);

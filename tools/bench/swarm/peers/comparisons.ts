@@ -1,7 +1,7 @@
 // The comparisons of the `peers` benchmark. Most take their programs from the benchmark of the same name.
 
 import type { Packages } from '../../../../node/app/doctor/install.ts';
-import { type BenchHarness, withBenchHarness } from '../../media/harness/harness.ts';
+import { type BenchHarness, canMakeRealTime, withBenchHarness } from '../../media/harness/harness.ts';
 import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rounds.ts';
 import * as mediaCalls from '../../media/media-calls.ts';
 import * as mediaDensity from '../../media/media-density.ts';
@@ -82,8 +82,11 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
     needs: ['cc'],
     measure: (rounds) =>
       withBenchHarness(async (harness) => {
-        const [ours = []] = await interleave([mediaDensity.contenderOf(harness, SECONDS)], rounds, '');
-        return [{ work: 'Endpoints of 230 kbit/s each way that one core sustains', ours, peer: null, goal: mediaDensity.GOAL }];
+        const priorities = canMakeRealTime() ? [false, true] : [false];
+        const contenders = priorities.map((isRealTime) => mediaDensity.contenderOf(harness, SECONDS, isRealTime));
+        const [ours = [], realTime] = await interleave(contenders, rounds, '');
+        const row = { work: 'Endpoints of 230 kbit/s each way that one core sustains', ours, peer: null, goal: mediaDensity.GOAL };
+        return realTime === undefined ? [row] : [row, { work: 'The same with real-time priority', ours: realTime, peer: null, goal: null }];
       }),
   },
 };
