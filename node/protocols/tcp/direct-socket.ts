@@ -4,14 +4,12 @@
 // takes the socket back if the kernel does not accept a write at once.
 
 import type { Socket } from 'node:net';
-import { type Arena, createArena } from '../media/udp/arena.ts';
+import { createArena } from '../media/udp/arena.ts';
+import { Epoll } from '../media/udp/epoll.ts';
 import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
 import {
-  EPOLL_CLOEXEC,
   EPOLL_CTL_ADD,
   EPOLL_CTL_DEL,
-  EPOLL_DATA_BYTE,
-  EPOLL_EVENT_BYTES,
   EPOLLIN,
   MSG_DONTWAIT,
   MSG_NOSIGNAL,
@@ -36,12 +34,6 @@ const READS_MAX = 32;
 const FIRST_READ_BYTES_MAX = 8 * 1024;
 /** Longer texts are left to Node. */
 const WRITE_BYTES_MAX = 16 * 1024;
-
-const EVENTS_AT = 0;
-/** A separate event for epoll_ctl, which may be called while the ready list is being processed. */
-const CTL_EVENT_AT = EVENTS_MAX * EPOLL_EVENT_BYTES;
-const OUT_AT = CTL_EVENT_AT + EPOLL_EVENT_BYTES;
-const IN_AT = OUT_AT + WRITE_BYTES_MAX;
 
 export class DirectSocket {
   readonly #poller: SocketPoller;
@@ -129,7 +121,7 @@ export class DirectSocket {
 /** The epoll instance and the buffers that all direct sockets of a process share. */
 export class SocketPoller {
   readonly calls: LinuxCalls;
-  readonly #arena: Arena;
+  readonly #epoll: Epoll;
   readonly #in: Buffer;
   readonly #out: Buffer;
   readonly #inAddress: number;
@@ -137,7 +129,6 @@ export class SocketPoller {
   /** Indexed by file descriptor. */
   readonly #sockets: (DirectSocket | undefined)[] = [];
   #openCount = 0;
-  #epollFd = -1;
   #handle: PollHandle | null = null;
   /** Consecutive reads often have the same length, and consecutive writes the same text. */
   #lastReceived: Buffer;
@@ -145,23 +136,23 @@ export class SocketPoller {
 
   constructor(calls: LinuxCalls) {
     this.calls = calls;
-    this.#arena = createArena(calls, IN_AT + READ_BYTES_MAX);
-    this.#in = Buffer.from(this.#arena.bytes.buffer, IN_AT, READ_BYTES_MAX);
-    this.#out = Buffer.from(this.#arena.bytes.buffer, OUT_AT, WRITE_BYTES_MAX);
-    this.#inAddress = this.#arena.addressOf(IN_AT);
-    this.#outAddress = this.#arena.addressOf(OUT_AT);
+    this.#epoll = new Epoll(calls, EVENTS_MAX);
+    const { bytes, addressOf } = createArena(calls, READ_BYTES_MAX + WRITE_BYTES_MAX);
+    this.#in = Buffer.from(bytes.buffer, 0, READ_BYTES_MAX);
+    this.#out = Buffer.from(bytes.buffer, READ_BYTES_MAX, WRITE_BYTES_MAX);
+    this.#inAddress = addressOf(0);
+    this.#outAddress = addressOf(READ_BYTES_MAX);
     this.#lastReceived = this.#in;
   }
 
   /** Call this from the socket's 'connect' listener. Returns null, and leaves the socket to Node, if the kernel cannot watch it. */
   takeOver(socket: Socket, listener: DirectSocketListener): DirectSocket | null {
     const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
-    if (this.#epollFd < 0) this.#epollFd = this.calls.epollCreate(EPOLL_CLOEXEC);
-    if (this.#control(EPOLL_CTL_ADD, fd) < 0) return null;
+    if (this.#epoll.control(EPOLL_CTL_ADD, fd, EPOLLIN) !== null) return null;
     socket.pause();
     const direct = new DirectSocket(this, socket, fd, listener);
     this.#sockets[fd] = direct;
-    this.#handle ??= this.calls.poll(this.#epollFd, () => this.#readAll());
+    this.#handle ??= this.calls.poll(this.#epoll.fd, () => this.#readAll());
     if (this.#openCount++ === 0) this.#handle.start();
     socket.on('close', () => {
       // Closing the descriptor has removed it from the epoll instance, and its number may be in use again.
@@ -173,7 +164,7 @@ export class SocketPoller {
   }
 
   unwatch(fd: number): void {
-    this.#control(EPOLL_CTL_DEL, fd);
+    this.#epoll.control(EPOLL_CTL_DEL, fd, 0);
   }
 
   send(fd: number, text: string): number {
@@ -192,17 +183,9 @@ export class SocketPoller {
     return this.#lastReceived;
   }
 
-  #control(operation: number, fd: number): number {
-    this.#arena.view.setUint32(CTL_EVENT_AT, EPOLLIN, true);
-    this.#arena.view.setInt32(CTL_EVENT_AT + EPOLL_DATA_BYTE, fd, true);
-    return this.calls.epollCtl(this.#epollFd, operation, fd, this.#arena.addressOf(CTL_EVENT_AT));
-  }
-
   #readAll(): void {
-    const { view, addressOf } = this.#arena;
-    const ready = this.calls.epollWait(this.#epollFd, addressOf(EVENTS_AT), EVENTS_MAX, 0);
-    for (let index = 0; index < ready; index++)
-      this.#sockets[view.getInt32(EVENTS_AT + index * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true)]?.onReadable();
+    const ready = this.#epoll.findReady();
+    for (let index = 0; index < ready; index++) this.#sockets[this.#epoll.idAt(index)]?.onReadable();
   }
 }
 

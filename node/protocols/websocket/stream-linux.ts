@@ -5,16 +5,14 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { type Arena, createArena, writePointer } from '../media/udp/arena.ts';
+import { Epoll } from '../media/udp/epoll.ts';
 import { createKernelTimestamps, type KernelTimestamps } from '../media/udp/kernel-timestamps.ts';
 import type { LinuxCalls, PollHandle } from '../media/udp/linux-calls.ts';
 import { socketError } from '../media/udp/linux-calls.ts';
 import {
   CONTROL_BYTES,
-  EPOLL_CLOEXEC,
   EPOLL_CTL_ADD,
   EPOLL_CTL_MOD,
-  EPOLL_DATA_BYTE,
-  EPOLL_EVENT_BYTES,
   EPOLLERR,
   EPOLLHUP,
   EPOLLIN,
@@ -44,10 +42,7 @@ export const POLL_INTERVAL_MS = 20;
 const POLL_INTERVAL_MS_OPENING = 2;
 const BUFFER_BYTES = 65_536;
 
-const EVENTS_AT = 0;
-/** A separate event structure for epoll_ctl, which may be called while the ready list is being processed. */
-const CTL_EVENT_AT = EVENTS_PER_WAIT * EPOLL_EVENT_BYTES;
-const HEADER_AT = CTL_EVENT_AT + 16;
+const HEADER_AT = 0;
 const IOVEC_AT = HEADER_AT + MMSGHDR_BYTES;
 const CONTROL_AT = IOVEC_AT + IOVEC_BYTES;
 const IN_AT = CONTROL_AT + CONTROL_BYTES;
@@ -97,7 +92,7 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #streams: (LinuxStream | undefined)[] = [];
   #openCount = 0;
   #openingCount = 0;
-  #epollFd = -1;
+  readonly #epoll: Epoll;
   #handle: PollHandle | null = null;
   #isWatching = false;
   /** Set when a read filled the buffer. Sleeping then would apply backpressure to the target and count as its latency. */
@@ -109,6 +104,7 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#calls = calls;
     this.#clock = clock;
     this.#isPrompt = pace === 'prompt';
+    this.#epoll = new Epoll(calls, EVENTS_PER_WAIT);
     this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
     this.#buffer = Buffer.from(this.#arena.bytes.buffer);
     this.#timestamps = createKernelTimestamps(calls, clock.nowMs);
@@ -146,7 +142,6 @@ export class LinuxStreams implements ByteStreamFactory {
     stream.socket = socket;
     this.#streams[socket.fd] = stream;
     this.#openCount++;
-    if (this.#epollFd < 0) this.#epollFd = this.#calls.epollCreate(EPOLL_CLOEXEC);
     // A connection to the same machine is established immediately.
     if (this.#dialer.isConnected(socket.fd)) this.#connected(stream);
     this.#updateInterest(stream, EPOLL_CTL_ADD);
@@ -165,10 +160,7 @@ export class LinuxStreams implements ByteStreamFactory {
   }
 
   #updateInterest({ socket, waiting }: LinuxStream, operation: number): void {
-    if (socket === null) return;
-    this.#arena.view.setUint32(CTL_EVENT_AT, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT, true);
-    this.#arena.view.setInt32(CTL_EVENT_AT + EPOLL_DATA_BYTE, socket.fd, true);
-    this.#calls.epollCtl(this.#epollFd, operation, socket.fd, this.#arena.addressOf(CTL_EVENT_AT));
+    if (socket !== null) this.#epoll.control(operation, socket.fd, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT);
   }
 
   #connected(stream: LinuxStream): void {
@@ -219,12 +211,11 @@ export class LinuxStreams implements ByteStreamFactory {
 
   /** Releases the epoll instance when no connection is open, so that the process can exit. */
   #releaseEpoll(): void {
-    if (this.#epollFd < 0) return;
+    if (this.#epoll.fd < 0) return;
     this.#handle?.close();
     this.#handle = null;
     this.#isWatching = false;
-    this.#calls.close(this.#epollFd);
-    this.#epollFd = -1;
+    this.#epoll.close();
     if (this.#pollTimer !== null) this.#clock.cancel(this.#pollTimer);
     this.#pollTimer = null;
   }
@@ -255,20 +246,18 @@ export class LinuxStreams implements ByteStreamFactory {
     if (isWatching === this.#isWatching) return;
     this.#isWatching = isWatching;
     if (!isWatching) this.#handle?.stop();
-    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epollFd, this.#runTurn);
+    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epoll.fd, this.#runTurn);
     else this.#handle.start();
   }
 
   /** Handles the ready connections and returns their number. */
   #pollOnce(): number {
-    if (this.#epollFd < 0) return 0;
-    const ready = this.#calls.epollWait(this.#epollFd, this.#arena.addressOf(EVENTS_AT), EVENTS_PER_WAIT, 0);
-    if (ready <= 0) return 0;
-    const { view } = this.#arena;
-    this.#timestamps.begin();
-    for (let at = EVENTS_AT; at < EVENTS_AT + ready * EPOLL_EVENT_BYTES; at += EPOLL_EVENT_BYTES) {
-      const stream = this.#streams[view.getInt32(at + EPOLL_DATA_BYTE, true)];
-      if (stream !== undefined) this.#handleEvents(stream, view.getUint32(at, true));
+    const epoll = this.#epoll;
+    const ready = epoll.findReady();
+    if (ready > 0) this.#timestamps.begin();
+    for (let index = 0; index < ready; index++) {
+      const stream = this.#streams[epoll.idAt(index)];
+      if (stream !== undefined) this.#handleEvents(stream, epoll.eventsAt(index));
     }
     return ready;
   }

@@ -3,15 +3,13 @@
 // and costs more to start.
 
 import type { LoopTimer, SocketGroup } from '../network-loop.ts';
-import { type Arena, createArena } from './arena.ts';
+import { createArena } from './arena.ts';
+import { Epoll } from './epoll.ts';
 import type { LinuxCalls, PollHandle } from './linux-calls.ts';
 import {
   CLOCK_MONOTONIC,
-  EPOLL_CLOEXEC,
   EPOLL_CTL_ADD,
   EPOLL_CTL_MOD,
-  EPOLL_DATA_BYTE,
-  EPOLL_EVENT_BYTES,
   EPOLLIN,
   TFD_CLOEXEC,
 } from './linux-layout.ts';
@@ -32,10 +30,8 @@ export class EpollGroup implements SocketGroup {
   passPackets = 0;
   readonly #calls: LinuxCalls;
   readonly #onReadable: () => void;
-  readonly #events: Arena;
-  readonly #event: Arena;
-  #fd = -1;
-  #gateFd = -1;
+  readonly sockets: Epoll;
+  readonly #gate: Epoll;
   #size = 0;
   #handle: PollHandle | null = null;
   #isWatching = false;
@@ -43,22 +39,18 @@ export class EpollGroup implements SocketGroup {
   constructor(calls: LinuxCalls, onReadable: () => void) {
     this.#calls = calls;
     this.#onReadable = onReadable;
-    this.#events = createArena(calls, EVENTS_MAX * EPOLL_EVENT_BYTES);
-    this.#event = createArena(calls, EPOLL_EVENT_BYTES);
+    this.sockets = new Epoll(calls, EVENTS_MAX);
+    this.#gate = new Epoll(calls, 0);
   }
 
   /** Returns the name of the call that failed, or null. Call `remove` for the socket in both cases. */
   add(fd: number, id: number): string | null {
     this.#size += 1;
-    const calls = this.#calls;
-    if (this.#handle === null) {
-      if (this.#fd < 0) this.#fd = calls.epollCreate(EPOLL_CLOEXEC);
-      if (this.#gateFd < 0) this.#gateFd = calls.epollCreate(EPOLL_CLOEXEC);
-      if (this.#fd < 0 || this.#gateFd < 0) return 'epoll_create1';
-      if (!this.#control(this.#gateFd, EPOLL_CTL_ADD, this.#fd, 0, 0)) return 'epoll_ctl';
-      this.#handle = calls.poll(this.#gateFd, this.#onReadable);
-    }
-    return this.#control(this.#fd, EPOLL_CTL_ADD, fd, EPOLLIN, id) ? null : 'epoll_ctl';
+    const failedCall = this.sockets.control(EPOLL_CTL_ADD, fd, EPOLLIN, id);
+    if (failedCall !== null || this.#handle !== null) return failedCall;
+    const failedGateCall = this.#gate.control(EPOLL_CTL_ADD, this.sockets.fd, 0);
+    if (failedGateCall === null) this.#handle = this.#calls.poll(this.#gate.fd, this.#onReadable);
+    return failedGateCall;
   }
 
   /** Accounts for a socket that was closed, which removed it from the epoll instance. */
@@ -67,31 +59,14 @@ export class EpollGroup implements SocketGroup {
     this.#handle?.close();
     this.#handle = null;
     this.#isWatching = false;
-    for (const fd of [this.#gateFd, this.#fd]) if (fd >= 0) this.#calls.close(fd);
-    this.#gateFd = -1;
-    this.#fd = -1;
+    this.#gate.close();
+    this.sockets.close();
   }
 
   watch(isWatching: boolean): void {
     if (isWatching === this.#isWatching || this.#handle === null) return;
     this.#isWatching = isWatching;
-    this.#control(this.#gateFd, EPOLL_CTL_MOD, this.#fd, isWatching ? EPOLLIN : 0, 0);
-  }
-
-  #control(epollFd: number, operation: number, fd: number, events: number, id: number): boolean {
-    const event = this.#event;
-    event.view.setUint32(0, events, true);
-    event.view.setInt32(EPOLL_DATA_BYTE, id, true);
-    return this.#calls.epollCtl(epollFd, operation, fd, event.addressOf(0)) === 0;
-  }
-
-  /** Returns the number of readable sockets, whose IDs `idAt` then gives. */
-  findReadable(): number {
-    return this.#fd < 0 ? 0 : this.#calls.epollWait(this.#fd, this.#events.addressOf(0), EVENTS_MAX, 0);
-  }
-
-  idAt(event: number): number {
-    return this.#events.view.getInt32(event * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true);
+    this.#gate.control(EPOLL_CTL_MOD, this.sockets.fd, isWatching ? EPOLLIN : 0);
   }
 }
 

@@ -235,10 +235,10 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   #receive(group: EpollGroup): boolean {
-    const ready = group.findReadable();
+    const ready = group.sockets.findReady();
     let total = 0;
     for (let event = 0; event < ready && total < PACKETS_PER_PASS; event++) {
-      const socket = this.#sockets[group.idAt(event)];
+      const socket = this.#sockets[group.sockets.idAt(event)];
       if (socket === undefined) continue;
       total += socket.onPacket === null ? this.#receiveMedia(socket) : this.#receivePlain(socket, socket.onPacket);
     }
