@@ -8,6 +8,7 @@ export interface ByteSource {
 
 /** Returns a range as a Buffer, without copying it. */
 export function bufferOf(source: ByteSource, from = 0, end = source.length): Buffer {
+  if (source instanceof Buffer && from === 0 && end === source.length) return source;
   const { buffer, byteOffset, byteLength } = source.subarray(from, end);
   return Buffer.from(buffer, byteOffset, byteLength);
 }

@@ -64,7 +64,7 @@ function detectUtf16(bytes: Uint8Array): string | null {
   return even > size / 8 && odd === 0 ? 'utf-16be' : null;
 }
 
-const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
+const latin1 = (bytes: Uint8Array): string => bufferOf(bytes).toString('latin1');
 
 /** Decodes in chunks, because a large file as one string takes twice its size. Throws at an invalid byte if `fatal` is set. */
 function* decodeChunks(bytes: ByteSource, encoding: string, fatal: boolean): Generator<string> {

@@ -199,13 +199,14 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     verifyCommand: (command) =>
       isSignedCommand(swarm.swarmId, command, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const node = startNode({
     swarmId: swarm.swarmId,
     privateKey: self.seed,
     swarmKey: swarm.swarmKey,
     config,
     restored: await store.value.restore(self.nodeId),
-    clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+    clock,
     log,
     mesh: mesh.value,
     store: store.value,
@@ -226,7 +227,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     ...init.host,
   });
   handlers.bind(node.handlers);
-  if (!config.voter || isUnthreaded(init)) limitYoungGeneration(createRuntimeClock(monotonicNowMs, wallNowMs), node.exited);
+  if (!config.voter || isUnthreaded(init)) limitYoungGeneration(clock, node.exited);
   const control = await openControl(dataFolder, node);
   const exited = node.exited.finally(() => control?.close());
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });

@@ -1,10 +1,10 @@
 // The messages of a call transfer: REFER and the NOTIFY requests of its implicit subscription (RFC 3515), and the Replaces
 // header of an attended transfer (RFC 3891).
 
+import { bufferOf } from '../../base/byte-source.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import { addressHeader } from './codec/headers.ts';
 import { headerOf, type SipRequest, type SipResponse } from './codec/message.ts';
-import { asBuffer } from './codec/parse.ts';
 import { reasonPhrase } from './codec/reasons.ts';
 import { parametersFrom } from './codec/text.ts';
 import { formatUri, parseUri, unescaped } from './codec/uri.ts';
@@ -83,7 +83,7 @@ export class ReferSubscription implements SipStackCall {
     if (request.method !== 'NOTIFY') return servers.respond(transaction, { status: 481 });
     if (!/^refer\s*(;|$)/i.test(headerOf(request, 'event') ?? '')) return servers.respond(transaction, { status: 489 });
     servers.respond(transaction, { status: 200 });
-    const status = /^\s*SIP\/2\.0 +([1-6]\d\d)\b/i.exec(asBuffer(request.body).toString())?.[1];
+    const status = /^\s*SIP\/2\.0 +([1-6]\d\d)\b/i.exec(bufferOf(request.body).toString())?.[1];
     const isTerminated = /^terminated\b/i.test(headerOf(request, 'subscription-state') ?? '');
     this.#isTerminated ||= isTerminated;
     if (isTerminated) this.onWake();

@@ -7,14 +7,7 @@ import type { Socket } from 'node:net';
 import { createArena } from '../media/udp/arena.ts';
 import { Epoll } from '../media/udp/epoll.ts';
 import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
-import {
-  EPOLL_CTL_ADD,
-  EPOLL_CTL_DEL,
-  EPOLLIN,
-  MSG_DONTWAIT,
-  MSG_NOSIGNAL,
-  MSG_TRUNC,
-} from '../media/udp/linux-layout.ts';
+import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLIN, MSG_DONTWAIT, MSG_NOSIGNAL, MSG_TRUNC } from '../media/udp/linux-layout.ts';
 
 export interface DirectSocketListener {
   /** The bytes are valid only during the call. */

@@ -3,6 +3,7 @@
 // datagram, or Q.931 without its TPKT header. The receiver must check a valid token's freshness and recipient itself.
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { bufferOf } from '../../../base/byte-source.ts';
 import type { CryptoH323Token } from './h225-common.ts';
 import type { ClearToken } from './h235.ts';
 
@@ -84,5 +85,4 @@ export class H235Signer {
   }
 }
 
-const offsetOf = (message: Uint8Array, part: Uint8Array): number =>
-  Buffer.from(message.buffer, message.byteOffset, message.length).indexOf(part);
+const offsetOf = (message: Uint8Array, part: Uint8Array): number => bufferOf(message).indexOf(part);

@@ -1,6 +1,7 @@
 // The derived file of a clip: the length of a JSON header, the header (ClipInfo), one row for each frame, and the frames'
 // bytes. Reading it copies nothing, so a worker holds each clip once.
 
+import { bufferOf } from '../../../base/byte-source.ts';
 import { CLIP_CLOCK_HZ, type Clip, type ClipFrame, type ClipInfo, kindOfCodec } from './types.ts';
 
 const LENGTH_BYTES = 4;
@@ -37,8 +38,6 @@ export function encodeClip({ frames, ...info }: Clip): Uint8Array {
     at = table.writeUInt32BE(data.length + (isKey ? KEY_FLAG : 0), table.writeUInt32BE(ticks, at));
   return Buffer.concat([table, ...frames.map(({ data }) => data)]);
 }
-
-export const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 const headerEndOf = (bytes: Buffer): number => LENGTH_BYTES + bytes.readUInt32BE(0);
 

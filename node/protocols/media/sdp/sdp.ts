@@ -5,6 +5,7 @@
 // Negotiation is in sdp-negotiate.ts.
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
+import { bufferOf } from '../../../base/byte-source.ts';
 
 export type Direction = 'sendrecv' | 'sendonly' | 'recvonly' | 'inactive';
 
@@ -302,7 +303,7 @@ export function writeCodec({ payloadType, name, clockRateHz, channels, fmtp }: S
 }
 
 function writeCrypto({ tag, suite, keyAndSalt, lifetimePackets, mki, sessionParameters }: SdpCrypto): string {
-  const key = Buffer.from(keyAndSalt.buffer, keyAndSalt.byteOffset, keyAndSalt.length).toString('base64');
+  const key = bufferOf(keyAndSalt).toString('base64');
   let text = `a=crypto:${tag} ${suite} inline:${key}`;
   if (lifetimePackets !== null) text += `|${lifetimePackets}`;
   if (mki !== null) text += `|${mki.value}:${mki.bytes}`;

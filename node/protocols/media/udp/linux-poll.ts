@@ -6,13 +6,7 @@ import type { LoopTimer, SocketGroup } from '../network-loop.ts';
 import { createArena } from './arena.ts';
 import { Epoll } from './epoll.ts';
 import type { LinuxCalls, PollHandle } from './linux-calls.ts';
-import {
-  CLOCK_MONOTONIC,
-  EPOLL_CTL_ADD,
-  EPOLL_CTL_MOD,
-  EPOLLIN,
-  TFD_CLOEXEC,
-} from './linux-layout.ts';
+import { CLOCK_MONOTONIC, EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLIN, TFD_CLOEXEC } from './linux-layout.ts';
 
 /** Maximum number of sockets of a group that one pass reads. */
 export const EVENTS_MAX = 256;

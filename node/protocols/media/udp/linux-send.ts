@@ -28,14 +28,11 @@ import {
 } from './linux-layout.ts';
 import type { SockaddrTable } from './linux-sockaddr.ts';
 import type { UdpDescriptor } from './linux-socket.ts';
+import { DATAGRAM_BYTES_MAX, UTF8_BYTES_MAX } from './udp.ts';
 
 /** A larger batch would delay its first packet while the last is built. */
 const BATCH_PACKETS = 512;
-/** The largest UDP payload of IPv4 (65,535 - 20 - 8). */
-export const DATAGRAM_BYTES_MAX = 65_507;
 const RTP_HEADER_BYTES = 12;
-/** The most bytes that one UTF-16 code unit takes in UTF-8. */
-const UTF8_BYTES_MAX = 3;
 /** Buffer for the headers and copies of one batch. It must hold a packet of the maximum size. */
 const COPY_BYTES = 192 * 1024;
 /**

@@ -2,6 +2,11 @@
 // linux.ts implements it with sendmmsg, recvmmsg and epoll, and dgram.ts portably with node:dgram. Signaling
 // and media share it. The packet engine's zero-copy interface is in protocols/media/packet-batch.ts.
 
+/** The largest UDP payload of IPv4 (65,535 - 20 - 8). */
+export const DATAGRAM_BYTES_MAX = 65_507;
+/** The most bytes that one UTF-16 code unit takes in UTF-8. */
+export const UTF8_BYTES_MAX = 3;
+
 /** A packet's source or destination. Addresses are interned per network, so they can be compared with `===`. */
 export interface NetAddress {
   /** IPv4 or IPv6 literal without brackets. */

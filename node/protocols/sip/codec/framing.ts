@@ -3,9 +3,10 @@
 // cannot be located; the caller should then respond if possible and close the connection. Memory is limited by
 // `bytesMax`, and an idle stream uses none.
 
+import { bufferOf } from '../../../base/byte-source.ts';
 import { readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipMessage, SipParseFailure } from './message.ts';
-import { asBuffer, finishMessage, HEAD_END } from './parse.ts';
+import { finishMessage, HEAD_END } from './parse.ts';
 
 export interface SipFramerInit {
   /** The body is valid only during the callback. */
@@ -103,7 +104,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
 
   function push(bytes: Uint8Array): void {
     if (isFatal) return;
-    const chunk = pending.length() > 0 ? pending.append(bytes) : asBuffer(bytes);
+    const chunk = pending.length() > 0 ? pending.append(bytes) : bufferOf(bytes);
     const keepFrom = consume(chunk);
     pending.keep(isFatal ? EMPTY_BUFFER : chunk.subarray(keepFrom));
   }

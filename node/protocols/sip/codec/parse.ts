@@ -4,6 +4,7 @@
 // framing.ts.
 
 import { Buffer } from 'node:buffer';
+import { bufferOf } from '../../../base/byte-source.ts';
 import { addressEnd } from './address.ts';
 import { parseCommonResponse } from './common-response.ts';
 import { quotedExcerpt, readSipHead, recordHeadProblem, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
@@ -18,10 +19,6 @@ const SEMICOLON = 0x3b;
 const CSEQ_MAX = 2 ** 32 - 1;
 export const HEAD_END = Buffer.from('\r\n\r\n');
 
-/** Returns a Buffer view of the same bytes, for its native search and decoding. */
-export const asBuffer = (bytes: Uint8Array): Buffer =>
-  bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-
 const failure = (kind: 'garbage' | 'too-large', detail: string): SipParseResult => ({
   ok: false,
   failure: { kind, detail, responseStatus: null, partial: null },
@@ -33,7 +30,7 @@ const failure = (kind: 'garbage' | 'too-large', detail: string): SipParseResult 
  * before the start line are skipped (7.5), and a datagram with nothing else, such as a keep-alive, is 'garbage'.
  */
 export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipParseResult {
-  const buffer = asBuffer(bytes);
+  const buffer = bufferOf(bytes);
   const end = Math.min(to, buffer.length);
   let start = Math.max(from, 0);
   while (start < end && (buffer[start] === CR || buffer[start] === LF)) start++;

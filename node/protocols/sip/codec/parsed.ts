@@ -1,6 +1,7 @@
 // The message classes that the parser creates; message.ts documents their fields. They are classes so that `headers`
 // can be lazy, and so that all messages share one object shape, which keeps their readers fast.
 
+import { bufferOf } from '../../../base/byte-source.ts';
 import type { HeaderFields, SipHeader } from './fields.ts';
 import type { SipHead } from './head.ts';
 import type { SipRequest, SipResponse, Via } from './message.ts';
@@ -35,7 +36,7 @@ abstract class ParsedMessage {
 
   get bodyText(): string {
     const { body } = this;
-    return body.length === 0 ? '' : Buffer.from(body.buffer, body.byteOffset, body.length).toString();
+    return body.length === 0 ? '' : bufferOf(body).toString();
   }
 }
 

@@ -1,7 +1,7 @@
 // A local UDP socket as a port of the SIP stack. Keep-alives are counted and discarded here. Messages that need a
 // connection (transport=tcp in the URI, or a large request) go to the port's connection pool.
 
-import type { NetAddress, UdpNetwork, UdpSocket } from '../../media/udp/udp.ts';
+import { DATAGRAM_BYTES_MAX, type NetAddress, type UdpNetwork, type UdpSocket, UTF8_BYTES_MAX } from '../../media/udp/udp.ts';
 import { decodeStun, isResponse } from '../../webrtc/link/stun.ts';
 import { parseSip } from '../codec/parse.ts';
 import { bracketed, flattened } from '../codec/text.ts';
@@ -10,8 +10,6 @@ import { traceSipText } from '../trace.ts';
 import type { SipCountKind, SipTransportName } from '../types.ts';
 import type { SipConnectionPool } from './connection-pool.ts';
 
-/** Maximum UDP payload over IPv4. */
-const DATAGRAM_BYTES_MAX = 65_507;
 /** Size of the path cache. Paths are cheap to recreate, and senders that use many ports must not exhaust memory. */
 const PATHS_MAX = 20_000;
 
@@ -93,8 +91,8 @@ export class UdpPort implements SipPort {
     if (!this.#isOpen) return false;
     const { trace } = this.#init.events;
     if (trace !== undefined) traceSipText(trace, 'sent', message, this.#path(to));
-    // Only a long text has to be measured, because a character takes at most three bytes.
-    if (3 * message.length > DATAGRAM_BYTES_MAX && Buffer.byteLength(message) > DATAGRAM_BYTES_MAX) return false;
+    // Only a long text has to be measured.
+    if (UTF8_BYTES_MAX * message.length > DATAGRAM_BYTES_MAX && Buffer.byteLength(message) > DATAGRAM_BYTES_MAX) return false;
     this.#socket.send(message, to);
     return true;
   }

@@ -1,10 +1,10 @@
 // Reads H.264 from an Annex B byte stream or from a container's length-prefixed samples (ISO/IEC 14496-15). Frames keep only
 // their slices and parameter sets, and every IDR frame gets all parameter sets, so that a receiver can start at any of them.
 
+import { bufferOf } from '../../../../base/byte-source.ts';
 import { ok, type Result } from '../../../../base/errors.ts';
 import { BitReader } from '../../codec/video/bits.ts';
 import { readSequenceParameters } from '../../codec/video/h264-units.ts';
-import { bufferOf } from '../frame-table.ts';
 import {
   damaged,
   FRAME_COUNT_MAX,

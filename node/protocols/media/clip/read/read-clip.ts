@@ -1,8 +1,9 @@
 // Turns one track of a media file into a clip: verifies that RTP peers can decode it, drops what precedes the first key
 // frame, and converts its timing to RTP timestamps.
 
+import { bufferOf } from '../../../../base/byte-source.ts';
 import { ok, type Result } from '../../../../base/errors.ts';
-import { bufferOf, clipOf } from '../frame-table.ts';
+import { clipOf } from '../frame-table.ts';
 import { CLIP_CLOCK_HZ, CLIP_VIDEO_CODECS, type Clip, type ClipFrame, type ClipVideoCodec } from '../types.ts';
 import { createAv1Reader } from './av1.ts';
 import { type Demuxer, readTrack, type TrackRequest } from './containers.ts';

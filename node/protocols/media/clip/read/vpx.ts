@@ -1,8 +1,8 @@
 // Reads the frame headers of VP8 (RFC 6386, 9.1) and VP9 (section 6.2 and Annex B of its specification).
 
+import { bufferOf } from '../../../../base/byte-source.ts';
 import { ok } from '../../../../base/errors.ts';
 import { BitReader } from '../../codec/video/bits.ts';
-import { bufferOf } from '../frame-table.ts';
 import { damaged, type FrameReader, NOT_8_BIT_420, type PictureFormat } from './track.ts';
 
 const VP8_START_CODE = 0x9d012a;

@@ -1,6 +1,7 @@
 // Packetizes H.264 NAL units in non-interleaved mode (RFC 6184, packetization-mode 1): small units share a STAP-A, and
 // large ones become FU-A fragments. In single NAL unit mode (packetization-mode 0), the units are the payloads.
 
+import { bufferOf } from '../../../../base/byte-source.ts';
 import { splitEvenly } from './payload-helpers.ts';
 
 const NRI = 0x60;
@@ -15,7 +16,7 @@ const START_CODE = Uint8Array.of(0, 0, 1);
 
 /** Returns the NAL units of a byte stream (H.264, Annex B), without start codes and trailing zeros. */
 export function annexBUnits(stream: Uint8Array): Uint8Array[] {
-  const bytes = Buffer.from(stream.buffer, stream.byteOffset, stream.length);
+  const bytes = bufferOf(stream);
   const units: Uint8Array[] = [];
   for (let code = bytes.indexOf(START_CODE); code >= 0; ) {
     const start = code + START_CODE.length;
