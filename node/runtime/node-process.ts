@@ -44,7 +44,7 @@ import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
 import { createReportRequester, fetchingWitnesses, findSurvivingReport, hasFailed, reportHandoverOf } from './surviving-report.ts';
 import { createHealthMonitor } from './telemetry/health.ts';
-import { createThrottlingMeter } from './telemetry/machine-limits.ts';
+import { createStealMeter, createThrottlingMeter } from './telemetry/machine-limits.ts';
 import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-time-meter.ts';
@@ -138,6 +138,7 @@ class RunningNode {
       cores: config.capabilities.cores,
       allowances,
       throttling: config.role === 'load' ? createThrottlingMeter() : null,
+      steal: config.role === 'load' ? createStealMeter() : null,
     });
     this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
     const swarmTime = createSwarmTimeMeter(() => this.#state.clock.errorMs);

@@ -43,6 +43,10 @@ export const TAINT_CAUSES = {
     reason: "EC2 dropped or queued packets above the instance's network allowance",
     advice: 'use more instances, or a larger or network-optimized type such as c6in; the full summary names the exceeded allowance',
   },
+  'cpu-steal': {
+    reason: 'the hypervisor withheld CPU time',
+    advice: 'use machines with dedicated cores instead of burstable or shared-core types, or replace this machine',
+  },
 } as const satisfies Record<string, Explanation>;
 
 export type TaintCause = keyof typeof TAINT_CAUSES;

@@ -47,11 +47,13 @@ export interface HealthOptions {
   readonly allowances?: AllowanceMonitor | null;
   /** Returns the fraction of periods since its last call in which a CPU limit paused the node. */
   readonly throttling?: (() => number) | null;
+  /** Returns the fraction of the machine's CPU demand since its last call that the hypervisor withheld. */
+  readonly steal?: (() => number) | null;
 }
 
 export function createHealthMonitor(
   startMs: number,
-  { watchesLoop = true, cores = 0, allowances = null, throttling = null }: HealthOptions = {},
+  { watchesLoop = true, cores = 0, allowances = null, throttling = null, steal = null }: HealthOptions = {},
 ): HealthMonitor {
   const loopDelays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) loopDelays.enable();
@@ -93,7 +95,14 @@ export function createHealthMonitor(
       const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
       const cpuCores = processCpuCores(nowMs) + sum((report) => report.cpuCores);
       const tainted = taintReasonsOf(reports);
-      const usage = { workers: reports, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
+      const usage = {
+        workers: reports,
+        durationMs,
+        utilization: cpuCores / cores,
+        stealFraction: steal?.() ?? 0,
+        turnover,
+        turnoverBefore,
+      };
       const isThrottled = (throttling?.() ?? 0) > HEALTH_LIMITS.throttledFractionMax && reports.length > 0;
       const usageCause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
       const cause = isThrottled ? 'throttled' : usageCause;

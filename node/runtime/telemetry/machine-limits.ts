@@ -1,14 +1,17 @@
 // The CPU and memory that this process may use: those of the machine, or the tightest limits of its enclosing cgroups,
-// as in a container or a pod. It also detects when the kernel enforces a CPU limit by pausing the node (throttling).
+// as in a container or a pod. It also detects when the kernel enforces a CPU limit by pausing the node (throttling),
+// and when a hypervisor withholds CPU time (steal time).
 
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { bytesMax, coresMax, enclosingCgroups, isLimit } from '../../faults/scout/meters/cgroup.ts';
 import { localKernel } from '../../faults/scout/meters/kernel.ts';
 import type { KernelReader } from '../../faults/scout/meters/meter.ts';
-import { numberAfter } from '../../faults/scout/meters/proc-text.ts';
+import { numberAfter, parseCoreTicks } from '../../faults/scout/meters/proc-text.ts';
 
 /** The kernel counts only periods with activity. A second has this many periods of the default length. */
 const PERIODS_MIN = 10;
+/** Half a second of one core. On a nearly idle machine, a single stolen tick would otherwise be a large fraction. */
+const TICKS_MIN = 50;
 
 /** Counts the CPUs of the affinity mask. Node's own count is also capped by the CPU limit, rounded down. */
 function allowedCpuCount(kernel: KernelReader): number {
@@ -43,4 +46,16 @@ export function createThrottlingMeter(kernel = localKernel): () => number {
     };
   });
   return () => Math.max(0, ...meters.map((meter) => meter()));
+}
+
+/** Each call of the returned function gives the steal time since the previous call, as a fraction of the busy and stolen time. */
+export function createStealMeter(kernel = localKernel): () => number {
+  const read = () => parseCoreTicks(kernel.read('/proc/stat').split('\n', 1)[0] ?? '')[0] ?? { busy: 0, steal: 0 };
+  let latest = read();
+  return () => {
+    const previous = latest;
+    latest = read();
+    const stolen = latest.steal - previous.steal;
+    return stolen / Math.max(TICKS_MIN, stolen + latest.busy - previous.busy) || 0;
+  };
 }

@@ -1,5 +1,5 @@
-// Diagnoses why a worker fell behind in one window, from its CPU use and its time waiting for a CPU. The result does
-// not affect the verdict; it selects the advice shown for a tainted run (results/schemas/taint-causes.ts).
+// Diagnoses why a worker fell behind in one window, from its CPU use, its time waiting for a CPU, and steal time. The
+// result does not affect the verdict; it selects the advice shown for a tainted run (results/schemas/taint-causes.ts).
 
 import type { TaintCause } from '../../results/schemas/taint-causes.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
@@ -9,6 +9,8 @@ export interface WindowUsage {
   readonly durationMs: number;
   /** CPU used by the node and its workers, as a fraction of the cores that the node may use. */
   readonly utilization: number;
+  /** Steal time as a fraction of the time in which the machine's cores had work. */
+  readonly stealFraction: number;
   /** Endpoints that started or stopped in this window, and in the one before. */
   readonly turnover: number;
   readonly turnoverBefore: number;
@@ -25,13 +27,24 @@ const BURST_FACTOR = 4;
  */
 const STARVED_WAIT_FRACTION = 0.3;
 const STARVED_WAIT_FRACTION_IN_BURST = 0.6;
+/** Steal time explains a delay that has no other cause. At the higher level, it also produces the signs of the other causes. */
+const STEAL_FRACTION = 0.1;
+const STEAL_FRACTION_DOMINANT = 0.5;
 
 const delayMsOf = ({ loopDelayMsMax, latenessMsP99 }: WorkerHealth): number => Math.max(loopDelayMsMax, latenessMsP99);
 
 /** Returns null if the measurements show no cause, for example when one long operation blocked an otherwise idle worker. */
-export function taintCauseOf({ workers, durationMs, utilization, turnover, turnoverBefore }: WindowUsage): TaintCause | null {
+export function taintCauseOf({
+  workers,
+  durationMs,
+  utilization,
+  stealFraction,
+  turnover,
+  turnoverBefore,
+}: WindowUsage): TaintCause | null {
   const [worst] = workers.toSorted((one, other) => delayMsOf(other) - delayMsOf(one));
   if (worst === undefined) return null;
+  if (stealFraction >= STEAL_FRACTION_DOMINANT) return 'cpu-steal';
   const { cpuCores, cpuWaitCores = 0 } = worst;
   if ((cpuCores + cpuWaitCores) * durationMs < worst.loopDelayMsMax / 2) return 'paused';
   const isSaturated = utilization >= SATURATED_UTILIZATION || workers.some((worker) => worker.cpuCores >= SATURATED_UTILIZATION);
@@ -39,5 +52,6 @@ export function taintCauseOf({ workers, durationMs, utilization, turnover, turno
   const waitFraction = cpuWaitCores / Math.max(cpuCores + cpuWaitCores, Number.EPSILON);
   if (!isSaturated && waitFraction >= (isBurst ? STARVED_WAIT_FRACTION_IN_BURST : STARVED_WAIT_FRACTION)) return 'other-programs';
   if (isBurst) return 'burst';
-  return isSaturated ? 'saturated' : null;
+  if (isSaturated) return 'saturated';
+  return stealFraction >= STEAL_FRACTION ? 'cpu-steal' : null;
 }

@@ -9,8 +9,8 @@ const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340
 const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
 
 /** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. */
-function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0]): TaintCause | undefined {
-  const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4 });
+function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0], steal = 0): TaintCause | undefined {
+  const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4, steal: () => steal });
   monitor.add(0, { ...STALLED, loopDelayMsMax: 1, latenessMsP99: 1 }, started(starts[0]));
   expect(monitor.take(1000).tainted).toEqual([]);
   monitor.add(0, { ...STALLED, ...health }, started(starts[1]));
@@ -18,7 +18,7 @@ function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0
 }
 
 describe('the cause of a tainted window', () => {
-  it.each<[string, TaintCause | undefined, Partial<WorkerHealth>, [number, number]?]>([
+  it.each<[string, TaintCause | undefined, Partial<WorkerHealth>, [number, number]?, number?]>([
     ['a worker that uses little CPU and waits for a core', 'other-programs', { cpuCores: 0.08, cpuWaitCores: 0.5 }],
     ['a worker that uses a whole core', 'saturated', { cpuCores: 0.98, cpuWaitCores: 0.01 }],
     ['2,000 endpoints that start together', 'burst', { cpuWaitCores: 0.2 }, [0, 2000]],
@@ -27,8 +27,12 @@ describe('the cause of a tainted window', () => {
     ['a stall without CPU use or waiting', 'paused', { cpuCores: 0.01, loopDelayMsMax: 900 }],
     ['packets dropped while the CPU is free', 'socket-drops', { loopDelayMsMax: 2, latenessMsP99: 1, socketDrops: 5 }],
     ['one long operation in an idle worker', undefined, {}],
-  ])('of %s is %s', (_, cause, health, starts) => {
-    expect(causeOf(health, starts)).toBe(cause);
+    ['the same with little steal time', undefined, {}, [0, 0], 0.05],
+    ['the same with more steal time', 'cpu-steal', {}, [0, 0], 0.2],
+    ['a full core with some steal time', 'saturated', { cpuCores: 0.8 }, [0, 0], 0.2],
+    ['a burstable instance without CPU credits', 'cpu-steal', { cpuCores: 0.08, cpuWaitCores: 0.5 }, [0, 0], 0.8],
+  ])('of %s is %s', (_, cause, health, starts, steal) => {
+    expect(causeOf(health, starts, steal)).toBe(cause);
   });
 });
 

@@ -5,7 +5,12 @@ import { describe, expect, it } from 'vitest';
 import { localKernel } from '../../../../node/faults/scout/meters/kernel.ts';
 import { TAINT_CAUSES } from '../../../../node/results/schemas/taint-causes.ts';
 import { createHealthMonitor } from '../../../../node/runtime/telemetry/health.ts';
-import { createThrottlingMeter, machineCores, machineMemoryBytes } from '../../../../node/runtime/telemetry/machine-limits.ts';
+import {
+  createStealMeter,
+  createThrottlingMeter,
+  machineCores,
+  machineMemoryBytes,
+} from '../../../../node/runtime/telemetry/machine-limits.ts';
 
 const V1 = {
   '/proc/self/mountinfo':
@@ -53,4 +58,17 @@ it('taints the seconds in which the limit of any enclosing cgroup throttled more
     return health.take(1000 * (second + 1)).tainted;
   });
   expect(tainted).toEqual([[], [TAINT_CAUSES.throttled.reason], [], []]);
+});
+
+it('measures steal time against the time in which the cores had work, and as none without /proc/stat', () => {
+  const stat = (user: number, idle: number, steal: number): string =>
+    `cpu  ${user} 0 0 ${idle} 0 0 0 ${steal} 0 0\ncpu0 1 0 0 1 0 0 0 999 0 0\n`;
+  const files = { '/proc/stat': stat(1000, 1000, 500) };
+  const meter = createStealMeter(kernelOf(files));
+  const fractions = [stat(1080, 1700, 520), stat(1081, 2500, 521), stat(1181, 3000, 521)].map((text) => {
+    files['/proc/stat'] = text;
+    return meter();
+  });
+  expect(fractions).toEqual([0.2, 0.02, 0]);
+  expect(createStealMeter(kernelOf({}))()).toBe(0);
 });

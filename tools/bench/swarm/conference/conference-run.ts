@@ -82,6 +82,7 @@ export async function startConference(harness: SwarmHarness, { variables, rampS,
 export function describeOutcome(summary: Summary): string {
   const failed = summary.thresholds.filter(({ state }) => state !== 'pass').map(({ selector }) => selector);
   const { windows, windowsTainted, taintedReasons } = summary.integrity;
-  const reasons = windowsTainted === 0 ? '' : ` (${Object.keys(taintedReasons).join('; ')})`;
+  const counts = Object.entries(taintedReasons).map(([reason, count]) => `${reason}: ${count}`);
+  const reasons = windowsTainted === 0 ? '' : ` (${counts.join('; ')})`;
   return `${summary.verdict.verdict}, ${windowsTainted} of ${windows} windows tainted${reasons}, thresholds not met: ${failed.join(', ') || 'none'}`;
 }
