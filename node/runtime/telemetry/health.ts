@@ -104,7 +104,9 @@ export function createHealthMonitor(
         turnoverBefore,
       };
       const isThrottled = (throttling?.() ?? 0) > HEALTH_LIMITS.throttledFractionMax && reports.length > 0;
-      const usageCause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
+      // A lack of sockets has nothing to do with the CPU.
+      const mayLackCpu = tainted.some((reason) => reason !== TAINT_CAUSES.sockets.reason);
+      const usageCause = mayLackCpu && cores > 0 ? taintCauseOf(usage) : null;
       const cause = isThrottled ? 'throttled' : usageCause;
       if (cause !== null) tainted.push(TAINT_CAUSES[cause].reason);
       const exceeded = allowances?.take() ?? [];

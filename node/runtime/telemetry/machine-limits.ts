@@ -12,6 +12,8 @@ import { numberAfter, parseCoreTicks } from '../../faults/scout/meters/proc-text
 const PERIODS_MIN = 10;
 /** Half a second of one core. On a nearly idle machine, a single stolen tick would otherwise be a large fraction. */
 const TICKS_MIN = 50;
+/** A read fails when no descriptor is left. With zeros, the next reading would cover all the time since boot. */
+const UNKNOWN_TICKS = { busy: Number.NaN, steal: Number.NaN };
 
 /** Counts the CPUs of the affinity mask. Node's own count is also capped by the CPU limit, rounded down. */
 function allowedCpuCount(kernel: KernelReader): number {
@@ -50,7 +52,7 @@ export function createThrottlingMeter(kernel = localKernel): () => number {
 
 /** Each call of the returned function gives the steal time since the previous call, as a fraction of the busy and stolen time. */
 export function createStealMeter(kernel = localKernel): () => number {
-  const read = () => parseCoreTicks(kernel.read('/proc/stat').split('\n', 1)[0] ?? '')[0] ?? { busy: 0, steal: 0 };
+  const read = () => parseCoreTicks(kernel.read('/proc/stat').split('\n', 1)[0] ?? '')[0] ?? UNKNOWN_TICKS;
   let latest = read();
   return () => {
     const previous = latest;

@@ -6,6 +6,7 @@ import { createHealthMonitor } from '../../../../node/runtime/telemetry/health.t
 import type { WorkerHealth } from '../../../../node/runtime/worker/protocol.ts';
 
 const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340, latenessMsP99: 300, socketDrops: 0, tainted: [] };
+const NO_SOCKET = { loopDelayMsMax: 2, latenessMsP99: 1, tainted: [TAINT_CAUSES.sockets.reason] };
 const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
 
 /** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. */
@@ -26,6 +27,9 @@ describe('the cause of a tainted window', () => {
     ['a steady arrival rate that fills a core', 'saturated', { cpuCores: 0.98 }, [2000, 2000]],
     ['a stall without CPU use or waiting', 'paused', { cpuCores: 0.01, loopDelayMsMax: 900 }],
     ['packets dropped while the CPU is free', 'socket-drops', { loopDelayMsMax: 2, latenessMsP99: 1, socketDrops: 5 }],
+    ['no socket left in a burst', 'sockets', NO_SOCKET, [0, 2000]],
+    ['no socket left while the worker waits for a core', 'sockets', { ...NO_SOCKET, cpuWaitCores: 0.5 }],
+    ['no socket left in a burst that stalls the worker', 'burst', { ...NO_SOCKET, loopDelayMsMax: 340 }, [0, 2000]],
     ['one long operation in an idle worker', undefined, {}],
     ['the same with little steal time', undefined, {}, [0, 0], 0.05],
     ['the same with more steal time', 'cpu-steal', {}, [0, 0], 0.2],

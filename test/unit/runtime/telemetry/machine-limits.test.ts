@@ -72,3 +72,14 @@ it('measures steal time against the time in which the cores had work, and as non
   expect(fractions).toEqual([0.2, 0.02, 0]);
   expect(createStealMeter(kernelOf({}))()).toBe(0);
 });
+
+it('does not take the steal time since boot for that of a window after /proc/stat was unreadable', () => {
+  const stat = (user: number, steal: number): string => `cpu  ${user} 0 0 0 0 0 0 ${steal} 0 0\n`;
+  const files = { '/proc/stat': stat(1000, 4000) };
+  const meter = createStealMeter(kernelOf(files));
+  const fractions = ['', stat(1200, 4000), stat(1280, 4020)].map((text) => {
+    files['/proc/stat'] = text;
+    return meter();
+  });
+  expect(fractions).toEqual([0, 0, 0.2]);
+});
