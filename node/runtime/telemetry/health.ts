@@ -7,6 +7,7 @@ import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
+import type { StealTime } from './machine-limits.ts';
 import type { AllowanceMonitor } from './network-allowances.ts';
 import { taintCauseOf } from './taint-cause.ts';
 
@@ -47,8 +48,8 @@ export interface HealthOptions {
   readonly allowances?: AllowanceMonitor | null;
   /** Returns the fraction of periods since its last call in which a CPU limit paused the node. */
   readonly throttling?: (() => number) | null;
-  /** Returns the fraction of the machine's CPU demand since its last call that the hypervisor withheld. */
-  readonly steal?: (() => number) | null;
+  /** Returns the CPU time that the hypervisor withheld since its last call. */
+  readonly steal?: (() => StealTime) | null;
 }
 
 export function createHealthMonitor(
@@ -99,7 +100,7 @@ export function createHealthMonitor(
         workers: reports,
         durationMs,
         utilization: cpuCores / cores,
-        stealFraction: steal?.() ?? 0,
+        steal: steal?.() ?? { totalMs: 0, fraction: 0 },
         turnover,
         turnoverBefore,
       };

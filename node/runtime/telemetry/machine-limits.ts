@@ -10,6 +10,8 @@ import { numberAfter, parseCoreTicks } from '../../faults/scout/meters/proc-text
 
 /** The kernel counts only periods with activity. A second has this many periods of the default length. */
 const PERIODS_MIN = 10;
+/** The unit of /proc/stat (USER_HZ). */
+const TICK_MS = 10;
 /** Half a second of one core. On a nearly idle machine, a single stolen tick would otherwise be a large fraction. */
 const TICKS_MIN = 50;
 /** A read fails when no descriptor is left. With zeros, the next reading would cover all the time since boot. */
@@ -50,14 +52,21 @@ export function createThrottlingMeter(kernel = localKernel): () => number {
   return () => Math.max(0, ...meters.map((meter) => meter()));
 }
 
-/** Each call of the returned function gives the steal time since the previous call, as a fraction of the busy and stolen time. */
-export function createStealMeter(kernel = localKernel): () => number {
+export interface StealTime {
+  /** The sum over all cores. */
+  readonly totalMs: number;
+  /** As a fraction of the time in which the cores had work. */
+  readonly fraction: number;
+}
+
+/** Each call of the returned function gives the machine's steal time since the previous call. */
+export function createStealMeter(kernel = localKernel): () => StealTime {
   const read = () => parseCoreTicks(kernel.read('/proc/stat').split('\n', 1)[0] ?? '')[0] ?? UNKNOWN_TICKS;
   let latest = read();
   return () => {
     const previous = latest;
     latest = read();
-    const stolen = latest.steal - previous.steal;
-    return stolen / Math.max(TICKS_MIN, stolen + latest.busy - previous.busy) || 0;
+    const stolen = latest.steal - previous.steal || 0;
+    return { totalMs: stolen * TICK_MS, fraction: stolen / Math.max(TICKS_MIN, stolen + latest.busy - previous.busy) || 0 };
   };
 }

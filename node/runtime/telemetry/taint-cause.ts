@@ -3,14 +3,14 @@
 
 import type { TaintCause } from '../../results/schemas/taint-causes.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
+import type { StealTime } from './machine-limits.ts';
 
 export interface WindowUsage {
   readonly workers: readonly WorkerHealth[];
   readonly durationMs: number;
   /** CPU used by the node and its workers, as a fraction of the cores that the node may use. */
   readonly utilization: number;
-  /** Steal time as a fraction of the time in which the machine's cores had work. */
-  readonly stealFraction: number;
+  readonly steal: StealTime;
   /** Endpoints that started or stopped in this window, and in the one before. */
   readonly turnover: number;
   readonly turnoverBefore: number;
@@ -34,24 +34,20 @@ const STEAL_FRACTION_DOMINANT = 0.5;
 const delayMsOf = ({ loopDelayMsMax, latenessMsP99 }: WorkerHealth): number => Math.max(loopDelayMsMax, latenessMsP99);
 
 /** Returns null if the measurements show no cause, for example when one long operation blocked an otherwise idle worker. */
-export function taintCauseOf({
-  workers,
-  durationMs,
-  utilization,
-  stealFraction,
-  turnover,
-  turnoverBefore,
-}: WindowUsage): TaintCause | null {
+export function taintCauseOf({ workers, durationMs, utilization, steal, turnover, turnoverBefore }: WindowUsage): TaintCause | null {
   const [worst] = workers.toSorted((one, other) => delayMsOf(other) - delayMsOf(one));
   if (worst === undefined) return null;
-  if (stealFraction >= STEAL_FRACTION_DOMINANT) return 'cpu-steal';
+  if (steal.fraction >= STEAL_FRACTION_DOMINANT) return 'cpu-steal';
   const { cpuCores, cpuWaitCores = 0 } = worst;
-  if ((cpuCores + cpuWaitCores) * durationMs < worst.loopDelayMsMax / 2) return 'paused';
+  const hasSteal = steal.fraction >= STEAL_FRACTION;
+  const halfStallMs = worst.loopDelayMsMax / 2;
+  // The kernel counts stolen time neither as a running process's CPU time nor as its waiting time, so it looks like a pause.
+  if ((cpuCores + cpuWaitCores) * durationMs < halfStallMs) return hasSteal && steal.totalMs >= halfStallMs ? 'cpu-steal' : 'paused';
   const isSaturated = utilization >= SATURATED_UTILIZATION || workers.some((worker) => worker.cpuCores >= SATURATED_UTILIZATION);
   const isBurst = turnover >= Math.max(BURST_MIN, turnoverBefore * BURST_FACTOR);
   const waitFraction = cpuWaitCores / Math.max(cpuCores + cpuWaitCores, Number.EPSILON);
   if (!isSaturated && waitFraction >= (isBurst ? STARVED_WAIT_FRACTION_IN_BURST : STARVED_WAIT_FRACTION)) return 'other-programs';
   if (isBurst) return 'burst';
   if (isSaturated) return 'saturated';
-  return stealFraction >= STEAL_FRACTION ? 'cpu-steal' : null;
+  return hasSteal ? 'cpu-steal' : null;
 }

@@ -9,9 +9,9 @@ const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340
 const NO_SOCKET = { loopDelayMsMax: 2, latenessMsP99: 1, tainted: [TAINT_CAUSES.sockets.reason] };
 const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
 
-/** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. */
+/** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. Two cores have work. */
 function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0], steal = 0): TaintCause | undefined {
-  const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4, steal: () => steal });
+  const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4, steal: () => ({ totalMs: 2000 * steal, fraction: steal }) });
   monitor.add(0, { ...STALLED, loopDelayMsMax: 1, latenessMsP99: 1 }, started(starts[0]));
   expect(monitor.take(1000).tainted).toEqual([]);
   monitor.add(0, { ...STALLED, ...health }, started(starts[1]));
@@ -33,6 +33,8 @@ describe('the cause of a tainted window', () => {
     ['one long operation in an idle worker', undefined, {}],
     ['the same with little steal time', undefined, {}, [0, 0], 0.05],
     ['the same with more steal time', 'cpu-steal', {}, [0, 0], 0.2],
+    ['a stall on a stolen core', 'cpu-steal', { cpuCores: 0.05 }, [0, 0], 0.2],
+    ['a pause much longer than the steal time', 'paused', { cpuCores: 0.01, loopDelayMsMax: 900 }, [0, 0], 0.2],
     ['a full core with some steal time', 'saturated', { cpuCores: 0.8 }, [0, 0], 0.2],
     ['a burstable instance without CPU credits', 'cpu-steal', { cpuCores: 0.08, cpuWaitCores: 0.5 }, [0, 0], 0.8],
   ])('of %s is %s', (_, cause, health, starts, steal) => {

@@ -67,10 +67,12 @@ it('measures steal time against the time in which the cores had work, and as non
   const meter = createStealMeter(kernelOf(files));
   const fractions = [stat(1080, 1700, 520), stat(1081, 2500, 521), stat(1181, 3000, 521)].map((text) => {
     files['/proc/stat'] = text;
-    return meter();
+    return meter().fraction;
   });
   expect(fractions).toEqual([0.2, 0.02, 0]);
-  expect(createStealMeter(kernelOf({}))()).toBe(0);
+  files['/proc/stat'] = stat(1251, 3000, 551);
+  expect(meter()).toEqual({ totalMs: 300, fraction: 0.3 });
+  expect(createStealMeter(kernelOf({}))()).toEqual({ totalMs: 0, fraction: 0 });
 });
 
 it('does not take the steal time since boot for that of a window after /proc/stat was unreadable', () => {
@@ -79,7 +81,7 @@ it('does not take the steal time since boot for that of a window after /proc/sta
   const meter = createStealMeter(kernelOf(files));
   const fractions = ['', stat(1200, 4000), stat(1280, 4020)].map((text) => {
     files['/proc/stat'] = text;
-    return meter();
+    return meter().fraction;
   });
   expect(fractions).toEqual([0, 0, 0.2]);
 });
