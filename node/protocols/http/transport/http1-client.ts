@@ -15,6 +15,7 @@ import type { HttpRequest } from '../types.ts';
 import type { ForwardProxy } from './connection-settings.ts';
 import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
 import type { HttpSockets } from './sockets.ts';
+import { SMALL_BODY_BYTES_MAX, Upload, type UploadListener } from './upload.ts';
 
 /** An idle connection is reused up to this age, and up to one second before the server's announced keep-alive timeout. */
 const IDLE_MS_MAX = 60_000;
@@ -53,7 +54,7 @@ interface CachedHead {
   readonly head: string;
 }
 
-export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink, DirectSocketListener {
+export class Http1Client implements RequestDispatcher, AbortableTransfer, ResponseSink, DirectSocketListener, UploadListener {
   readonly #init: Http1ClientInit;
   readonly #host: string;
   /** Prefix of the request target. A forward proxy needs the absolute form. */
@@ -66,6 +67,10 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   /** The request that has been sent, or will be once the connection is open. */
   #request: HttpRequest | null = null;
   #head = '';
+  /** The large body of the current request. */
+  #upload: Upload | null = null;
+  /** False if the connection must be closed after the current response, whatever that says. */
+  #mayReuse = true;
   /** True if the connection has completed a response before. */
   #hasCompletedResponse = false;
   /** True once any bytes have been received for this request. */
@@ -147,13 +152,17 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const head = this.#head;
     const { method, body } = request;
     this.#hasReceived = false;
+    this.#mayReuse = this.#init.keepAlive;
     exchange.sent(this);
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
     if (body === undefined && this.#direct !== null) this.#direct.write(head);
     else if (body === undefined) socket.write(head, 'latin1');
-    else {
+    else if (bodyBytes(body) > SMALL_BODY_BYTES_MAX) {
+      this.#upload = new Upload(socket, body, this);
+      this.#upload.start(head);
+    } else {
       socket.cork();
       socket.write(head, 'latin1');
       if (typeof body === 'string' || Buffer.isBuffer(body)) socket.write(body);
@@ -161,6 +170,19 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       socket.uncork();
     }
     this.#direct?.handBackIfQueued();
+  }
+
+  onUploadWrite(): void {
+    this.#direct?.handBackIfQueued();
+  }
+
+  onUploadFailed(socket: Socket, unread: Buffer, code: string | undefined): void {
+    this.#init.sockets.countReceived(unread.length);
+    if (this.#socket !== socket) return;
+    this.#mayReuse = false;
+    if (unread.length > 0) this.onBytes(unread);
+    // EPIPE means that the server had closed its side before the reset, which ends a body without a length.
+    if (code === 'EPIPE' && this.#hasReceived) this.onPeerEnd(socket);
   }
 
   #connect(): void {
@@ -311,6 +333,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
 
   onHead(status: number, fields: ResponseFields): void {
     this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
+    // A server that has rejected a body may never read the rest, so the client stops sending it (RFC 9112, 9.5).
+    if (status >= 300 && this.#upload?.isComplete === false) this.#mayReuse = false;
     this.#exchange?.begin(status, fields.all, this.#readMs);
   }
 
@@ -323,7 +347,12 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const exchange = this.#exchange;
     this.#exchange = null;
     this.#hasCompletedResponse = true;
-    if (!isReusable || !this.#init.keepAlive) this.#closeSocket();
+    if (!isReusable || !this.#mayReuse) this.#closeSocket();
+    else if (this.#upload !== null) {
+      this.#upload.flush();
+      this.#upload = null;
+      this.onUploadWrite();
+    }
     this.#idleSinceMs = this.#readMs;
     // A body that is delimited by connection close ends at the close, not at its last bytes.
     exchange?.end(isReusable ? this.#readMs : this.#init.nowMs());
@@ -334,6 +363,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const socket = this.#socket;
     this.#socket = null;
     this.#direct = null;
+    this.#upload = null;
     this.#parser.dropRestOfChunk();
     socket?.destroy();
   }

@@ -20,6 +20,8 @@ export interface HttpSockets {
   readonly adopt: (socket: Socket, connectMs: number, counters?: ByteCounters) => void;
   /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
+  /** Counts bytes that were read without the socket's own counter. */
+  readonly countReceived: (bytes: number) => void;
   readonly idleTimeouts: IdleTimeouts;
   /** Records the bytes transferred on all sockets since the last call. */
   readonly countBytes: () => void;
@@ -74,6 +76,7 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     poller: socketPoller(),
     adopt,
     countResent: () => metrics?.resent.add(1),
+    countReceived: (bytes) => metrics?.bytesReceived.add(bytes),
     idleTimeouts: new IdleTimeouts(),
     dial({ origin, protocols, session, reader, tcpLink }, callback) {
       const startedMs = clock.nowMs();
