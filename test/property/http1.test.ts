@@ -225,6 +225,11 @@ describe("compared with Node's client", () => {
 describe('request heads', () => {
   const head = (overrides: object): string | null =>
     requestHead({ method: 'GET', path: '/a?b', host: 'h:1', fields: [], bodyBytes: null, ...overrides });
+
+  it('asks for keep-alive unless a field says otherwise', () => {
+    expect(head({ keepAlive: true })).toBe('GET /a?b HTTP/1.1\r\nhost: h:1\r\nconnection: keep-alive\r\n\r\n');
+    expect(head({ keepAlive: true, fields: ['connection', 'close'] })).toBe('GET /a?b HTTP/1.1\r\nconnection: close\r\nhost: h:1\r\n\r\n');
+  });
   it.each([
     [{}, 'GET /a?b HTTP/1.1\r\nhost: h:1\r\n\r\n'],
     [{ fields: ['host', 'other', 'x', 'y'] }, 'GET /a?b HTTP/1.1\r\nhost: other\r\nx: y\r\n\r\n'],

@@ -18,8 +18,10 @@ interface SendOptions {
 }
 
 /** Returns a function that sends a request over one shared connection, and resolves to its outcome, status and body size. */
-async function serve(onRequest: (socket: Socket) => void): Promise<(options?: SendOptions) => Promise<string>> {
-  const server = createServer((socket) => socket.on('error', () => {}).on('data', () => onRequest(socket))).listen(0, '127.0.0.1');
+async function serve(onRequest: (socket: Socket, text: string) => void): Promise<(options?: SendOptions) => Promise<string>> {
+  const server = createServer((socket) =>
+    socket.on('error', () => {}).on('data', (bytes) => onRequest(socket, bytes.toString('latin1', 0, 1024))),
+  ).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const transport = createHttpTransport({
@@ -91,6 +93,18 @@ it('does not pass the rest of an aborted response on to a queued request', async
     close: () => {},
   };
   expect(await Promise.all([send({ reader }), send()])).toEqual(['answered 200 5', 'answered 200 15']);
+});
+
+it('asks for the idle timeout of a server such as Apache httpd, and reuses a connection only well within it', async () => {
+  const sockets: Socket[] = [];
+  const send = await serve((socket, text) => {
+    sockets.push(socket);
+    socket.write(withLength(2, text.includes('\r\nconnection: keep-alive\r\n') ? 'Keep-Alive: timeout=1, max=100\r\n' : ''));
+  });
+  await Promise.all([send(), send()]);
+  await setTimeout(600);
+  await send();
+  expect(sockets.map((socket) => sockets.indexOf(socket))).toEqual([0, 0, 2]);
 });
 
 it('reports the response of a server that rejects an upload and resets the connection', async () => {

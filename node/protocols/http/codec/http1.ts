@@ -353,23 +353,28 @@ export interface RequestHead {
   readonly fields: readonly string[];
   /** Size of the body, or null if there is none. */
   readonly bodyBytes: number | null;
+  /** Asks for keep-alive, as browsers do, unless a field says otherwise. Apache httpd announces its timeout only if asked. */
+  readonly keepAlive?: boolean;
 }
 
 const METHODS_WITH_BODY: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
 /** Serializes a request head, one character per byte. Returns null if a value cannot be sent. */
-export function requestHead({ method, path, host, fields, bodyBytes }: RequestHead): string | null {
+export function requestHead({ method, path, host, fields, bodyBytes, keepAlive = false }: RequestHead): string | null {
   let head = `${method} ${path} HTTP/1.1\r\n`;
   let isHostGiven = false;
+  let isConnectionGiven = false;
   for (let index = 0; index < fields.length; index += 2) {
     const name = fields[index] as string;
     const value = fields[index + 1] as string;
     if (CONTROL_CHARACTERS.test(value)) return null;
     isHostGiven ||= name === 'host';
+    isConnectionGiven ||= name === 'connection';
     // Content-Length is always computed from the actual body.
     if (name !== 'content-length') head += `${name}: ${encodeFieldValue(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;
+  if (keepAlive && !isConnectionGiven) head += 'connection: keep-alive\r\n';
   if (bodyBytes !== null) head += `content-length: ${bodyBytes}\r\n`;
   else if (METHODS_WITH_BODY.has(method)) head += 'content-length: 0\r\n';
   return CONTROL_CHARACTERS.test(path) || path.includes(' ') ? null : `${head}\r\n`;

@@ -140,6 +140,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       host: this.#host,
       fields: authorization === undefined ? fields : [...fields, 'proxy-authorization', authorization],
       bodyBytes: body === undefined ? null : bodyBytes(body),
+      keepAlive: this.#init.keepAlive,
     });
     if (body === undefined && head !== null) this.#cachedHead = { method, path, fields, head };
     return head;
@@ -332,7 +333,8 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   onHead(status: number, fields: ResponseFields): void {
-    this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
+    // With the whole margin, a timeout of one second would rule out any reuse.
+    this.#idleMsMax = Math.min(IDLE_MS_MAX, Math.max(fields.idleMsMax - IDLE_MARGIN_MS, fields.idleMsMax / 2));
     // A server that has rejected a body may never read the rest, so the client stops sending it (RFC 9112, 9.5).
     if (status >= 300 && this.#upload?.isComplete === false) this.#mayReuse = false;
     this.#exchange?.begin(status, fields.all, this.#readMs);
