@@ -72,7 +72,8 @@ const withoutAdvice = (message: string): string => message.replace(/; if the roo
 
 /** Returns the system's error message without the trailing address, which the caller already shows. */
 export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, address: string): string {
-  const fullMessage = withoutAdvice(error.message ?? '');
+  // Node appends the local address even if the socket could not be created.
+  const fullMessage = withoutAdvice(error.message ?? '').replace(' - Local (undefined:undefined)', '');
   const detail = fullMessage.endsWith(` ${address}`) ? fullMessage.slice(0, -address.length - 1) : fullMessage;
   return detail || (typeof error.code === 'string' ? error.code : 'no reason given');
 }

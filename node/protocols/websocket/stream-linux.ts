@@ -144,7 +144,12 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#openCount++;
     // A connection to the same machine is established immediately.
     if (this.#dialer.isConnected(socket.fd)) this.#connected(stream);
-    this.#updateInterest(stream, EPOLL_CTL_ADD);
+    const failedCall = this.#updateInterest(stream, EPOLL_CTL_ADD);
+    if (failedCall !== null) {
+      const error = socketError(this.#calls, failedCall, address, port);
+      this.#closeSocket(stream, socket);
+      return this.#failLater(stream, error);
+    }
     if (this.#isPrompt) this.#watch(true);
     else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
   }
@@ -159,8 +164,9 @@ export class LinuxStreams implements ByteStreamFactory {
     stream.listener.onEnd(error);
   }
 
-  #updateInterest({ socket, waiting }: LinuxStream, operation: number): void {
-    if (socket !== null) this.#epoll.control(operation, socket.fd, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT);
+  /** Returns the name of the call that failed, or null. */
+  #updateInterest({ socket, waiting }: LinuxStream, operation: number): string | null {
+    return socket === null ? null : this.#epoll.control(operation, socket.fd, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT);
   }
 
   #connected(stream: LinuxStream): void {

@@ -215,6 +215,7 @@ describe('the description of a cause', () => {
 it('an error example omits the repeated address and the advice of Node, and is never empty', () => {
   const address = '127.0.0.1:8099';
   expect(networkDetail({ message: `connect ECONNREFUSED ${address}` }, address)).toBe('connect ECONNREFUSED');
+  expect(networkDetail({ message: `connect EMFILE ${address} - Local (undefined:undefined)` }, address)).toBe('connect EMFILE');
   const messageWithAdvice = 'self-signed certificate; if the root CA is installed locally, try running Node.js with --use-system-ca';
   expect(networkDetail({ message: messageWithAdvice }, address)).toBe('self-signed certificate');
   expect(networkDetail({ message: '', code: 'ECONNREFUSED' }, address)).toBe('ECONNREFUSED');
