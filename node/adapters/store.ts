@@ -64,6 +64,9 @@ export async function openStore(init: StoreInit): Promise<Result<Store>> {
     // memory.
     cacheSize: 512 * 1024,
     writeBufferSize: 1024 * 1024,
+    // Each full write buffer becomes a table file, which stays mapped with its index in memory. By default, a long run
+    // would collect 990 of them. This is LevelDB's minimum: 64 tables and 10 other files.
+    maxOpenFiles: 74,
   });
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });

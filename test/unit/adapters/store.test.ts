@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -84,6 +84,18 @@ describe('windows', () => {
     expect(await store.windows('nobody', 1, 9)).toEqual([]);
     await closeAll();
     expect(await (await openOrThrow()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
+  });
+
+  it.runIf(process.platform === 'linux')('of a long run keep at most 64 table files in memory', async () => {
+    const store = await openOrThrow();
+    // Each of these windows fills the write buffer, and so becomes a table file.
+    const payload = new Uint8Array(1024 * 1024);
+    for (let number = 1; number <= 100; number++) await store.putWindows('ant', [{ number, payload }]);
+    const isTable = (path: string): boolean => path.endsWith('.ldb');
+    expect(readdirSync(join(folder, 'level')).filter(isTable).length).toBeGreaterThan(90);
+    const mappings = readFileSync('/proc/self/maps', 'utf8').split('\n');
+    expect(mappings.filter((line) => line.includes(folder) && isTable(line)).length).toBeLessThanOrEqual(64);
+    expect(await store.windows('ant', 1, 1)).toHaveLength(1);
   });
 
   it('are deduplicated', async () => {
