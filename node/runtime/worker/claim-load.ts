@@ -62,13 +62,16 @@ export function createClaimLoad(init: ClaimInit): ClaimLoad {
   return new ClaimRunner(init);
 }
 
+/** Past sessions are dropped once they are this fraction of the list. A smaller one copies the list more often. */
+const PAST_FRACTION_MAX = 1 / 16;
+
 /** Packs slot and session index into one number, which identifies a running session across replanning. */
 const keyOf = (session: PlannedSession): number => session.sessionIndex * 2 ** 32 + session.endpointIndex;
 
 class ClaimRunner implements ClaimLoad {
   readonly id: string;
   readonly shard: Shard;
-  readonly #init: ClaimInit;
+  readonly #init: Omit<ClaimInit, 'sessions'>;
   readonly #active = new Map<number, RunningSession>();
   /** Sessions whose meeting is not yet known, by meeting. */
   readonly #waiting = new Map<number, PlannedSession[]>();
@@ -81,6 +84,8 @@ class ClaimRunner implements ClaimLoad {
   #nextDueMs: number | null = null;
   /** Endpoints that a scale command adds do not count as late for the time before that command. */
   #replannedMs = Number.NEGATIVE_INFINITY;
+  /** Sessions that were removed from the start of the list, all of them counted as started. */
+  #dropped = 0;
   #ownedStarts = 0;
   #ownedStops = 0;
   /** Sessions waiting for their turn to restart. */
@@ -90,13 +95,13 @@ class ClaimRunner implements ClaimLoad {
   #hasEnded = false;
   #isReduced: boolean;
 
-  constructor(init: ClaimInit) {
+  constructor({ sessions, ...init }: ClaimInit) {
     this.#init = init;
     this.id = init.id;
     this.shard = init.shard;
-    this.#sessions = init.sessions;
+    this.#sessions = sessions;
     this.#isReduced = init.isReduced;
-    this.#stopsMs = sortedStops(init.sessions);
+    this.#stopsMs = sortedStops(sessions);
   }
 
   begin(): void {
@@ -122,7 +127,18 @@ class ClaimRunner implements ClaimLoad {
       if (stopMs > atMs) break;
       onChange?.(stopMs, -1);
     }
-    return this.#ownedStarts - this.#ownedStops;
+    this.#dropPastSessions();
+    return this.#dropped + this.#ownedStarts - this.#ownedStops;
+  }
+
+  /** Without this, a claim would retain an object for each session that it has run. The last start is needed to detect a step. */
+  #dropPastSessions(): void {
+    const count = Math.min(this.#ownedStarts, this.#next - 1);
+    if (count <= this.#sessions.length * PAST_FRACTION_MAX) return;
+    this.#sessions = this.#sessions.slice(count);
+    this.#next -= count;
+    this.#ownedStarts -= count;
+    this.#dropped += count;
   }
 
   isOver(nowMs: number): boolean {
@@ -166,6 +182,7 @@ class ClaimRunner implements ClaimLoad {
     this.#stopsMs = sortedStops(this.#sessions);
     this.#next = 0;
     this.#nextDueMs = null;
+    this.#dropped = 0;
     this.#ownedStarts = 0;
     this.#ownedStops = 0;
     this.#startDue();
