@@ -16,13 +16,18 @@ export const PEAK_LIMITS = {
   reportsMax: 500,
 } as const;
 
+/** Sums are stored in pages, because a map entry for each second takes five times as much memory. */
+const PAGE_SECONDS = 256;
+const PAGES_MAX = Math.ceil(PEAK_LIMITS.secondsMax / PAGE_SECONDS) + 1;
+
 export interface Peaks {
-  readonly seconds: Map<string, Map<number, number>>;
+  /** For each level, its sum in each second, keyed by floor(second / PAGE_SECONDS). */
+  readonly pages: Map<string, Map<number, Float64Array>>;
   readonly told: Map<NodeId, Map<string, number>>;
   readonly highest: Map<string, number>;
 }
 
-export const createPeaks = (): Peaks => ({ seconds: new Map(), told: new Map(), highest: new Map() });
+export const createPeaks = (): Peaks => ({ pages: new Map(), told: new Map(), highest: new Map() });
 
 const levelKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}`);
 /** The key strings are cached, because all nodes use the same ones and each keeps `reportsMax` of them. */
@@ -49,10 +54,13 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
   if (level <= previous) return;
   reported.set(reportKey, level);
   evictOldest(reported, PEAK_LIMITS.reportsMax);
-  const seconds = getOrCreate(peaks.seconds, key, () => new Map<number, number>());
-  const sum = (seconds.get(second) ?? 0) + level - previous;
-  seconds.set(second, sum);
-  evictOldest(seconds, PEAK_LIMITS.secondsMax);
+  const pages = getOrCreate(peaks.pages, key, () => new Map<number, Float64Array>());
+  const pageNumber = Math.floor(second / PAGE_SECONDS);
+  const page = getOrCreate(pages, pageNumber, () => new Float64Array(PAGE_SECONDS));
+  const slot = second - pageNumber * PAGE_SECONDS;
+  const sum = page[slot]! + level - previous;
+  page[slot] = sum;
+  evictOldest(pages, PAGES_MAX);
   peaks.highest.set(key, Math.max(peaks.highest.get(key) ?? 0, sum));
 }
 

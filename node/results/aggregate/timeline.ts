@@ -1,7 +1,7 @@
 // The run's time series: each group's load, and a histogram, sum or ratio per metric and group. Beyond `pointsMax`
-// points, neighbors are merged and the step doubles (1 s, 2 s, 4 s and so on), so a long run uses no more memory than a
-// one-hour run. Merging loses only time resolution, and the result does not depend on the order in which windows
-// arrive. Older points are kept encoded, and a late window decodes its point again.
+// points, neighbors are merged and the step doubles (1 s, 2 s, 4 s and so on), so a long run has no more points than a
+// one-hour run. Merging loses only time resolution, so a longer point has fuller histograms, and the result does not
+// depend on the order in which windows arrive. Older points are kept encoded, and a late window decodes its point again.
 
 import {
   createHistogram,
@@ -26,8 +26,8 @@ export const TIMELINE_LIMITS = {
   causesMax: 60,
 } as const;
 
-/** Points this many steps older than the newest are encoded. */
-const OPEN_POINTS = 32;
+/** Points this much older than the newest are encoded. An open point can take 1 MB, and more as the step grows. */
+const OPEN_SECONDS = 32;
 /**
  * When the step doubles, neighboring encoded points are only listed together, and this many points are merged with
  * each new point. Merging all at once would block a large swarm's coordinator for longer than its lease.
@@ -247,7 +247,8 @@ export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
   for (const point of timeline.unjoined.splice(0, MERGES_PER_POINT)) encodePoint(point);
   if (key > timeline.newest) {
     timeline.newest = key;
-    for (const [otherKey, point] of timeline.points) if (point.open !== null && otherKey < key - OPEN_POINTS) encodePoint(point);
+    const oldestOpenKey = key - Math.ceil(OPEN_SECONDS / timeline.stepS);
+    for (const [otherKey, point] of timeline.points) if (point.open !== null && otherKey < oldestOpenKey) encodePoint(point);
   }
   if (timeline.points.size <= timeline.pointsMax) return created;
   while (timeline.points.size > timeline.pointsMax) doubleStep(timeline);

@@ -1,5 +1,5 @@
 // Collects the data that the analysis needs from each window and that the aggregate does not keep: the nodes, groups
-// and meetings with errors or poor media, and the generator's health per second. It uses only sums, extremes and
+// and meetings with errors or poor media, and the generator's health over time. It uses only sums, extremes and
 // unions, so the order of windows does not matter.
 
 import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../../stats/session-rows.ts';
@@ -19,8 +19,10 @@ export interface WindowDetails {
   readonly poorByGroup: Map<string, bigint>;
   /** The lowest poor score and the start of the first window that had it, keyed by `lowestKey`. */
   readonly lowest: Map<string, { readonly score: number; readonly startMs: number }>;
-  /** The maximum of each value in HEALTH, keyed by second of swarm time. */
-  readonly health: Map<number, number[]>;
+  /** The maximum of each value in HEALTH, keyed by floor(swarm second / healthStepS). */
+  health: Map<number, number[]>;
+  /** Follows the step of the timeline, which limits the number of entries. */
+  healthStepS: number;
 }
 
 const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: GeneratorHealth) => number }[] = [
@@ -38,6 +40,7 @@ export const createWindowDetails = (): WindowDetails => ({
   poorByGroup: new Map(),
   lowest: new Map(),
   health: new Map(),
+  healthStepS: 1,
 });
 
 export const lowestKey = (meeting: number, media: ScoredMedia): string => `${meeting} ${media}`;
@@ -61,8 +64,23 @@ function addMeetings(details: WindowDetails, node: string, startMs: number, row:
   }
 }
 
-export function addWindowDetails(details: WindowDetails, node: string, window: Window): void {
-  const { errorsByNode, health } = details;
+function addHealth(health: WindowDetails['health'], key: number, values: readonly number[]): void {
+  const previous = health.get(key);
+  const highest = values.map((value, index) => Math.max(previous?.[index] ?? 0, value));
+  health.set(key, highest);
+}
+
+/** `stepS` is a multiple of the current step. */
+function healthAtStep({ health, healthStepS }: WindowDetails, stepS: number): WindowDetails['health'] {
+  if (stepS === healthStepS) return health;
+  const coarser: WindowDetails['health'] = new Map();
+  for (const [key, values] of health) addHealth(coarser, Math.floor((key * healthStepS) / stepS), values);
+  return coarser;
+}
+
+/** `stepS` is the current step of the timeline. */
+export function addWindowDetails(details: WindowDetails, node: string, window: Window, stepS: number): void {
+  const { errorsByNode } = details;
   for (const { side, count } of window.errors) {
     const errors = errorsByNode.get(node) ?? { target: 0, generator: 0 };
     errors[side] += count;
@@ -70,10 +88,10 @@ export function addWindowDetails(details: WindowDetails, node: string, window: W
   }
   for (const series of window.series) if (series.metric === SESSION_ROW.meetings) addMeetings(details, node, window.startMs, series);
   if (window.load.length === 0) return;
-  const second = Math.floor(window.startMs / 1000);
-  const previous = health.get(second);
-  const highest = HEALTH.map(({ read }, index) => Math.max(previous?.[index] ?? 0, read(window.health)));
-  health.set(second, highest);
+  details.health = healthAtStep(details, stepS);
+  details.healthStepS = stepS;
+  const values = HEALTH.map(({ read }) => read(window.health));
+  addHealth(details.health, Math.floor(window.startMs / (1000 * stepS)), values);
 }
 
 /** Returns the sorted display names of the given nodes. */
@@ -103,14 +121,14 @@ export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { er
 
 /** `keys` are the points of the timeline. */
 export function generatorSeriesOf(
-  { health }: WindowDetails,
+  details: WindowDetails,
   keys: readonly number[],
   stepS: number,
   atMs: readonly number[],
 ): ExternalSeries[] {
-  const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
+  const byPoint = healthAtStep(details, stepS);
   return HEALTH.map(({ name, unit }, index) => {
-    const values = keys.map((key) => byPoint.get(key)?.reduce((max, [, highest]) => Math.max(max, highest[index] ?? 0), 0) ?? null);
+    const values = keys.map((key) => byPoint.get(key)?.[index] ?? null);
     return { name, tags: {}, unit, atMs, values };
   });
 }

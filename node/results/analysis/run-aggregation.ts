@@ -97,6 +97,6 @@ export function collectWindowData(aggregation: RunAggregation, node: string, win
     aggregation.loaded = { fromMs: Math.min(fromMs, startMs), toMs: Math.max(toMs, startMs + durationMs) };
   }
   const counted = withoutLosingClaims(aggregate, node, window);
-  addWindowDetails(aggregation.details, node, counted);
+  addWindowDetails(aggregation.details, node, counted, aggregate.timeline.stepS);
   return counted;
 }

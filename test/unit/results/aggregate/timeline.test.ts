@@ -63,6 +63,7 @@ describe('encoded timeline points', () => {
     const { timeline } = timelineOf(12 * 3600);
     const parts = [...timeline.points.values()].flatMap(({ encoded }) => encoded);
     expect(parts.reduce((sum, { length }) => sum + length, 0)).toBeLessThan(3600 * 3 * 50);
-    expect([...timeline.points.values()].filter(({ open }) => open !== null)).toHaveLength(33);
+    // The newest point, and two of 16 s before it.
+    expect([...timeline.points.values()].filter(({ open }) => open !== null)).toHaveLength(3);
   });
 });
