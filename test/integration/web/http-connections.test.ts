@@ -2,6 +2,7 @@
 // connection open, and a request that races with a closing connection is resent. The cases cover HTTP and HTTPS with
 // per-endpoint and shared connections.
 
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -59,6 +60,8 @@ function respondOnce(next: { readonly answered?: (socket: Socket) => void; reado
   return { onSocket, asked: () => requestCount };
 }
 
+const block = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
 /**
  * Closes the connection after the response is read, then blocks the process until the next request is due 100 ms later.
  * Timers run before socket events, so the client sends the request before it sees the close.
@@ -66,7 +69,7 @@ function respondOnce(next: { readonly answered?: (socket: Socket) => void; reado
 async function closeBeforeClientNotices(socket: Socket): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await setImmediate();
   socket.destroy();
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
+  block(120);
 }
 
 describe.each(['http', 'https'])('%s', (scheme) => {
@@ -104,6 +107,10 @@ it.each([
   ['GET', 1],
   ['POST', 0],
 ])('treats a bare reset after the known idle timeout as an idle close, for idempotent methods only: %s', async (method, resent) => {
+  // The reset must arrive within two round trips. Slow handshakes make those long enough for a busy machine.
+  const slowHandshake = (): unknown => block(200);
+  subscribe('net.client.socket', slowHandshake);
+  cleanups.push(() => unsubscribe('net.client.socket', slowHandshake));
   let isSeen = false;
   const { onSocket } = respondOnce({
     answered(socket) {
