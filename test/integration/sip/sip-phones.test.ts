@@ -59,18 +59,17 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
   ])('%s', (_, start) => {
     it('answers a call, receives DTMF and is put on hold', async (test) => {
       const phone = await stopAfterTest(test, start());
-      const harness = await startHarness(
-        test,
-        callTo(phone, { do: [{ talk: '1s' }, { dtmf: '42#' }, { hold: '500ms' }, { talk: '1m' }] }),
-        8000,
-      );
+      // At a re-INVITE, baresip loses the digits that it has not yet processed, so audio separates them from the hold.
+      // Its first RTCP report, which gives the round-trip time, comes five seconds after the last re-INVITE.
+      const steps = [{ talk: '1s' }, { dtmf: '42#' }, { talk: '1s' }, { hold: '500ms' }, { talk: '1m' }];
+      const harness = await startHarness(test, callTo(phone, { do: steps }), 10_000);
       await harness.runAll();
       expect(harness.errors()).toEqual([]);
       await until('the phone reports the digits', () => phone.digits().length >= 3, 5000);
       expect(phone.digits()).toBe('42#');
       expect(trendOf(harness.metric('sip_reinvite_duration')).count).toBe(2);
       expect(rateOf(harness.metric('sip_rtp_lost')).pass).toBe(0);
-      expect(packetsOf(harness, 'received')).toBeGreaterThan(250);
+      expect(packetsOf(harness, 'received')).toBeGreaterThan(350);
       expect(trendOf(harness.metric('sip_rtp_rtt')).count).toBeGreaterThan(0);
     });
 
