@@ -3,7 +3,7 @@
 #   docker build --tag quilt-swarm --file bootstrap/Dockerfile .
 #   docker run --rm --init --network host --user "$(id -u):$(id -g)" --volume "$PWD:/work" quilt-swarm run first.yaml
 #
-# `--target full` adds Chromium and ffmpeg. docs/container-image.md has the other options.
+# `--target full` adds Chromium and ffmpeg. docs/operate/container-image.md has the other options.
 
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim

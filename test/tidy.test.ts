@@ -57,7 +57,7 @@ describe('the tree', () => {
   });
 
   it('has the layers that the architecture page lists, in the same order', () => {
-    const section = read('docs/architecture.md').text.split('## Source tree')[1]?.split('\n## ')[0] ?? '';
+    const section = read('docs/develop/architecture.md').text.split('## Source tree')[1]?.split('\n## ')[0] ?? '';
     expect([...section.matchAll(/^\| \[([\w/.]+)\]/gm)].map(([, layer]) => layer)).toEqual(LAYERS);
   });
 

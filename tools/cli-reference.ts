@@ -19,9 +19,9 @@ const EXIT_MEANINGS: Readonly<Record<ExitName, string | null>> = {
   pass: 'The run passed, or the command succeeded',
   internalFault: 'Internal error, or a failed check of `doctor`',
   abortedBySwarm: 'More nodes were lost than the policy allows',
-  thresholdFailed: 'A threshold or regression budget failed, or the target [did not serve the load](results.md#the-verdict)',
+  thresholdFailed: 'A threshold or regression budget failed, or the target [did not serve the load](results/results.md#the-verdict)',
   setupFailed: 'Setup failed',
-  teardownFailed: 'Teardown failed. After `launch`, [instances may still be running](cloud.md#how-instances-are-terminated)',
+  teardownFailed: 'Teardown failed. After `launch`, [instances may still be running](operate/cloud.md#how-instances-are-terminated)',
   badConfiguration: 'Invalid scenario, configuration or arguments',
   stoppedByOperator: 'Stopped by a signal or by the operator',
   simulatorBrokeContract: 'A script or plug-in threw an exception, or an endpoint program violated its contract',
@@ -29,11 +29,12 @@ const EXIT_MEANINGS: Readonly<Record<ExitName, string | null>> = {
   quorumLost: 'The coordinator or the quorum was lost',
   capacityNeverReached: 'Too few nodes joined, or the load does not fit on them',
   faultNotReverted:
-    'A host may still be broken: [healing failed or was not confirmed](faults.md#unconfirmed-healing). It takes precedence over every other code',
+    'A host may still be broken: [healing failed or was not confirmed](faults/faults.md#unconfirmed-healing). It takes precedence over every other code',
   budgetReached: 'The cost or time limit was reached',
-  generatorOverloaded: '[Tainted](troubleshooting.md#why-is-my-run-tainted): the load or its measurement was not as planned',
-  inconclusive: 'With `--fail-inconclusive`: the runs [cannot decide](comparing-runs.md#pass-fail-or-inconclusive) a regression budget',
-  storageFailed: 'The [disk is full](troubleshooting.md#the-disk-is-full), or a write to it failed',
+  generatorOverloaded: '[Tainted](support/troubleshooting.md#why-is-my-run-tainted): the load or its measurement was not as planned',
+  inconclusive:
+    'With `--fail-inconclusive`: the runs [cannot decide](results/comparing-runs.md#pass-fail-or-inconclusive) a regression budget',
+  storageFailed: 'The [disk is full](support/troubleshooting.md#the-disk-is-full), or a write to it failed',
 };
 
 const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
@@ -88,7 +89,7 @@ export async function renderCliReference(): Promise<string> {
     INTRODUCTION,
     table(['Command', 'Purpose'], overview),
     '## Exit codes',
-    'The codes match those of k6 where it has an equivalent. [Troubleshooting](troubleshooting.md#by-exit-code) has advice for each one.',
+    'The codes match those of k6 where it has an equivalent. [Troubleshooting](support/troubleshooting.md#by-exit-code) has advice for each one.',
     table(['Exit code', 'Meaning'], exitRows),
     ...commands.map(commandSection),
   ];

@@ -61,7 +61,7 @@ const CONTRACTS: Readonly<Record<keyof PluginExports, z.ZodType>> = {
   metricSource: z.object({ name, example: text, secrets: z.array(text), check: method, pull: method }),
 };
 
-export const pluginProblem = (message: string, hint = 'see docs/plugins.md'): Problem => ({ code: 'QUILT_PLUGIN', message, hint });
+export const pluginProblem = (message: string, hint = 'see docs/write/plugins.md'): Problem => ({ code: 'QUILT_PLUGIN', message, hint });
 
 /** Describes how a value of a plug-in differs from its schema. `subject` is the expression that gave the value. */
 export const contractViolations = (contract: z.ZodType, value: unknown, subject: string): string[] =>

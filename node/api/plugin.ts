@@ -1,4 +1,4 @@
-// The public module `quilt-swarm/plugin`: the contracts of plug-ins and the helpers that they need (docs/plugins.md).
+// The public module `quilt-swarm/plugin`: the contracts of plug-ins and the helpers that they need (docs/write/plugins.md).
 // The contracts are subsets of the internal ones, and are declared separately so that those can change. Everything here
 // is a promise to users, which test/golden/public-api.txt pins. The types must not refer to any package.
 

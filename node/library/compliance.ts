@@ -1,4 +1,4 @@
-// The public module `quilt-swarm/compliance`: the suites that built-in types pass, for plug-ins (docs/plugins.md). Each
+// The public module `quilt-swarm/compliance`: the suites that built-in types pass, for plug-ins (docs/write/plugins.md). Each
 // function returns cases for any test runner, and throws if the plug-in does not match its contract.
 
 import type { Socket } from 'node:net';

@@ -1,4 +1,4 @@
-// The public module `quilt-swarm`: runs a scenario from a program (docs/plugins.md). It starts the command as a child
+// The public module `quilt-swarm`: runs a scenario from a program (docs/write/plugins.md). It starts the command as a child
 // process, which finds a suitable runtime by itself, so this module must use nothing newer than Node 20.
 
 import { spawn } from 'node:child_process';

@@ -7,7 +7,7 @@ import { HIT_UNITS } from '../../node/core/fault-injection.ts';
 import { faultCases } from '../../node/library/compliance/fault-cases.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 
-const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../docs/faults/fault-types.md', import.meta.url), 'utf8');
 
 describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) => {
   const { example } = type;
@@ -15,7 +15,7 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
   for (const each of faultCases(type)) it(each.name, each.run);
 
   it('has an entry in the manual', () => {
-    expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/fault-types.md').toBe(true);
+    expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/faults/fault-types.md').toBe(true);
   });
 
   it('counts what it hits in a unit that the manual names, unless it runs a command of the user', () => {

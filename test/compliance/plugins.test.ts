@@ -75,9 +75,9 @@ describe('a suite fails', () => {
   });
 });
 
-it('the listings in docs/plugins.md match the examples', () => {
+it('the listings in docs/write/plugins.md match the examples', () => {
   const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
-  const listings = [...read('docs/plugins.md').matchAll(/<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/g)];
+  const listings = [...read('docs/write/plugins.md').matchAll(/<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/g)];
   expect(listings).toHaveLength(4);
   for (const [, path = '', listing] of listings) expect(listing).toBe(read(path));
 });

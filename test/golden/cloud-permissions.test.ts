@@ -7,8 +7,8 @@ import { loadCloudType } from '../../bootstrap/cloud-registry.ts';
 
 const HEADER = `# Cloud permissions
 
-This page lists the minimum permissions that [\`launch\`](cloud.md) needs at each provider: an IAM policy for AWS, a custom role for GCE,
-access rules for an OpenStack application credential, and a Role for [Kubernetes](kubernetes.md).
+This page lists the minimum permissions that [\`launch\`](operate/cloud.md) needs at each provider: an IAM policy for AWS, a custom role for GCE,
+access rules for an OpenStack application credential, and a Role for [Kubernetes](operate/kubernetes.md).
 \`quilt-swarm doctor --cloud NAME --permissions\` prints the same text. A test
 generates this page from the API calls that the code declares, so do not edit it by hand.
 
@@ -19,7 +19,7 @@ A committee needs no additional permissions, except for \`pods/portforward\` whe
 cloud, it gets a second security group or firewall rule in each of its regions, with a name that ends in \`-committee\`.
 Larger disks are requested together with their instances.
 
-[Uploading artifacts to S3](cloud.md#upload-artifacts-to-s3) and [volumes with a customer-managed key](cloud.md#aws-launch-templates)
+[Uploading artifacts to S3](operate/cloud.md#upload-artifacts-to-s3) and [volumes with a customer-managed key](operate/cloud.md#aws-launch-templates)
 need further policies.
 `;
 

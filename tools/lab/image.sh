@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: image.sh FOLDER [TARGET]
-# Builds the container image without a registry, and runs the example of docs/getting-started.md in it: as the image's
+# Builds the container image without a registry, and runs the example of docs/start/getting-started.md in it: as the image's
 # user, and as an unknown user on a read-only root file system. It needs root, debootstrap, podman, runc (crun does
 # not support hybrid cgroups) and slirp4netns.
 # The base images and all of Podman's storage are kept in FOLDER.
@@ -48,7 +48,7 @@ podman build --pull=never --network host --target "$target" --tag "quilt-swarm:$
 # The container has only its own loopback, so the target runs in it too. Its resource limits are modest, because
 # the kernel may refuse those that Podman asks for by default.
 run_example() {
-  awk '/^```yaml/ { isInside = 1; next } isInside && /^```/ { exit } isInside' docs/getting-started.md |
+  awk '/^```yaml/ { isInside = 1; next } isInside && /^```/ { exit } isInside' docs/start/getting-started.md |
     podman run --rm --interactive --pull=never --network none --cap-drop all "$@" \
       --ulimit nofile=8192 --ulimit nproc=4096 --entrypoint sh "quilt-swarm:$target" -ec '
       id

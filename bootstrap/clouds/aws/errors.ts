@@ -127,7 +127,7 @@ export const ec2ErrorRows: readonly ErrorCodeRow[] = [
   {
     codes: [CLIENT_INTERNAL_ERROR, 'CustomerKeyHasBeenRevoked'],
     cause: 'permission',
-    hint: 'usually the KMS key that encrypts a volume may not be used: docs/cloud.md lists the required permissions',
+    hint: 'usually the KMS key that encrypts a volume may not be used: docs/operate/cloud.md lists the required permissions',
   },
   {
     codes: ['UnauthorizedOperation', 'AccessDenied', 'AccessDeniedException', 'Client.UnauthorizedOperation'],

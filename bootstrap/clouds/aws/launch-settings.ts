@@ -142,7 +142,7 @@ export const launchSettingsNotes = ({
 const NO_ROLE: CloudError = {
   code: 'QUILT_AWS_ROLE',
   message: 'aws instances have no IAM role, so they cannot write to the bucket',
-  hint: 'create an EC2 role that may write to it, and set its instance profile: QUILT_AWS_INSTANCE_PROFILE=NAME (docs/cloud.md)',
+  hint: 'create an EC2 role that may write to it, and set its instance profile: QUILT_AWS_INSTANCE_PROFILE=NAME (docs/operate/cloud.md)',
   cause: 'invalid',
 };
 

@@ -39,7 +39,7 @@ async function describeMatches(name: string, definition: NamedProcess, file: Sco
     if (!review.ok) throw new Error(review.status.message);
     if (!review.value.status.allowed)
       throw new Error(
-        `${fault} needs the permission to ${verb} ${resource} in the namespace ${namespace}: grant the Role in docs/containers.md`,
+        `${fault} needs the permission to ${verb} ${resource} in the namespace ${namespace}: grant the Role in docs/faults/containers.md`,
       );
   }
   return `${matchesText('pod')} in the namespace ${namespace} at ${cluster.server}`;

@@ -206,7 +206,7 @@ const sharesPort = (requests: readonly InstanceRequest[], { metricsListen }: Lau
 /** Headers may hold secrets, which never go into user data. */
 function warnUnsentHeaders(): void {
   for (const name of definedHeaderVariables())
-    err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
+    err(`${name} is not passed to cloud instances, so they send metrics without it (docs/results/outputs.md)`);
 }
 
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */

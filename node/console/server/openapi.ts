@@ -12,7 +12,7 @@ import { requestSchemas } from '../schemas/request.ts';
 import type { ApiRoute } from './route.ts';
 import { SESSION_COOKIE } from './visitor.ts';
 
-const DESCRIPTION = `The API behind the console page, also available to scripts. See docs/console-api.md for examples.
+const DESCRIPTION = `The API behind the console page, also available to scripts. See docs/operate/console-api.md for examples.
 
 Scripts authenticate with a token (quilt-swarm console --token or --operator-token) in the header Authorization: Bearer. Browsers use a session cookie, and their modifying requests must come from the page's own origin.
 

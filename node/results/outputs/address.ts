@@ -16,7 +16,7 @@ export function outputUrl(name: string, text: string): Result<URL> {
     // The URL is not repeated in the message, because it contains the password.
     return problem(
       `--out ${name}: the address must not contain credentials`,
-      'put an Authorization header into the environment (docs/outputs.md)',
+      'put an Authorization header into the environment (docs/results/outputs.md)',
     );
   }
   return ok(url);

@@ -203,7 +203,7 @@ class HttpBatchSender implements BatchSender {
   #recordRejectedBatch({ status, text }: BatchResponse): void {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
-    const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (docs/outputs.md)' : '';
+    const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (docs/results/outputs.md)' : '';
     if (this.#failures === 1)
       this.#notify(
         'warning',

@@ -6,7 +6,7 @@ export interface OtherTool {
 }
 
 const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a HAR recording';
-const GUIDE_HINT = `docs/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
+const GUIDE_HINT = `docs/start/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
 const STARTER_HINT = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
 
 const K6_IMPORT = /\b(from|import|require\()\s*['"](k6|k6\/[\w/-]+|https:\/\/jslib\.k6\.io\/[^'"]+)['"]/;

@@ -1,4 +1,4 @@
-// Runs the examples of docs/console-api.md against a real console, in the order of the page: curl from the token to
+// Runs the examples of docs/operate/console-api.md against a real console, in the order of the page: curl from the token to
 // the exit code, the script that judges a run, and the live socket beside it. Only the console's port is another one.
 
 import { spawn } from 'node:child_process';
@@ -15,7 +15,7 @@ import { exitCodeFor, expectPassed, readSummaryText } from '../../support/result
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
-const page = readFileSync(fileURLToPath(new URL('../../../docs/console-api.md', import.meta.url)), 'utf8');
+const page = readFileSync(fileURLToPath(new URL('../../../docs/operate/console-api.md', import.meta.url)), 'utf8');
 const examples = (language: string): string[] => blocksOf(page).flatMap((block) => (block.language === language ? [block.text] : []));
 
 let harness: SwarmHarness;

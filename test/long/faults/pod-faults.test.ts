@@ -14,7 +14,7 @@ import { faultOf, inject, PEER_CONTEXT, scoutFileOf } from '../../support/faults
 import { until } from '../../support/until.ts';
 
 const need = needsControlPlane();
-const manual = readFileSync(new URL('../../../docs/containers.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../../docs/faults/containers.md', import.meta.url), 'utf8');
 const { rules } = parse(/^kind: Role\n[^`]+/m.exec(manual)?.[0] ?? '');
 const PODS = '/api/v1/namespaces/shop/pods';
 const BUDGETS = '/apis/policy/v1/namespaces/shop/poddisruptionbudgets';

@@ -1,4 +1,4 @@
-// Runs the CI jobs of docs/ci.md as their servers would. The shell lines are extracted from the page's YAML and run by
+// Runs the CI jobs of docs/operate/ci.md as their servers would. The shell lines are extracted from the page's YAML and run by
 // bash: each step of a GitHub job separately with its own summary file, and a GitLab job as one script.
 // `my-service.yaml` loads a local target. `npm install --global` would need a registry, so `npm` is a script on PATH
 // that does nothing, and `quilt-swarm` is a script that starts this checkout's program.
@@ -31,7 +31,7 @@ interface GitLabJob {
   };
 }
 
-const page = readFileSync(fileURLToPath(new URL('../../../docs/ci.md', import.meta.url)), 'utf8');
+const page = readFileSync(fileURLToPath(new URL('../../../docs/operate/ci.md', import.meta.url)), 'utf8');
 const [github, gitlab] = blocksOf(page)
   .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
   .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];

@@ -11,7 +11,7 @@ import { type LabHost, openNetwork } from '../../../tools/lab/network.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../swarm/swarm-harness.ts';
 import { until } from '../until.ts';
 
-const page = readFileSync(new URL('../../../docs/scouts.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/faults/scouts.md', import.meta.url), 'utf8');
 const section = page.split('\n## ').find((text) => text.startsWith('A first fault on a second host')) ?? '';
 const blocks = (language: string): string[] =>
   [...section.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'))].map(([, text]) => text!);

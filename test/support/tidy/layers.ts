@@ -1,4 +1,4 @@
-// The dependency rules of the source tree (docs/architecture.md): the order of the layers, which code is pure, and
+// The dependency rules of the source tree (docs/develop/architecture.md): the order of the layers, which code is pure, and
 // where each third-party package may be used. Type-only imports count like any other, because a layer that uses another
 // layer's types cannot be understood without it.
 

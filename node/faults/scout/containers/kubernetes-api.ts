@@ -64,7 +64,7 @@ export interface PodRemoval {
 const REMEDIES: Readonly<Record<number, string>> = {
   0: 'check the connection with kubectl get pods',
   401: 'renew the credentials in the kubeconfig',
-  403: "grant the scout's user the Role in docs/containers.md",
+  403: "grant the scout's user the Role in docs/faults/containers.md",
   429: 'see kubectl get poddisruptionbudgets, or use delete-pod, which ignores them',
 };
 

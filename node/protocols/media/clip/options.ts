@@ -1,4 +1,4 @@
-// The `file` option of video and audio, which the `sip`, `h323`, `rtp` and `webrtc` types share (docs/media-files.md).
+// The `file` option of video and audio, which the `sip`, `h323`, `rtp` and `webrtc` types share (docs/endpoints/media-files.md).
 
 import { z } from 'zod';
 

@@ -123,7 +123,7 @@ describe('the OpenAPI document', () => {
 });
 
 describe('the API manual', () => {
-  const tables = markedTables(readFileSync(fileURLToPath(new URL('../../../../docs/console-api.md', import.meta.url)), 'utf8'));
+  const tables = markedTables(readFileSync(fileURLToPath(new URL('../../../../docs/operate/console-api.md', import.meta.url)), 'utf8'));
 
   it('lists every route', () => {
     const rows = tables.find(({ marker }) => marker === 'routes')?.rows;

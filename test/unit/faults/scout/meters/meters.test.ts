@@ -190,7 +190,7 @@ it.each([
 ])('a host threshold can be written as %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
 
 it("the manual's table matches the list of metrics", () => {
-  const manual = readFileSync(new URL('../../../../../docs/scouts.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../../../docs/faults/scouts.md', import.meta.url), 'utf8');
   expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
 });
 

@@ -35,7 +35,7 @@ it.each([
 });
 
 it('accepts the example file from the manual', () => {
-  const manual = readFileSync(new URL('../../../../../docs/monitoring-sources.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../../../docs/results/monitoring-sources.md', import.meta.url), 'utf8');
   const entries = entriesOfFile(/```yaml\n(.*?)```/s.exec(manual)![1]!, 'sources.yaml');
   const chosen = entries.ok ? chooseSources(entries.value, pulledSources, (name) => (name.endsWith('KEY') ? 'set' : undefined)) : entries;
   expect(chosen).toMatchObject({ value: [{ timeoutMs: 120_000 }, { settings: { from: '1234567' } }, { clockAheadMs: -90_000 }] });
