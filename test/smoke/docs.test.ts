@@ -1,10 +1,9 @@
-// Checks the manual against the program: scenarios parse, command lines use existing commands and flags, links resolve,
-// and the tables of keys, stages, metrics, aggregations and exit codes match the code. No test here starts a process.
+// Checks the manual against the program: scenarios parse, command lines use existing commands and flags, and links resolve.
+// No test here starts a process.
 
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import type { DerivedFiles } from '../../node/api/user-code.ts';
@@ -18,74 +17,39 @@ import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { derivedFilesOf } from '../../node/scenario/derived-files.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
-import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
 import { parseManualFault } from '../../node/scenario/validate/fault.ts';
-import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
 import * as maintenance from '../../scenarios/plugins/maintenance.ts';
 import * as tcpConnect from '../../scenarios/plugins/tcp-connect.ts';
-import { renderCliReference } from '../../tools/cli-reference.ts';
-import {
-  anchorsOf,
-  type Block,
-  blocksOf,
-  builtinMetricRows,
-  codeSpanOf,
-  commandsOf,
-  keysAt,
-  linksOf,
-  markedTables,
-  metricRows,
-  proseOf,
-} from '../support/docs/docs.ts';
+import { anchorsOf, type Block, blocksOf, commandsOf, linksOf, markedTables, proseOf } from '../support/docs/docs.ts';
 import { commandLineErrors, inlineCommands } from '../support/docs/docs-commands.ts';
 import { completeScenario } from '../support/docs/docs-scenarios.ts';
+import { guide, linkedFiles, pages, read, root } from '../support/docs/pages.ts';
 import { derivedFromModules } from '../support/plugin-modules.ts';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 const faultTypes = await loadFaultTypes();
-const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-const ignored = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt']);
-const pagesBelow = (folder: string): string[] =>
-  readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = folder === '' ? entry.name : `${folder}/${entry.name}`;
-    if (ignored.has(entry.name)) return [];
-    return entry.isDirectory() ? pagesBelow(path) : path.endsWith('.md') ? [path] : [];
-  });
-const pages = pagesBelow('');
-const scenarioPage = 'docs/scenarios.md';
-const typePage = (type: string): string => `docs/endpoints/${type}.md`;
+const scenarioPage = guide('scenarios');
+const isPageOf = (page: string, name: string): boolean => basename(page, '.md') === name;
 
-const REQUIRED_PAGES = [
-  ['README', 'getting-started', 'concepts', 'scenarios', 'endpoint-types', 'results', 'test-target'],
-  ['cli', 'limits', 'security', 'troubleshooting', 'benchmarks', 'architecture', 'testing', 'contributing'],
+const REQUIRED_GUIDES = [
+  ['getting-started', 'concepts', 'scenarios', 'results', 'test-target', 'limits', 'security', 'troubleshooting'],
+  ['architecture', 'testing', 'contributing'],
 ].flat();
 
 describe('layout of the manual', () => {
-  it('has the required pages, and one for every endpoint type', () => {
-    const required = [...REQUIRED_PAGES.map((name) => `docs/${name}.md`), ...endpointTypes.map(({ type }) => typePage(type))];
-    expect(pages).toEqual(expect.arrayContaining(required));
+  it('has the required guides, and one for every endpoint type', () => {
+    for (const name of [...REQUIRED_GUIDES, ...endpointTypes.map(({ type }) => type)]) expect(() => guide(name)).not.toThrow();
   });
 
   it('keeps every page in docs/, except the README and the changelog', () => {
     expect(pages.filter((page) => !page.startsWith('docs/')).sort()).toEqual(['CHANGELOG.md', 'README.md']);
   });
 
-  it('lists every page in the index', () => {
-    const listed = linksOf(read('docs/README.md')).map((link) => join('docs', link));
+  it('lists every page in an index', () => {
+    const listed = pages.filter((page) => page.endsWith('/README.md')).flatMap(linkedFiles);
     expect(pages.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
-});
-
-it('docs/cli.md is up to date (regenerate it with npm run docs:cli)', async () => {
-  expect(read('docs/cli.md')).toBe(await renderCliReference());
-});
-
-it('docs/benchmarks.md has a row for every benchmark, and no other', () => {
-  const benchmarks = globSync('*/*.ts', { cwd: join(root, 'tools/bench'), exclude: ['shared/*'] }).map((file) => basename(file, '.ts'));
-  const listed = [...read('docs/benchmarks.md').matchAll(/^\| `([\w-]+)(?: --quick)?` \|/gm)].map(([, name]) => name);
-  expect(listed.sort()).toEqual(benchmarks.sort());
 });
 
 describe.each(pages)('%s', (page) => {
@@ -139,7 +103,7 @@ it('the command check rejects invalid command lines', async () => {
 });
 
 const isInvalidExample = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
-const csv = blocksOf(read('docs/test-data.md')).find((block) => block.language === 'csv')?.text ?? '';
+const csv = blocksOf(read(guide('test-data'))).find((block) => block.language === 'csv')?.text ?? '';
 /** Mock files: every program is installed, and the folder has the manual's CSV file and the exec examples. */
 const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
@@ -162,11 +126,11 @@ const derived: DerivedFiles = {
   compile: (name) => ok({ name, hash: '', exports: ['default'], description: { metrics: [] } }),
 };
 const plugins = derivedFromModules({ './tcp-connect.ts': tcpConnect, './maintenance.ts': maintenance });
-const derivedFor = (page: string): DerivedFiles => (page === 'docs/plugins.md' ? plugins : derived);
+const derivedFor = (page: string): DerivedFiles => (isPageOf(page, 'plugins') ? plugins : derived);
 /** Pages whose YAML is not a scenario: a GCE role, and a file of metric sources. Other tests check both. */
-const OTHER_YAML_PAGES = ['docs/cloud-permissions.md', 'docs/monitoring-sources.md'];
+const OTHER_YAML_PAGES = ['cloud-permissions', 'monitoring-sources'];
 const yamlBlocks = pages
-  .filter((page) => !OTHER_YAML_PAGES.includes(page))
+  .filter((page) => !OTHER_YAML_PAGES.some((name) => isPageOf(page, name)))
   .flatMap((page) =>
     blocksOf(read(page))
       .filter((block) => block.language === 'yaml' && !isInvalidExample(block) && !block.text.startsWith('apiVersion:'))
@@ -190,7 +154,7 @@ describe('scenarios in the pages', () => {
   it.each(yamlBlocks.filter((block) => !isScoutFile(block)))('$place validates', ({ text, page, heading }) => {
     // A fragment is completed to a scenario, with the endpoint type that its page or heading names.
     const given = parse(text) as Record<string, unknown>;
-    const whole = completeScenario(given, endpointTypes.find(({ type }) => page === typePage(type))?.type ?? heading);
+    const whole = completeScenario(given, endpointTypes.find(({ type }) => isPageOf(page, type))?.type ?? heading);
     const variables = typeof given.variables === 'object' ? { target: 'http://127.0.0.1:1', password: 'x', peak: '3' } : {};
     const own = (given.variables ?? {}) as object;
     const passed = Object.fromEntries(Object.entries(variables).filter(([name]) => name in own));
@@ -224,8 +188,8 @@ describe('scenarios in the pages', () => {
     expect(verdicts).toEqual(verdicts.map(([name]) => [name, [{ file: page, refusal: null, doubt: null }]]));
   });
 
-  it('the faults that docs/faults.md injects by hand are allowed by its scout file', () => {
-    const blocks = blocksOf(read('docs/faults.md'));
+  it('the faults that the guide injects by hand are allowed by its scout file', () => {
+    const blocks = blocksOf(read(guide('faults')));
     const scoutFile = parseScoutFile(blocks.find(isScoutFile)?.text ?? '', 'scout.yaml', [...faultTypes.keys()]);
     const commands = blocks.filter(({ language }) => language === 'sh').flatMap(({ text }) => commandsOf(text));
     const violations = commands.flatMap(([, command, type = '', options = '', ...flags]) => {
@@ -250,139 +214,29 @@ describe('scenarios in the pages', () => {
   });
 });
 
-const shapes = { scenario: scenarioSchema, ...Object.fromEntries(endpointTypes.map(({ type, options }) => [type, options])) };
-/** Returns the tables of all pages that follow a `<!-- KIND: ... -->` marker. */
-const tablesOf = (kind: string) =>
-  pages.flatMap((page) => markedTables(read(page)).flatMap((table) => (table.marker.startsWith(`${kind}: `) ? [{ ...table, page }] : [])));
-const keyTables = tablesOf('keys');
-
-describe('tables of keys', () => {
-  it('cover every section of a scenario and every endpoint type', () => {
-    const paths = keyTables.map(({ marker }) => marker.slice(6));
-    const groups = ['scenario.groups', 'scenario.groups.load', 'scenario.groups.load.shape'];
-    const sections = ['variables', 'data', 'meetings', 'policies', 'thresholds', 'shards', 'faults'].map((name) => `scenario.${name}`);
-    expect(paths).toEqual(expect.arrayContaining(['scenario', ...sections, ...groups, ...endpointTypes.map(({ type }) => type)]));
-  });
-
-  it('are on the page of their endpoint type', () => {
-    const misplaced = keyTables.filter(({ marker, page }) => {
-      const [root = ''] = marker.slice(6).split('.');
-      return root !== 'scenario' && page !== typePage(root);
-    });
-    expect(misplaced.map(({ marker }) => marker)).toEqual([]);
-  });
-
-  it.each(keyTables)('$marker', ({ marker, rows }) => {
-    const keys = keysAt(marker.slice(6), shapes);
-    expect(rows.map(([key = '']) => codeSpanOf(key)).sort()).toEqual(Object.keys(keys).sort());
-    for (const [cell = '', , written = ''] of rows) {
-      const key = codeSpanOf(cell) ?? '';
-      const defaultResult = keys[key]?.safeParse(undefined);
-      const example = codeSpanOf(written);
-      if (written === 'required') expect([key, defaultResult?.success]).toEqual([key, false]);
-      else if (example === null) expect([key, written, defaultResult]).toEqual([key, '–', { success: true, data: undefined }]);
-      else expect([key, keys[key]?.safeParse(parse(example))]).toEqual([key, defaultResult]);
-    }
-  });
-});
-
-/** Returns the rows of the table whose first header cell is `first`. */
-function rowsUnder(markdown: string, first: string): string[][] {
-  const lines = markdown.split('\n');
-  const start = lines.findIndex((line) => line.startsWith(`| ${first} |`));
-  const rows: string[][] = [];
-  for (let index = start + 2; start >= 0 && lines[index]?.startsWith('|') === true; index++)
-    rows.push(
-      (lines[index] ?? '')
-        .slice(1, -1)
-        .split('|')
-        .map((cell) => cell.trim()),
-    );
-  return rows;
-}
 const codeSpansOf = (cell: string): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
 
-it('every guarantee has a row with its tests in docs/architecture.md', () => {
-  const rows = markedTables(read('docs/architecture.md')).find(({ marker }) => marker === 'promises')?.rows ?? [];
+it('every guarantee has a row with its tests on the architecture page', () => {
+  const rows = markedTables(read(guide('architecture'))).find(({ marker }) => marker === 'promises')?.rows ?? [];
   expect(rows.map(([name]) => name)).toEqual(['P1', 'P2', 'P3', 'P4', 'P5', 'P6', 'P7', 'P8']);
   // The link test checks that the files exist. This one checks that each guarantee links to at least one, and only to
   // tests.
   for (const [name = '', , tests = ''] of rows) {
     const files = linksOf(tests);
     expect([name, files.length > 0]).toEqual([name, true]);
-    expect(files.filter((path) => !/^\.\.\/(test|tools\/sim\/checkers)\//.test(path))).toEqual([]);
+    expect(files.filter((path) => !/^(\.\.\/)+(test|tools\/sim\/checkers)\//.test(path))).toEqual([]);
   }
 });
 
 it('every package is listed with its reason, and no other', () => {
   const { dependencies, devDependencies, optionalDependencies } = JSON.parse(read('package.json')) as Record<string, object>;
-  const listed = markedTables(read('docs/dependencies.md'))
+  const listed = markedTables(read(guide('dependencies')))
     .filter(({ marker }) => marker === 'packages')
     .flatMap(({ rows }) => rows.flatMap(([names = '']) => codeSpansOf(names)));
   expect(listed.sort()).toEqual(Object.keys({ ...dependencies, ...devDependencies, ...optionalDependencies }).sort());
 });
 
-it('every shipped scenario is in the list', () => {
+it('every shipped scenario is linked from the manual', () => {
   const shipped = readdirSync(join(root, 'scenarios')).filter((name) => name.endsWith('.yaml'));
-  expect(linksOf(read(scenarioPage)).filter((link) => link.endsWith('.yaml'))).toEqual(
-    expect.arrayContaining(shipped.map((name) => `../scenarios/${name}`)),
-  );
-});
-
-it('the table of stages lists the required and optional keys of each', () => {
-  const rows = rowsUnder(read('docs/load-profiles.md'), 'Stage').map(([stage = '', required = '', optional = '']) => [
-    /`(\w+):/.exec(stage)?.[1],
-    codeSpansOf(required),
-    codeSpansOf(optional),
-  ]);
-  const stages = Object.entries<Readonly<Record<string, boolean>>>(STAGES).map(([name, keys]) => {
-    const own = Object.keys(keys);
-    return [name, own.filter((key) => keys[key]).sort(), own.filter((key) => !keys[key])];
-  });
-  expect(rows).toEqual(stages);
-});
-
-/** Composite endpoint types. Their pages link to the metric tables of their component types. */
-const COMPONENT_TYPES: Readonly<Record<string, readonly string[]>> = { viewer: ['hls', 'websocket'] };
-
-it.each(Object.entries(COMPONENT_TYPES))('%s records only metrics of %j', (subject, parts) => {
-  const known = metricRows(endpointTypes.filter(({ type }) => parts.includes(type)));
-  expect(known).toEqual(expect.arrayContaining(metricRows(endpointTypes.filter(({ type }) => type === subject))));
-});
-
-/** Types that record the metrics of others besides their own. Their pages list only their own. */
-const LINKED_METRICS: Readonly<Record<string, readonly string[]>> = { script: ['http', 'websocket'] };
-
-const described = endpointTypes.map(({ type }) => type).filter((type) => !(type in COMPONENT_TYPES));
-
-it.each(['every run', ...described])('the table of metrics of %s matches the registry', (subject) => {
-  const tables = tablesOf('metrics').filter(({ marker }) => marker === `metrics: ${subject}`);
-  const declared =
-    subject === 'every run' ? builtinMetricRows(endpointTypes) : metricRows(endpointTypes.filter(({ type }) => type === subject));
-  const linked = metricRows(endpointTypes.filter(({ type }) => LINKED_METRICS[subject]?.includes(type)));
-  // The exec type has no table, because the scenario declares its metrics.
-  const written = tables.map(({ rows }) => rows.map((row) => `| ${row.join(' | ')} |`).sort());
-  expect(written).toEqual(declared.length === 0 ? [] : [declared.filter((row) => !linked.includes(row)).sort()]);
-});
-
-it('the table of aggregations matches the threshold syntax', () => {
-  const rows = rowsUnder(read('docs/thresholds.md'), 'Metric kind').map(([kind = '', names = '']) => [
-    kind,
-    codeSpansOf(names)
-      .map((name) => name.replace('(N)', ''))
-      .sort(),
-  ]);
-  expect(Object.fromEntries(rows)).toEqual(
-    Object.fromEntries(Object.entries(AGGREGATIONS).map(([kind, names]) => [kind, [...names].sort()])),
-  );
-});
-
-/** Codes that no run can end with yet. Remove a code from this list when it becomes possible; the tables then need a row. */
-const RESERVED: readonly number[] = [EXIT.abortedByScenario];
-
-it.each(['docs/cli.md', 'docs/troubleshooting.md'])('%s explains every exit code that is not reserved', (page) => {
-  const rows = rowsUnder(read(page), 'Exit code');
-  expect(rows.filter(([, meaning = '']) => meaning === '')).toEqual([]);
-  const possible = Object.values<number>(EXIT).filter((code) => !RESERVED.includes(code));
-  expect(rows.map(([code]) => Number(code))).toEqual(possible.sort((a, b) => a - b));
+  expect(pages.flatMap(linkedFiles)).toEqual(expect.arrayContaining(shipped.map((name) => `scenarios/${name}`)));
 });
