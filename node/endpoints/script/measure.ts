@@ -4,7 +4,7 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause, networkFields } from '../../base/network-cause.ts';
-import { IN_FLIGHT_MS, RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
+import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
@@ -118,7 +118,7 @@ class Operation<Result> implements Resource {
     const nowMs = this.#session.group.context.clock.nowMs();
     const waited = `${Math.round(nowMs - this.#dueMs)} ms`;
     const isTimeout = nowMs >= this.#timeoutAtMs;
-    if (!isTimeout && nowMs - this.#startMs > this.#route.recentMaxLatency.overdueAfterMs(IN_FLIGHT_MS))
+    if (!isTimeout && this.#route.recentMaxLatency.recordInterruption(nowMs - this.#startMs) === 'unanswered')
       this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
     const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();
     this.settled.reject(error);

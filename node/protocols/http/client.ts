@@ -68,9 +68,7 @@ export class HttpClient implements ExchangeOwner {
     this.#request = request;
     if (this.#exchange.isAbandoned) this.#exchange = new HttpExchange(transport.clock, this);
     const exchange = this.#exchange;
-    const timeoutAtMs = dueMs + timeoutMs;
-    const deadlineMs = Math.min(timeoutAtMs, this.#leaveByMs);
-    exchange.isLeaving = deadlineMs < timeoutAtMs;
+    const deadlineMs = dueMs + timeoutMs;
     exchange.leaveByMs = this.#leaveByMs;
     exchange.firstByteDeadlineMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
     const options = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
@@ -111,15 +109,16 @@ export class HttpClient implements ExchangeOwner {
 
   /**
    * Sets a deadline for leaving. The request in flight and any later ones end as interrupted at that time, or
-   * immediately if it has passed.
+   * immediately if it has passed. A request that reaches its timeout before then still fails.
    */
   leaveBy(atMs: number): void {
     this.#leaveByMs = atMs;
-    const exchange = this.#exchange;
-    exchange.isLeaving = true;
-    exchange.leaveByMs = atMs;
-    exchange.deadlineMs = Math.min(exchange.deadlineMs, atMs);
-    if (atMs <= this.#init.transport.clock.nowMs()) exchange.abandon('interrupted');
+    this.#exchange.leaveByMs = atMs;
+    if (atMs <= this.#init.transport.clock.nowMs()) this.#exchange.abandon();
+  }
+
+  isStreaming(nowMs: number): boolean {
+    return this.#init.observer?.isStreaming?.(nowMs) === true;
   }
 
   /** Progress of the request in flight. */
@@ -127,9 +126,9 @@ export class HttpClient implements ExchangeOwner {
     return this.#exchange;
   }
 
-  /** Aborts the request in flight, which ends as interrupted. */
+  /** Aborts the request in flight, which ends as interrupted unless it has reached its timeout. */
   abort(): void {
-    this.#exchange.abandon('interrupted');
+    this.#exchange.abandon();
   }
 
   /** Releases the body of the last response. */

@@ -51,6 +51,8 @@ export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'is
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
   onExchangeEnd(exchange: HttpExchange): void;
+  /** Whether the pending response is a stream without an end of its own that is still sending. */
+  isStreaming?(nowMs: number): boolean;
 }
 
 export interface AbortableTransfer {
@@ -78,11 +80,11 @@ export class HttpExchange implements HttpResponse {
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
   chainDueMs = Number.NaN;
-  /** Checked by the sweeper. When it passes, the exchange times out, or is interrupted if the endpoint is leaving. */
+  /** Checked by the sweeper. When it passes, the exchange times out, even if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
   firstByteDeadlineMs = Number.POSITIVE_INFINITY;
-  isLeaving = false;
+  /** Checked by the sweeper. When it passes, the exchange is interrupted. It is finite once the endpoint is leaving. */
   leaveByMs = Number.POSITIVE_INFINITY;
   /** Null unless the body is being read as a stream, or was. */
   reader: BodyReader | null = null;
@@ -226,12 +228,27 @@ export class HttpExchange implements HttpResponse {
     return !Number.isNaN(this.sentMs);
   }
 
-  /** Ends the exchange from the client side. It cannot be reused, so the endpoint creates a new one. */
-  abandon(ended: 'timeout' | 'interrupted'): void {
+  get isLeaving(): boolean {
+    return this.leaveByMs !== Number.POSITIVE_INFINITY;
+  }
+
+  hasTimedOut(nowMs: number): boolean {
+    return this.deadlineMs <= nowMs || (this.status === 0 && this.firstByteDeadlineMs <= nowMs);
+  }
+
+  /**
+   * Ends the exchange from the client side: as timed out if it has reached its timeout, and otherwise as interrupted. It
+   * cannot be reused, so the endpoint creates a new one.
+   */
+  abandon(): void {
     if (!this.#isOpen) return;
+    const nowMs = this.#clock.nowMs();
+    // An endless stream has done its work once it has outlasted the session.
+    const hasOutlastedSession = this.isLeaving && this.#owner.isStreaming?.(nowMs) === true;
+    const ended = this.hasTimedOut(nowMs) && !hasOutlastedSession ? 'timeout' : 'interrupted';
     this.isAbandoned = true;
     const transfer = this.#transfer;
-    this.#end(ended, this.#clock.nowMs());
+    this.#end(ended, nowMs);
     transfer?.abort(new Error(ended));
   }
 
@@ -255,8 +272,7 @@ export class HttpExchange implements HttpResponse {
     if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';
     const options = this.#streamOptions;
     if (options === null || !isExpected || (options.followsRedirects && redirectedRequest(this.request, this) !== undefined)) return;
-    this.deadlineMs = this.leaveByMs;
-    this.isLeaving = this.leaveByMs < Number.POSITIVE_INFINITY;
+    this.deadlineMs = Number.POSITIVE_INFINITY;
     this.reader = options.reader ?? null;
     this.reader?.open(this);
   }
@@ -312,8 +328,10 @@ export class HttpExchange implements HttpResponse {
 
   end(atMs = this.#clock.nowMs()): void {
     if (this.isAbandoned) return;
-    if (this.reader === null) this.#end('answered', atMs);
-    else this.#endStream(this.reader, null, atMs);
+    if (this.reader !== null) return this.#endStream(this.reader, null, atMs);
+    // A response can arrive after its timeout but before the next sweep.
+    const isLate = atMs - this.dispatchedMs > this.deadlineMs - this.dueMs;
+    this.#end(isLate ? 'timeout' : 'answered', atMs);
   }
   fail(error: Error): void {
     if (this.isAbandoned) return;

@@ -16,7 +16,7 @@ import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
-import { IN_FLIGHT_MS } from './recent-max-latency.ts';
+import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
 import { emptyListOf, renderRequest } from './render.ts';
 import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
@@ -55,8 +55,6 @@ const RETRY_MS_FIRST = 1000;
 /** Only a session's first responses, and its first ones to POST, are checked for cookies, because parsing headers costs CPU time. */
 const COOKIE_CHECKS_MAX = { any: 8, post: 4 } as const;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
-/** Minimum time before a pending request counts as overdue, however fast the others were. */
-const OVERDUE_MS_MIN = 5000;
 const BEFORE_HINT_LENGTH_MAX = 150;
 
 export class HttpSession implements RequestObserver {
@@ -328,7 +326,11 @@ export class HttpSession implements RequestObserver {
   /** Whether an interrupted request was not yet overdue. */
   #wasOnTime(compiled: CompiledRequest, response: HttpResponse, waitedMs: number): boolean {
     if (this.#stream !== null && response.status !== 0) return !this.#stream.reader.isOverdue(response.endMs);
-    return waitedMs <= compiled.recentMaxLatency.overdueAfterMs() || isStreaming(compiled, response, response.endMs, IN_FLIGHT_MS);
+    return this.isStreaming(response.endMs) || compiled.recentMaxLatency.recordInterruption(waitedMs) === 'pending';
+  }
+
+  isStreaming(nowMs: number): boolean {
+    return this.#current !== null && isStreaming(this.#current, this.#client.progress, nowMs, IN_FLIGHT_MS);
   }
 
   #noteDroppedCookie({ metrics }: CompiledRequest, response: HttpResponse): void {

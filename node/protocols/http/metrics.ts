@@ -81,7 +81,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: 'http_req_interrupted',
     kind: 'counter',
     unit: 'count',
-    help: 'requests canceled because their endpoint stopped',
+    help: 'requests canceled because their endpoint stopped, before they had succeeded or failed; they are not part of http_reqs',
     tags: NAME_TAGS,
   },
   {
@@ -194,13 +194,14 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
       const { ended, redirects, chainDueMs, sentMs, endMs } = response;
       const to = ended === 'answered' ? redirectDestination(response, followsRedirects) : null;
       if (to !== null) countDestination(to);
-      if (ended === 'interrupted') interrupted.add(1);
-      // The duration of an interrupted request is only a lower bound, but the slowest requests must not go missing.
       const isPending = ended === 'interrupted' && isExpected === true;
+      // A response that was still being delivered after a long time has succeeded as a stream.
+      const hasOutcome = !isPending || (isSlowest && response.status !== 0);
+      if (!hasOutcome) interrupted.add(1);
+      // The duration of an interrupted request is only a lower bound, but the slowest requests must not go missing.
       if (isPending && !isSlowest) return;
       // Status 0 means no response, as in k6.
       const status = ended === 'answered' || isPending ? response.status : 0;
-      const hasOutcome = !isPending || status !== 0;
       if (hasOutcome) count(response, status);
       addPhases(response);
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost

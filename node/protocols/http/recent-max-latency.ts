@@ -12,11 +12,21 @@ const RESPONSES_MIN = 20;
 const OVERDUE_FACTOR = 2;
 /** A request sent shortly before the interruption may still be in flight. */
 export const IN_FLIGHT_MS = 500;
+/** Minimum time before a pending request counts as overdue, however fast the others were. */
+export const OVERDUE_MS_MIN = 5000;
+/**
+ * Against a slow target, no endpoint may stay for twice the longest response time. A few requests that clearly outlast
+ * every response of the run can be the tail of the distribution, but further ones show that some are never answered.
+ */
+const OUTLIERS = { factor: 1.25, toleratedCount: 2 } as const;
 
 export class RecentMaxLatency {
   #currentMaxMs = 0;
   #previousMaxMs = 0;
   #responses = 0;
+  #overallMaxMs = 0;
+  /** Interrupted requests that have outlasted `#overallMaxMs`. */
+  #outliers = 0;
   #sinceMs = Number.NEGATIVE_INFINITY;
   readonly #allowedMs: number;
 
@@ -35,6 +45,14 @@ export class RecentMaxLatency {
     return Math.max(minMs, this.#allowedMs, OVERDUE_FACTOR * this.ms);
   }
 
+  /** Judges a request whose endpoint left before its response and its timeout. A wait of `allowedMs` is normal for it. */
+  recordInterruption(waitedMs: number, allowedMs = 0): 'pending' | 'unanswered' {
+    if (waitedMs <= Math.max(allowedMs, this.#allowedMs)) return 'pending';
+    const isOutlier = waitedMs > Math.max(OVERDUE_MS_MIN, OUTLIERS.factor * this.#overallMaxMs);
+    if (isOutlier && ++this.#outliers > OUTLIERS.toleratedCount) return 'unanswered';
+    return waitedMs > this.overdueAfterMs() ? 'unanswered' : 'pending';
+  }
+
   record(durationMs: number, atMs: number): void {
     if (++this.#responses > RESPONSES_MIN && atMs - this.#sinceMs > PERIOD_MS) {
       this.#previousMaxMs = this.#currentMaxMs;
@@ -42,6 +60,9 @@ export class RecentMaxLatency {
       this.#responses = 1;
       this.#sinceMs = atMs;
     }
-    if (durationMs > this.#currentMaxMs) this.#currentMaxMs = durationMs;
+    if (durationMs <= this.#currentMaxMs) return;
+    this.#currentMaxMs = durationMs;
+    if (durationMs > OUTLIERS.factor * this.#overallMaxMs) this.#outliers = 0;
+    this.#overallMaxMs = Math.max(this.#overallMaxMs, durationMs);
   }
 }

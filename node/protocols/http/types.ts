@@ -94,4 +94,6 @@ export type Redirection = 'none' | 'followed' | 'too-many' | 'refused';
 export interface RequestObserver {
   /** Not called for a request that the target allowlist refused. */
   onRequestEnd(response: HttpResponse, redirection: Redirection): void;
+  /** Whether the pending response is a stream without an end of its own that is still sending. */
+  isStreaming?(nowMs: number): boolean;
 }

@@ -205,7 +205,8 @@ it('counts only the think time that actually elapsed after a journey', async () 
 
 it('stops on time with a response outstanding, and reports the request as unanswered', async () => {
   const worker = await run({ requests: [{ name: 'stuck', url: '/hang' }] }, { forMs: '300ms' });
-  expect(counterOf(worker.metric('http_req_interrupted', { name: 'stuck' }))).toBe(1);
+  expect(counterOf(worker.metric('http_reqs', { name: 'stuck' }))).toBe(1);
+  expect(counterOf(worker.metric('http_req_interrupted', { name: 'stuck' }))).toBe(0);
   expect(worker.errors()).toMatchObject([{ side: 'target', cause: 'unanswered', count: 1 }]);
   expect(trendOf(worker.metric('http_req_duration')).min).toBeGreaterThan(1000);
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });

@@ -59,7 +59,7 @@ export class HttpChannel implements RequestObserver, Resource {
     this.#startedMs = Number.NaN;
     this.#hasFlowed = false;
     this.failure = null;
-    session.expectResponse(this.#overdueAfterMs(prepared, OVERDUE_MS_MIN));
+    session.expectResponse(this.#overdueAfterMs(prepared));
     session.firstRequest ??= prepared.route;
     if (session.leaveByMs !== Number.POSITIVE_INFINITY) this.#client.leaveBy(session.leaveByMs);
     return this.#client.send(prepared.request, prepared.dueMs, prepared, reader);
@@ -96,7 +96,7 @@ export class HttpChannel implements RequestObserver, Resource {
     const waitedMs = endMs - this.#startedMs;
     this.isExpected =
       ended === 'interrupted'
-        ? waitedMs <= this.#overdueAfterMs(prepared, IN_FLIGHT_MS) || this.#reader?.isFlowing(endMs) === true
+        ? this.#reader?.isFlowing(endMs) === true || recentMaxLatency.recordInterruption(waitedMs, prepared.allowedMs) === 'pending'
         : ended === 'answered' && redirection === 'none' && isStatusIn(status, prepared.expect);
     metrics.add(response, this.isExpected, waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS));
     if (ended === 'answered') recentMaxLatency.record(waitedMs, endMs);
@@ -120,14 +120,14 @@ export class HttpChannel implements RequestObserver, Resource {
     session.countFailure(cause, example, error.fields);
   }
 
-  #overdueAfterMs({ route, allowedMs }: PreparedRequest, minMs: number): number {
-    return route.recentMaxLatency.overdueAfterMs(Math.max(allowedMs, minMs));
+  #overdueAfterMs({ route, allowedMs }: PreparedRequest): number {
+    return route.recentMaxLatency.overdueAfterMs(Math.max(allowedMs, OVERDUE_MS_MIN));
   }
 
   isOverdue(nowMs: number): boolean {
     const prepared = this.#current;
     if (prepared === null) return false;
-    if (this.#reader?.isOpen !== true) return nowMs - this.#client.progress.dispatchedMs > this.#overdueAfterMs(prepared, OVERDUE_MS_MIN);
+    if (this.#reader?.isOpen !== true) return nowMs - this.#client.progress.dispatchedMs > this.#overdueAfterMs(prepared);
     if (!this.#reader.isFlowing(nowMs)) return this.#reader.isOverdue(nowMs);
     // A feed never completes, so its opening shows that the target has recovered.
     if (prepared.isFeed === true && !this.#hasFlowed) this.#session.account(true, prepared.route);

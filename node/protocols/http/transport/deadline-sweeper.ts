@@ -31,8 +31,7 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
       // Ending one exchange may have ended others.
       if (exchange.sweeperIndex < 0) continue;
       exchange.noteProgress(nowMs);
-      if (exchange.deadlineMs <= nowMs) exchange.abandon(exchange.isLeaving ? 'interrupted' : 'timeout');
-      else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.abandon('timeout');
+      if (exchange.hasTimedOut(nowMs) || exchange.leaveByMs <= nowMs) exchange.abandon();
     }
     idlePeriods = inFlight.length === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();

@@ -29,3 +29,31 @@ it('times out every overdue exchange in one sweep, whichever others have ended b
   ]);
   sweeper.close();
 });
+
+it.each([
+  { when: 'its timeout passes within the grace period', leaveByMs: 900, ended: 'timeout' },
+  { when: 'its timeout and the grace period end together', leaveByMs: 510, ended: 'timeout' },
+  { when: 'the grace period ends first', leaveByMs: 400, ended: 'interrupted' },
+  { when: 'it is canceled between its timeout and the next sweep', action: 'abandon', ended: 'timeout' },
+  { when: 'its response arrives between its timeout and the next sweep', action: 'end', ended: 'timeout' },
+  { when: 'it is a stream that has outlasted its session', leaveByMs: 900, isStreaming: true, ended: 'interrupted' },
+  { when: 'it is a stream whose session continues', isStreaming: true, ended: 'timeout' },
+] as const)(
+  'ends an exchange once, as $ended, if $when',
+  ({ leaveByMs = Number.POSITIVE_INFINITY, isStreaming = false, action, ended }) => {
+    vi.useFakeTimers({ now: 0 });
+    const clock = { nowMs: () => vi.getMockedSystemTime()?.getTime() } as Clock;
+    const sweeper = createDeadlineSweeper(clock);
+    const outcomes: string[] = [];
+    const exchange = new HttpExchange(clock, { onExchangeEnd: (each) => outcomes.push(each.ended), isStreaming: () => isStreaming });
+    const request = { origin: 'http://target', path: '/', method: 'GET', headers: [], body: undefined };
+    sweeper.add(exchange);
+    exchange.start({ dispatch() {} }, request, [], { nowMs: 0, dueMs: 0, deadlineMs: 510, redirects: 0, body: 'count', memory: null });
+    exchange.leaveByMs = leaveByMs;
+    vi.advanceTimersByTime(520);
+    if (action !== undefined) exchange[action]();
+    vi.advanceTimersByTime(1000);
+    expect(outcomes).toEqual([ended]);
+    sweeper.close();
+  },
+);

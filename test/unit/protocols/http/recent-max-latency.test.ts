@@ -12,3 +12,11 @@ it('forgets a slow start after many fast responses, but keeps the maximum of a s
   for (let number = 1; number <= 20; number++) slow.record(number === 1 ? 4_000 : 3_000, number * 5_000);
   expect(slow.ms).toBe(4_000);
 });
+
+it('fails interrupted requests that repeatedly outlast every response of a slow target, unless the wait is declared', () => {
+  const latency = new RecentMaxLatency();
+  latency.record(7000, 7000);
+  const outcomes = [13_000, 13_000, 13_000, 8000].map((waitedMs) => latency.recordInterruption(waitedMs));
+  expect(outcomes).toEqual(['pending', 'pending', 'unanswered', 'pending']);
+  expect(latency.recordInterruption(13_000, 20_000)).toBe('pending');
+});
