@@ -2,6 +2,7 @@
 // section 4.1) because Node cannot create certificates, and the tests must not need the openssl program.
 
 import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { isIPv4 } from 'node:net';
 import { wallNowMs } from '../node/adapters/clock.ts';
 
 const DAY_MS = 86_400_000;
@@ -22,10 +23,11 @@ const utcTime = (ms: number): Buffer => der(0x17, Buffer.from(`${new Date(ms).to
 const VERSION_3 = der(0xa0, der(0x02, hex('02')));
 const ECDSA_WITH_SHA256 = sequence(der(0x06, hex('2a8648ce3d040302')));
 const IS_AUTHORITY = extension('551d13', sequence(der(0x01, hex('ff'))));
-const ALT_NAMES = { '127.0.0.1': der(0x87, hex('7f000001')), localhost: der(0x82, Buffer.from('localhost')) };
+const altName = (host: string): Buffer =>
+  isIPv4(host) ? der(0x87, Buffer.from(host.split('.').map(Number))) : der(0x82, Buffer.from(host));
 
-/** Returns a PEM key and certificate for `host`. The certificate is its own CA, and is valid for two days. */
-export function selfSigned(host: keyof typeof ALT_NAMES = '127.0.0.1'): { readonly key: string; readonly cert: string } {
+/** Returns a PEM key and certificate for names or IPv4 addresses. The certificate is its own CA, and is valid for two days. */
+export function selfSigned(host = '127.0.0.1', ...otherHosts: string[]): { readonly key: string; readonly cert: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const name = sequence(der(0x31, sequence(der(0x06, hex('550403')), der(0x0c, Buffer.from(host)))));
   const nowMs = wallNowMs();
@@ -37,7 +39,7 @@ export function selfSigned(host: keyof typeof ALT_NAMES = '127.0.0.1'): { readon
     sequence(utcTime(nowMs - DAY_MS), utcTime(nowMs + 2 * DAY_MS)),
     name,
     publicKey.export({ type: 'spki', format: 'der' }),
-    der(0xa3, sequence(IS_AUTHORITY, extension('551d11', sequence(ALT_NAMES[host])))),
+    der(0xa3, sequence(IS_AUTHORITY, extension('551d11', sequence(...[host, ...otherHosts].map(altName))))),
   );
   const certificate = sequence(body, ECDSA_WITH_SHA256, der(0x03, hex('00'), sign('sha256', body, privateKey)));
   return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: new X509Certificate(certificate).toString() };

@@ -1,0 +1,48 @@
+// Draws the combinations of the differential suite. A combination depends only on its seed, so one that fails can be run alone.
+
+import { keyedRng } from '../../../node/base/rng.ts';
+import { BEHAVIORS, type Behavior, type HOSTS } from '../web/layout.ts';
+
+/** A listener uses the lightweight WebSocket client, and a sender the full one. */
+export const CLIENTS = ['yaml', 'script', 'k6', 'ws-listener', 'ws-sender'] as const;
+const LOAD_MODELS = ['users', 'arrivals', 'iterations', 'stay-near-timeout'] as const;
+export const TIMEOUT_MS = 3_000;
+
+export interface Combination {
+  readonly seed: number;
+  readonly client: (typeof CLIENTS)[number];
+  readonly behavior: Behavior;
+  readonly load: (typeof LOAD_MODELS)[number];
+  /** The stay of each arrival. */
+  readonly stayMs: number;
+  readonly host: keyof typeof HOSTS;
+  readonly transport: 'plain' | 'tls' | 'http2';
+  readonly hasProxy: boolean;
+  readonly method: 'GET' | 'POST';
+  readonly nodes: number;
+}
+
+export const isWebSocket = ({ client }: Pick<Combination, 'client'>): boolean => client.startsWith('ws-');
+export const isBroken = ({ behavior }: Combination): boolean => behavior !== 'healthy' && behavior !== 'slow';
+
+/** Any 25 consecutive seeds pair every client with every behavior. The other choices are random. */
+export function drawCombination(seed: number): Combination {
+  const rng = keyedRng(seed);
+  const pick = <const T>(choices: readonly T[]): T => choices[rng.below(choices.length)] as T;
+  const client = CLIENTS[seed % CLIENTS.length]!;
+  const behavior = BEHAVIORS[Math.floor(seed / CLIENTS.length) % BEHAVIORS.length]!;
+  const load = pick(LOAD_MODELS.filter((model) => model !== 'iterations' || client !== 'ws-listener'));
+  const stayMs = TIMEOUT_MS + (load === 'stay-near-timeout' ? pick([-200, 0, 0, 40]) : 1_000);
+  // k6 does not try a second address.
+  const host = pick(client === 'k6' ? ['address', 'name', 'several'] : ['address', 'name', 'several', 'failover']);
+  const transport = pick(isWebSocket({ client }) ? ['plain', 'tls'] : ['plain', 'tls', 'http2']);
+  // The lightweight client has no proxy support, and k6 never uses a proxy for a loopback address.
+  const canUseProxy = client !== 'ws-listener' && !(client === 'k6' && host === 'address');
+  const hasProxy = canUseProxy && rng.below(4) === 0;
+  return { seed, client, behavior, load, stayMs, host, transport, hasProxy, method: pick(['GET', 'POST']), nodes: pick([1, 1, 1, 2]) };
+}
+
+export function describeCombination({ seed, client, behavior, load, host, transport, hasProxy, nodes }: Combination): string {
+  const path = [host, transport, ...(hasProxy ? ['proxy'] : [])].join(' + ');
+  return `seed ${seed}: ${client}, ${load}, ${path}, ${behavior} target, ${nodes === 1 ? 'one node' : 'two nodes'}`;
+}
