@@ -12,7 +12,7 @@ import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
-import type { Expectation, ExpectationOptions } from '../stats/delivery-account.ts';
+import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
 import type { MetricSelector, Threshold } from '../stats/threshold-syntax.ts';
@@ -319,6 +319,11 @@ export interface EndpointContext extends SecretKeeper {
    * fixed names.
    */
   expect(stream: string, options?: ExpectationOptions): Expectation;
+  /**
+   * Returns what the group's `streams` declares about a stream. The delivery account applies that itself, so an endpoint
+   * asks only before it reports a silence or an end as an error.
+   */
+  streamPolicy?(stream: string): StreamPolicy | undefined;
   /** For types that hold a call or session. The drops, failed attempts and recoveries during a fault are counted from these events. */
   session?(event: SessionEvent): void;
   /** For types with media: reports the MOS or video score of the stream interval that just ended. Meetings are ranked by these scores. */

@@ -4,6 +4,7 @@
 // templates for substitute.ts. Field names are part of the plan hash and must not change.
 
 import type { Problem } from '../base/errors.ts';
+import type { StreamPolicies } from '../stats/delivery-account.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
@@ -121,6 +122,7 @@ export interface ValidGroup {
   readonly dataRowFirst: number;
   /** The number of the group's rows, if each iteration takes a unique one. */
   readonly dataRowCount?: number;
+  readonly streams?: StreamPolicies;
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;

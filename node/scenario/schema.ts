@@ -16,6 +16,7 @@ import {
   statusesSchema,
   thinkSchema,
 } from '../plan/option-schemas.ts';
+import { STREAM_POLICIES } from '../stats/delivery-account.ts';
 
 /** Names are used as tag values, template names and file names. */
 const nameSchema = z
@@ -236,6 +237,12 @@ export const groupSchema = z.strictObject({
   impairment: impairmentMixSchema.optional(),
   data: z.string().optional().describe('Name of a table under data:. Its columns are available as ${data.COLUMN}.'),
   gracefulStop: durationSchema.optional().describe('Time that endpoints get to finish when they are asked to leave.'),
+  streams: z
+    .record(z.string(), z.enum(STREAM_POLICIES))
+    .optional()
+    .describe(
+      'Declares intended silence by stream, as in {audio-in: optional}. An optional stream may be absent at any time, and one with may-end must begin but need not last.',
+    ),
 });
 
 export const thresholdSchema = z.union([

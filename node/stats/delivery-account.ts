@@ -39,6 +39,17 @@ export interface ExpectationOptions {
 export const STREAM_OUTCOMES = ['delivered', 'waiting', 'stopped', 'never'] as const;
 export type StreamOutcome = (typeof STREAM_OUTCOMES)[number];
 
+/** What a scenario can declare about a stream. `optional`: it may be absent at any time. `may-end`: it must begin, but need not last. */
+export const STREAM_POLICIES = ['optional', 'may-end'] as const;
+export type StreamPolicy = (typeof STREAM_POLICIES)[number];
+export type StreamPolicies = Readonly<Record<string, StreamPolicy>>;
+
+export const allowsSilence = (policy: StreamPolicy | undefined, hasBegun: boolean): boolean =>
+  policy === 'optional' || (policy === 'may-end' && hasBegun);
+
+/** Tags a lost stream whose session ended after too few failed requests to tell an outage from the target's error rate. */
+export const ISOLATED_FAILURE = { after: 'isolated-failure' } as const;
+
 export const DELIVERY_LIMITS = {
   withinMs: 5000,
   /** A stream that was unusable for this long at its end has stopped. A shorter gap can be an ordinary stall. */
@@ -69,17 +80,23 @@ class StreamTotals {
   #recoveries = 0;
   #repeats = 0;
   readonly name: string;
+  readonly policy: StreamPolicy | undefined;
   readonly #recorder: Recorder;
   readonly #rate: ReturnType<Recorder['rate']>;
   readonly #outcomes: Partial<Record<StreamOutcome, ReturnType<Recorder['counter']>>> = {};
 
-  constructor(name: string, recorder: Recorder) {
+  constructor(name: string, recorder: Recorder, policy: StreamPolicy | undefined) {
     this.name = name;
+    this.policy = policy;
     this.#recorder = recorder;
     this.#rate = recorder.rate(METRIC.delivered, { stream: name });
   }
 
-  count(outcome: StreamOutcome): void {
+  count(outcome: StreamOutcome, isAfterIsolatedFailure: boolean): void {
+    if (isAfterIsolatedFailure && (outcome === 'never' || outcome === 'stopped')) {
+      this.#recorder.counter(METRIC.streams, { stream: this.name, outcome, ...ISOLATED_FAILURE }).add(1);
+      return;
+    }
     this.#outcomes[outcome] ??= this.#recorder.counter(METRIC.streams, { stream: this.name, outcome });
     this.#outcomes[outcome].add(1);
   }
@@ -117,6 +134,10 @@ export class OpenExpectation implements Expectation {
   #unusableMs = 0;
   /** Consecutive failed requests, or null if the last report was not a failed request. */
   #failures: number | null = null;
+  /** Failed requests since the last successful one, including those that were overdue first. */
+  #failuresSinceSuccess = 0;
+  /** Silence of a stream that may end. It counts only if the stream resumes. */
+  #silentMs = 0;
   #firstFailureMs = 0;
   /** Time from the first to the last of these failures, with suspensions. */
   #failingMs = 0;
@@ -137,6 +158,12 @@ export class OpenExpectation implements Expectation {
     return this.#isClosed;
   }
 
+  /** A user that was still stuck on overdue requests when it was asked to leave had an outage, however few they were. */
+  get isAfterIsolatedFailure(): boolean {
+    const wasStuck = this.#failures === null && this.#owner.leftAtMs !== Number.POSITIVE_INFINITY;
+    return !wasStuck && this.#failuresSinceSuccess > 0 && this.#failuresSinceSuccess < DELIVERY_LIMITS.stoppedAfterFailures;
+  }
+
   set(isDelivered: boolean): void {
     // Being undelivered is the normal state during start-up.
     if (!isDelivered && this.#state === 'starting') return this.resume();
@@ -147,6 +174,7 @@ export class OpenExpectation implements Expectation {
   attempt(isOk: boolean): void {
     const isStillLost = this.#state === 'undelivered' && this.#failures === null;
     this.#enter(isOk);
+    this.#failuresSinceSuccess = isOk ? 0 : this.#failuresSinceSuccess + 1;
     if (isOk && this.#failures !== null) this.totals.recovered(this.#failures);
     this.#failures = isOk || isStillLost ? null : (this.#failures ?? 0) + 1;
     if (this.#failures === 1) this.#firstFailureMs = this.#nowMs();
@@ -180,7 +208,7 @@ export class OpenExpectation implements Expectation {
     // While the endpoint leaves, the session ends its expectations together.
     if (this.#isClosed || this.#owner.leftAtMs !== Number.POSITIVE_INFINITY) return;
     const outcome = this.finish();
-    if (outcome !== null) this.totals.count(outcome);
+    if (outcome !== null) this.totals.count(outcome, this.isAfterIsolatedFailure);
   }
 
   /** Counts the time up to now, unless a measurement of it is still to come. */
@@ -208,6 +236,7 @@ export class OpenExpectation implements Expectation {
     this.#isClosed = true;
     this.#account.open.delete(this);
     if (this.#owner.impairment === 'offline') return null;
+    if (this.#mayBeSilent()) return this.#wasDelivered ? 'delivered' : null;
     if (!this.#wasDelivered) return this.#unusableMs > 0 || this.#failures !== null ? 'never' : this.#isSuspended ? null : 'waiting';
     if (this.#failures !== null && this.totals.isChance(this.#failures)) return 'delivered';
     const lostMs = Math.max(this.#unusableMs, this.#failures === null ? 0 : this.#failingMs);
@@ -217,7 +246,7 @@ export class OpenExpectation implements Expectation {
   /** Ends the expectation of an endpoint that gave up. Returns its outcome, and when it was planned to end. */
   abandon(stopAtMs: number): { outcome: StreamOutcome | null; untilMs: number } {
     const untilMs = Math.min(stopAtMs, this.#options.untilMs ?? stopAtMs);
-    const isEarly = !this.#isSuspended && untilMs > this.#nowMs();
+    const isEarly = !this.#isSuspended && !this.#mayBeSilent() && untilMs > this.#nowMs();
     if (isEarly && this.#state === 'starting') this.#state = 'undelivered';
     const outcome = this.finish();
     if (!isEarly || outcome === null) return { outcome, untilMs: 0 };
@@ -241,9 +270,18 @@ export class OpenExpectation implements Expectation {
   #count(toMs: number, ratio: number, isUsable: boolean): void {
     const spanMs = Math.max(0, toMs - this.#countedToMs);
     this.#countedToMs += spanMs;
-    this.totals.expectedMs += spanMs;
+    if (ratio === 0 && this.#mayBeSilent()) {
+      if (this.totals.policy === 'may-end') this.#silentMs += spanMs;
+      return;
+    }
+    this.totals.expectedMs += spanMs + this.#silentMs;
+    this.#silentMs = 0;
     this.totals.deliveredMs += spanMs * ratio;
     this.#unusableMs = isUsable ? 0 : this.#unusableMs + spanMs;
+  }
+
+  #mayBeSilent(): boolean {
+    return allowsSilence(this.totals.policy, this.#wasDelivered);
   }
 
   #isStartingAt(nowMs: number): boolean {
@@ -265,12 +303,14 @@ export interface AbandonedStay {
 /** The account of the endpoints that share one recorder. */
 export class DeliveryAccount {
   readonly nowMs: () => number;
+  readonly policies: ReadonlyMap<string, StreamPolicy>;
   readonly open = new Set<OpenExpectation>();
   readonly #recorder: Recorder;
   readonly #streams = new Map<string, StreamTotals>();
   readonly #abandoned = new Set<AbandonedStay>();
 
-  constructor(recorder: Recorder, nowMs: () => number) {
+  constructor(recorder: Recorder, nowMs: () => number, policies: StreamPolicies = {}) {
+    this.policies = new Map(Object.entries(policies));
     this.#recorder = recorder;
     this.nowMs = nowMs;
   }
@@ -282,7 +322,7 @@ export class DeliveryAccount {
     stream: string,
     options: ExpectationOptions = NO_OPTIONS,
   ): OpenExpectation {
-    const totals = this.#streams.get(stream) ?? new StreamTotals(stream, this.#recorder);
+    const totals = this.#streams.get(stream) ?? new StreamTotals(stream, this.#recorder, this.policies.get(stream));
     this.#streams.set(stream, totals);
     const expectation = new OpenExpectation(this, totals, owner, options);
     this.open.add(expectation);
@@ -298,14 +338,14 @@ export class DeliveryAccount {
    */
   end(list: OpenExpectation | null, stopAtMs: number): AbandonedStay[] {
     const stays: AbandonedStay[] = [];
-    const worst = new Map<StreamTotals, number>();
+    const worst = new Map<StreamTotals, { outcome: StreamOutcome; expectation: OpenExpectation }>();
     for (const expectation of stillOpen(list)) {
       const { totals } = expectation;
       const { outcome, untilMs } = expectation.abandon(stopAtMs);
-      if (outcome !== null) worst.set(totals, Math.max(worst.get(totals) ?? 0, STREAM_OUTCOMES.indexOf(outcome)));
+      if (outcome !== null && isWorse(outcome, worst.get(totals)?.outcome)) worst.set(totals, { outcome, expectation });
       if (untilMs > 0) stays.push({ totals, untilMs, countedToMs: this.nowMs() });
     }
-    for (const [totals, rank] of worst) totals.count(STREAM_OUTCOMES[rank] as StreamOutcome);
+    for (const [totals, { outcome, expectation }] of worst) totals.count(outcome, expectation.isAfterIsolatedFailure);
     for (const stay of stays) this.#abandoned.add(stay);
     return stays;
   }
@@ -339,6 +379,9 @@ export class DeliveryAccount {
 }
 
 const NO_OPTIONS: ExpectationOptions = {};
+
+const isWorse = (outcome: StreamOutcome, other: StreamOutcome | undefined): boolean =>
+  other === undefined || STREAM_OUTCOMES.indexOf(outcome) > STREAM_OUTCOMES.indexOf(other);
 
 function stillOpen(list: OpenExpectation | null): OpenExpectation[] {
   const open: OpenExpectation[] = [];

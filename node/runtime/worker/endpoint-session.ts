@@ -13,7 +13,14 @@ import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
 import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
-import type { AbandonedStay, Expectation, ExpectationOptions, ExpectationOwner, OpenExpectation } from '../../stats/delivery-account.ts';
+import type {
+  AbandonedStay,
+  Expectation,
+  ExpectationOptions,
+  ExpectationOwner,
+  OpenExpectation,
+  StreamPolicy,
+} from '../../stats/delivery-account.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';
 import { ClientSessions } from './client-sessions.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
@@ -208,6 +215,10 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
     // A callback that runs after the end must not leave an expectation open forever.
     if (this.#hasEnded) expectation.finish();
     return expectation;
+  }
+
+  streamPolicy(stream: string): StreamPolicy | undefined {
+    return this.#part.account.policies.get(stream);
   }
 
   session(event: SessionEvent): void {

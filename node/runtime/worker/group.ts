@@ -171,7 +171,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     impairment: part ?? { up: null, down: null },
     tags,
     ...(await prepareWithClients(type, context, init.clients ?? [])),
-    account: new DeliveryAccount(recorder, () => clock.nowMs()),
+    account: new DeliveryAccount(recorder, () => clock.nowMs(), group.streams),
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),
   };

@@ -19,6 +19,7 @@ import {
 } from '../../plan/scenario-types.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
@@ -177,6 +178,7 @@ export function checkGroup(
   const load = checkLoad(raw.load, { endpointsFromMeetings, stay, pause, path }, context.deadlineMs, findings);
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
   if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
+  if (behavior !== null) checkStreams(raw, behavior, path, findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,
@@ -198,10 +200,40 @@ export function checkGroup(
     clientFaults: clientFaultsOf(behavior),
     data,
     dataRowFirst: 0,
+    ...(raw.streams && { streams: raw.streams }),
     gracefulStopMs,
     ...demandOf(behavior),
     ...(behavior.kind.hasSetupOrTeardown?.(behavior.options) && { hasSetupOrTeardown: true }),
   };
+}
+
+const BUILTIN_STREAMS = BUILTIN_METRICS.find(({ name }) => name === METRIC.streams)?.tagValues?.stream ?? [];
+
+const streamsOf = ({ kind, options, clients = [] }: ParsedBehavior): readonly string[] => [
+  ...(kind.tagValues?.(options).stream ?? BUILTIN_STREAMS),
+  ...clients.flatMap(streamsOf),
+];
+
+function checkStreams(
+  { streams = {}, type }: RawGroup,
+  behavior: ParsedBehavior,
+  path: readonly PropertyKey[],
+  findings: ScenarioFinding[],
+): void {
+  // A program or plug-in names its streams as it runs.
+  if (type === 'exec' || behavior.kind.isPlugin) return;
+  for (const stream of Object.keys(streams)) {
+    const known = [...new Set(streamsOf(behavior))];
+    if (known.includes(stream)) continue;
+    const message = `the type ${type} has no stream ${stream}`;
+    findings.push({
+      path: [...path, 'streams', stream],
+      part: 'key',
+      code: 'QUILT_SCENARIO_VALUE',
+      message,
+      hint: suggestion(stream, known),
+    });
+  }
 }
 
 function meetingsOf(
