@@ -1,8 +1,8 @@
-// Checks before a run that host names resolve, using the system resolver (node:dns lookup, so /etc/hosts applies). It
+// Checks before a run that host names resolve, using the system resolver as the workers do. It
 // does not connect, and it skips IP addresses. A resolver timeout is reported like any other failure.
 
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { type LookupError, systemLookup } from '../protocols/dns/system-lookup.ts';
 
 /** Returns the names that cannot be resolved, each with the reason. Lookups run concurrently and finish within `timeoutMs`. */
 export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000): Promise<ReadonlyMap<string, string>> {
@@ -20,18 +20,13 @@ export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000
 async function lookupFailure(name: string, timeoutMs: number): Promise<string | null> {
   let timer: NodeJS.Timeout | undefined;
   const timedOut = new Promise<string>((resolve) => {
-    timer = setTimeout(() => resolve(`no response within ${timeoutMs / 1000} s`), timeoutMs);
+    timer = setTimeout(() => resolve(`the name server did not respond within ${timeoutMs / 1000} s`), timeoutMs);
   });
-  const lookupResult = lookup(name).then(
+  const lookupResult = systemLookup(name).then(
     () => null,
-    (error: NodeJS.ErrnoException) => REASON_BY_CODE[error.code ?? ''] ?? error.code ?? error.message,
+    (error: LookupError) => error.reason,
   );
   const reason = await Promise.race([lookupResult, timedOut]);
   clearTimeout(timer);
   return reason;
 }
-
-const REASON_BY_CODE: Readonly<Record<string, string>> = {
-  ENOTFOUND: 'no such name',
-  EAI_AGAIN: 'the name server is not responding',
-};

@@ -6,6 +6,8 @@ import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { TimerEntry } from '../../base/clock.ts';
+import { connectByName } from '../dns/connect-by-name.ts';
+import { resolverOf } from '../dns/resolver.ts';
 import { ImpairedStream } from './impaired-stream.ts';
 
 /** The payload of a full Ethernet frame. Loss applies to each segment. */
@@ -136,7 +138,9 @@ class ImpairedSocket extends Duplex {
   }
 
   #connect(host: string, port: number): void {
-    const socket = connect({ host, port, noDelay: true, allowHalfOpen: true });
+    const socket = connectByName(resolverOf(this.#link.clock), { host, port }, (to) =>
+      connect({ ...to, noDelay: true, allowHalfOpen: true }),
+    );
     this.#socket = socket;
     const relay = (event: string, onArrival: (error: Error) => void): void =>
       void socket.on(event, (error: Error) => this.#down.signal(() => onArrival(error)));

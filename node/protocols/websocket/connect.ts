@@ -45,7 +45,7 @@ function sharedStateFor(clock: Clock): SharedState {
   let found = sharedByClock.get(clock);
   if (found === undefined) {
     const calls = linuxCalls();
-    const secure = new NodeStreams(clock.nowMs, calls === null ? null : new LinuxDialer(calls));
+    const secure = new NodeStreams(clock, calls === null ? null : new LinuxDialer(calls));
     const createPlainStreams = (pace: 'batched' | 'prompt'): ByteStreamFactory =>
       calls === null ? secure : new LinuxStreams(calls, clock, pace);
     found = {

@@ -9,10 +9,12 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
 import type { Trace } from '../../base/trace.ts';
+import { resolverOf } from '../dns/resolver.ts';
 import type { CookieFields } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { pendingLookupError } from '../http/transport/dial.ts';
 import { withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
 
@@ -100,12 +102,16 @@ export const pendingAt = (address: string, isConnected: boolean): PendingHandsha
 export const pendingText = ({ stage, address }: PendingHandshake): string =>
   `at ${address}: no ${stage === 'upgrade' ? 'response to the handshake' : 'connection'}`;
 
-export const timeoutFailure = (pending: PendingHandshake, connectTimeout: number): ConnectFailure => ({
-  side: 'target',
-  cause: 'connect-timeout',
-  example: `${pendingText(pending)} within ${connectTimeout} ms`,
-  fields: pending,
-});
+export function timeoutFailure({ link, clock, options }: WebSocketConnectionGroup, pending: PendingHandshake): ConnectFailure {
+  const lookupError = pendingLookupError({ link, resolver: resolverOf(clock) }, `ws://${pending.address}`);
+  if (lookupError !== null) return networkFailure(lookupError, pending);
+  return {
+    side: 'target',
+    cause: 'connect-timeout',
+    example: `${pendingText(pending)} within ${options.connectTimeout} ms`,
+    fields: pending,
+  };
+}
 
 export const networkFailure = (error: Error, pending: PendingHandshake): ConnectFailure => ({
   ...networkCause(error),

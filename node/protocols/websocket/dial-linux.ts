@@ -27,8 +27,6 @@ export interface DialedSocket {
   readonly fd: number;
   readonly address: string;
   readonly port: number;
-  /** Fallback addresses to try if this one fails. */
-  readonly fallbackAddresses: readonly string[];
   readonly sources: SourceAddresses;
   readonly source: number;
 }
@@ -53,7 +51,7 @@ export class LinuxDialer {
   }
 
   /** `address` is an IP literal. */
-  dial(address: string, port: number, fallbackAddresses: readonly string[]): DialedSocket | Error {
+  dial(address: string, port: number): DialedSocket | Error {
     const { sources } = this.#sourcesToward(address, port);
     for (;;) {
       const source = sources.take();
@@ -62,7 +60,7 @@ export class LinuxDialer {
         return Object.assign(new Error(`connect EADDRNOTAVAIL ${address}:${port}`), { code: 'EADDRNOTAVAIL' });
       }
       const fd = this.#connect(address, port, sources.at(source));
-      if (typeof fd === 'number') return { fd, address, port, fallbackAddresses, sources, source };
+      if (typeof fd === 'number') return { fd, address, port, sources, source };
       sources.release(source);
       if (fd.code !== 'EADDRNOTAVAIL') return fd;
       sources.markExhausted(source);

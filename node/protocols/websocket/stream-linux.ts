@@ -3,7 +3,11 @@
 // between polls so that one wake-up serves many connections; timestamps come from the kernel and are not affected. A
 // `prompt` loop never sleeps, and is for endpoints whose next request depends on a response.
 
+import { isIP } from 'node:net';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { Failover } from '../dns/failover.ts';
+import { type Resolver, resolverOf } from '../dns/resolver.ts';
+import { LookupError } from '../dns/system-lookup.ts';
 import { type Arena, createArena, writePointer } from '../media/udp/arena.ts';
 import { Epoll } from '../media/udp/epoll.ts';
 import { createKernelTimestamps, type KernelTimestamps } from '../media/udp/kernel-timestamps.ts';
@@ -30,7 +34,6 @@ import {
   TIMESTAMP_CMSG_WORD,
 } from '../media/udp/linux-layout.ts';
 import { type DialedSocket, LinuxDialer } from './dial-linux.ts';
-import { DnsCache } from './dns-cache.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
 /** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
@@ -53,6 +56,8 @@ class LinuxStream implements ByteStream {
   readonly #streams: LinuxStreams;
   /** Null before the socket is created and after it is closed. */
   socket: DialedSocket | null = null;
+  /** Set while connecting to a host name. */
+  failover: Failover | null = null;
   isConnected = false;
   /** True until the first bytes are received. */
   isOpening = true;
@@ -86,7 +91,7 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #arena: Arena;
   readonly #buffer: Buffer;
   readonly #timestamps: KernelTimestamps;
-  readonly #dnsCache: DnsCache;
+  readonly #resolver: Resolver;
   readonly #dialer: LinuxDialer;
   /** Indexed by file descriptor. */
   readonly #streams: (LinuxStream | undefined)[] = [];
@@ -108,7 +113,7 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
     this.#buffer = Buffer.from(this.#arena.bytes.buffer);
     this.#timestamps = createKernelTimestamps(calls, clock.nowMs);
-    this.#dnsCache = new DnsCache(clock.nowMs);
+    this.#resolver = resolverOf(clock);
     this.#dialer = new LinuxDialer(calls);
     const { words } = this.#arena;
     writePointer(words, HEADER_AT / 4 + MSG_IOV, this.#arena.addressOf(IOVEC_AT));
@@ -122,21 +127,25 @@ export class LinuxStreams implements ByteStreamFactory {
     const stream = new LinuxStream(this, listener);
     stream.waiting = first;
     this.#openingCount++;
-    this.#dnsCache.resolve(host, (addresses, error) => {
-      if (stream.isOver) return;
-      if (error === null) this.#dial(stream, addresses, port);
-      else this.#failLater(stream, error);
-    });
+    if (isIP(host) === 0) this.#dialName(stream, host, port);
+    else this.#dial(stream, host, port);
     return stream;
   }
 
-  /** Tries the addresses in turn, because a name may resolve to some on which nothing is listening. */
-  #dial(stream: LinuxStream, addresses: readonly string[], port: number): void {
-    const [address = '', ...others] = addresses;
-    const socket = this.#dialer.dial(address, port, others);
+  #dialName(stream: LinuxStream, name: string, port: number): void {
+    this.#resolver.resolve(name, (result) => {
+      if (stream.isOver) return;
+      if (result instanceof LookupError) return this.#failLater(stream, result);
+      stream.failover = new Failover(this.#resolver, name, port, result);
+      this.#dial(stream, stream.failover.address, port);
+    });
+  }
+
+  #dial(stream: LinuxStream, address: string, port: number): void {
+    const socket = this.#dialer.dial(address, port);
     if (socket instanceof Error) {
-      if (others.length === 0) this.#failLater(stream, socket);
-      else this.#dial(stream, others, port);
+      if (stream.failover?.advance('refused')) this.#dial(stream, stream.failover.address, port);
+      else this.#failLater(stream, socket);
       return;
     }
     stream.socket = socket;
@@ -150,8 +159,20 @@ export class LinuxStreams implements ByteStreamFactory {
       this.#closeSocket(stream, socket);
       return this.#failLater(stream, error);
     }
+    if (stream.failover !== null) this.#limitAttempt(stream, socket, stream.failover);
     if (this.#isPrompt) this.#watch(true);
     else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
+  }
+
+  #limitAttempt(stream: LinuxStream, socket: DialedSocket, failover: Failover): void {
+    if (failover.deadlineMs === Infinity) return;
+    this.#clock.at(failover.deadlineMs, () => {
+      // The kernel is asked, because a busy loop may not have seen the connection open yet.
+      if (stream.socket !== socket || stream.isConnected || this.#dialer.isConnected(socket.fd)) return;
+      failover.advance('silent');
+      this.#closeSocket(stream, socket);
+      this.#dial(stream, failover.address, socket.port);
+    });
   }
 
   #failLater(stream: LinuxStream, error: Error): void {
@@ -171,6 +192,8 @@ export class LinuxStreams implements ByteStreamFactory {
 
   #connected(stream: LinuxStream): void {
     stream.isConnected = true;
+    stream.failover?.succeed();
+    stream.failover = null;
     this.#flush(stream);
   }
 
@@ -202,6 +225,7 @@ export class LinuxStreams implements ByteStreamFactory {
   close(stream: LinuxStream): void {
     if (stream.isOver) return;
     stream.isOver = true;
+    stream.failover?.abandon();
     stream.waiting = null;
     if (stream.isOpening) this.#openingCount--;
     if (stream.socket !== null) this.#closeSocket(stream, stream.socket);
@@ -294,11 +318,11 @@ export class LinuxStreams implements ByteStreamFactory {
   }
 
   #readFailed(stream: LinuxStream, socket: DialedSocket): void {
-    const { address, port, fallbackAddresses } = socket;
+    const { address, port } = socket;
     const error = socketError(this.#calls, stream.isConnected ? 'read' : 'connect', address, port) as Error & { code?: string };
     if (error.code === 'EAGAIN' || error.code === 'EINTR') return;
-    if (stream.isConnected || fallbackAddresses.length === 0) return this.#fail(stream, error);
+    if (!stream.failover?.advance('refused')) return this.#fail(stream, error);
     this.#closeSocket(stream, socket);
-    this.#dial(stream, fallbackAddresses, port);
+    this.#dial(stream, stream.failover.address, port);
   }
 }

@@ -5,6 +5,9 @@
 
 import { connect as connectPlainly, Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
+import type { Clock } from '../../base/clock.ts';
+import { connectByName } from '../dns/connect-by-name.ts';
+import { type Resolver, resolverOf } from '../dns/resolver.ts';
 import { tlsOptionsFor } from '../http/transport/dial.ts';
 import type { LinuxDialer } from './dial-linux.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
@@ -16,11 +19,13 @@ type ConnectError = Error & { readonly code?: string; readonly address?: string;
 
 export class NodeStreams implements ByteStreamFactory {
   readonly #nowMs: () => number;
+  readonly #resolver: Resolver;
   readonly #dialer: LinuxDialer | null;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 
-  constructor(nowMs: () => number, dialer: LinuxDialer | null) {
-    this.#nowMs = nowMs;
+  constructor(clock: Clock, dialer: LinuxDialer | null) {
+    this.#nowMs = clock.nowMs;
+    this.#resolver = resolverOf(clock);
     this.#dialer = dialer;
   }
 
@@ -31,13 +36,14 @@ export class NodeStreams implements ByteStreamFactory {
       stream.deliver(buffer as Buffer, length, this.#nowMs());
       return true;
     };
-    const address = { host, port, onread: { buffer: this.#buffer, callback } };
+    const reading = { onread: { buffer: this.#buffer, callback } };
     if (link === null) {
-      stream.begin(connectPlainly(address), 'connect', first);
+      const socket = connectByName(this.#resolver, { host, port }, (to) => connectPlainly({ ...to, ...reading }));
+      stream.begin(socket, 'connect', first);
       return stream;
     }
     const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: [...alpn] };
-    const socket = connectSafely({ ...address, ...tlsOptions });
+    const socket = connectByName(this.#resolver, { host, port }, (to) => connectSafely({ ...to, ...reading, ...tlsOptions }));
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {
       // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
@@ -53,7 +59,7 @@ export class NodeStreams implements ByteStreamFactory {
     stream.detachSocket();
     await this.#dialer.findSources(host, port);
     if (stream.isOver) return;
-    const dialed = this.#dialer.dial(host, port, []);
+    const dialed = this.#dialer.dial(host, port);
     if (dialed instanceof Error) return stream.end();
     // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
     const socket = connectSafely({ ...tlsOptions, socket: new Socket({ fd: dialed.fd }) });

@@ -80,9 +80,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     const { hostname, port, host, head, accept, isSecure } = upgradeRequestFor(init, group.subprotocols);
     const { clock, options, link } = group;
     this.#host = internHost(host);
-    this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () =>
-      this.#failConnect(timeoutFailure(this.pending, options.connectTimeout)),
-    );
+    this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
     this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
   }

@@ -4,7 +4,8 @@
 
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
-import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import type { TimerEntry } from '../../base/clock.ts';
+import { resolverOf } from '../dns/resolver.ts';
 import { dial } from '../http/transport/dial.ts';
 import { CLOSE } from './codec/websocket.ts';
 import {
@@ -27,11 +28,14 @@ import {
 } from './connection.ts';
 
 type NetworkError = Error & { readonly code?: string };
+type OnCreated = (error: Error | null, socket?: Socket) => void;
 
 export class WsConnection implements WebSocketConnection {
   readonly #group: WebSocketConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
+  readonly #timer: TimerEntry;
+  #abortDial: (() => void) | null = null;
   /** True once the transport is connected, whether or not the target has responded. */
   #isConnected = false;
   #hasOpened = false;
@@ -44,35 +48,44 @@ export class WsConnection implements WebSocketConnection {
     const { url, headers } = init;
     this.#group = group;
     this.#listener = listener;
-    const { link, subprotocols, options, clock } = group;
+    const { subprotocols, options, clock } = group;
     const { connectTimeout, messageBytesMax, compression = false } = options;
     const fields: Record<string, string> = {};
     for (let index = 0; index < headers.length; index += 2) fields[headers[index] as string] = headers[index + 1] as string;
+    const createConnection = (_options: unknown, onCreated: OnCreated): void => this.#dial(init, onCreated);
     this.#socket = new WebSocket(url, [...subprotocols], {
       headers: fields,
-      handshakeTimeout: connectTimeout,
       maxPayload: messageBytesMax,
       perMessageDeflate: compression,
       followRedirects: false,
-      ...dialOptions(init, link, connectTimeout),
-      finishRequest: (request) => {
-        request.once('socket', (socket) => {
-          if (socket.connecting) socket.once('connect', () => (this.#isConnected = true));
-          else this.#isConnected = true;
-        });
-        request.end();
-      },
+      createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']>,
     });
+    // The package's own timeout restarts with every byte, so a target that trickles its response would never reach it.
+    this.#timer = clock.at(clock.nowMs() + connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     // Listen early, because a greeting can arrive in the same packet as the upgrade response.
     this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
     this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
     this.#socket.once('upgrade', (response) =>
       this.#socket.once('open', () => {
         this.#hasOpened = true;
+        clock.cancel(this.#timer);
         if (!this.#isOver) listener.onOpen(clock.nowMs(), response.headers);
       }),
     );
     this.#listenForEnds(init);
+  }
+
+  #dial({ url, tcpLink }: WebSocketConnectionInit, onCreated: OnCreated): void {
+    const { link, clock, options } = this.#group;
+    const { origin } = new URL(url.replace(/^ws/i, 'http'));
+    // The handshake's timer comes first, because it describes a timeout in the same way for both clients.
+    const timeoutMs = 2 * options.connectTimeout;
+    const target = { link, resolver: resolverOf(clock), origin, protocols: ['http/1.1'], session: undefined, timeoutMs, tcpLink };
+    this.#abortDial = dial(target, (error, socket) => {
+      this.#abortDial = null;
+      this.#isConnected = socket !== null;
+      onCreated(error, socket ?? undefined);
+    });
   }
 
   #listenForEnds(init: WebSocketConnectionInit): void {
@@ -105,12 +118,11 @@ export class WsConnection implements WebSocketConnection {
     // A status that has arrived is more informative than the error that cut off its body.
     this.#failWithStatus?.();
     if (this.#isOver) return;
-    this.#isOver = true;
+    this.destroy();
     this.#listener.onRefused(failure);
   }
 
   #failureOf(error: NetworkError): ConnectFailure {
-    if (error.message.includes('handshake has timed out')) return timeoutFailure(this.pending, this.#group.options.connectTimeout);
     const isHandshake = error.code === undefined && /Sec-WebSocket|Upgrade header|subprotocol|extension/i.test(error.message);
     const failure = networkFailure(error, this.pending);
     return isHandshake ? { ...failure, cause: 'garbage' } : failure;
@@ -150,21 +162,8 @@ export class WsConnection implements WebSocketConnection {
   }
   destroy(): void {
     this.#isOver = true;
+    this.#group.clock.cancel(this.#timer);
     this.#socket.terminate();
+    this.#abortDial?.();
   }
-}
-
-/** Returns options that open the connection through TLS, a proxy or an impaired link. The package opens plain connections itself. */
-function dialOptions({ url, tcpLink }: WebSocketConnectionInit, link: ConnectionSettings, timeoutMs: number): ClientOptions {
-  const isSecure = /^wss:/i.test(url);
-  if (!isSecure && link.proxy === null && tcpLink === undefined) return {};
-  const { host } = new URL(url);
-  const origin = `${isSecure ? 'https' : 'http'}://${host}`;
-  const createConnection = (_options: unknown, onCreated: (error: Error | null, socket?: Socket) => void): void =>
-    dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs, tcpLink }, (error, socket) => {
-      // The upgrade response needs a timeout too.
-      socket?.setTimeout(timeoutMs);
-      onCreated(error, socket ?? undefined);
-    });
-  return { createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']> };
 }

@@ -163,7 +163,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const received: Uint8Array[] = [];
-    const sockets = new NodeStreams(localHarness.clock.nowMs, null);
+    const sockets = new NodeStreams(localHarness.clock, null);
     await new Promise((onError) => {
       const iceServer = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
       const streams = new FramedStreams(localHarness.clock, (init, listener) => sockets.open(init, listener));

@@ -33,7 +33,7 @@ const clockAllowed = /^node\/adapters\/clock\.ts$/;
 /** Benchmarks, tests and the two servers time themselves. Measurements of the target use the clock adapter. */
 const stopwatchAllowed = /^(node\/adapters\/clock\.ts$|node\/(console|target)\/|tools\/|test\/)/;
 const timerAllowed =
-  /^(node\/(adapters|runtime|endpoints|protocols\/(http|media)|faults\/types|console|target)\/|tools\/|test\/|bootstrap\/clouds\/)/;
+  /^(node\/(adapters|runtime|endpoints|protocols\/(dns|http|media)|faults\/types|console|target)\/|tools\/|test\/|bootstrap\/clouds\/)/;
 /** The entry points of the node, the worker and the test target, and the watchdog that ends a blocked process. */
 const exitAllowed = /^(node\/(main|runtime\/worker\/(worker|code-watchdog))|tools\/target\/main)\.ts$/;
 const nowhere = /^$/;

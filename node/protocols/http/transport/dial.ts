@@ -4,12 +4,15 @@
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { connectByName } from '../../dns/connect-by-name.ts';
+import type { Resolver } from '../../dns/resolver.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
 
 export interface DialInit {
   readonly link: ConnectionSettings;
+  readonly resolver: Resolver;
   /** The origin to connect to: http(s)://host[:port]. */
   readonly origin: string;
   /** ALPN protocols to offer, in order of preference. */
@@ -32,41 +35,60 @@ class DialError extends Error {
   }
 }
 
-export function dial({ link: settings, origin, protocols, session, timeoutMs, reader, tcpLink }: DialInit, callback: DialCallback): void {
+/** Returns a function that aborts the attempt or closes its socket. */
+export function dial(init: DialInit, callback: DialCallback): () => void {
+  const { link: settings, resolver, origin, protocols, session, timeoutMs, reader, tcpLink } = init;
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(port || (isSecure ? 443 : 80)) };
   const impaired = tcpLink && settings.proxy === null ? connectImpaired(tcpLink, address) : undefined;
   let currentSocket: Socket | null = null;
-  const timer = setTimeout(() => currentSocket?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
+  const timeoutError = (): Error => pendingLookupError(init, origin) ?? new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`);
+  const timer = setTimeout(() => currentSocket?.destroy(timeoutError()), timeoutMs);
   const finish: DialCallback = (error, socket) => {
     clearTimeout(timer);
     callback(error, socket);
   };
   const startTls = (socket: Socket | null): void => {
     const options = {
-      ...(socket === null ? address : { socket, host }),
       ...tlsOptionsFor(settings, host),
       ALPNProtocols: [...protocols],
       ...(session === undefined ? {} : { session }),
       // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
       ...(reader === undefined || socket !== null ? {} : { onread: reader.options() }),
     };
-    const tlsSocket = connectSafely(options);
+    const tlsSocket =
+      socket === null
+        ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }))
+        : connectSafely({ socket, host, ...options });
     currentSocket = tlsSocket;
     whenReady(tlsSocket, 'secureConnect', finish);
   };
   const onTunnel: DialCallback = (error, socket) =>
     error !== null || socket === null || !isSecure ? finish(error, socket) : startTls(socket);
   if (settings.proxy !== null) {
-    currentSocket = openTunnel(settings.proxy, settings, `${hostname}:${address.port}`, onTunnel, tcpLink);
+    currentSocket = openTunnel(settings.proxy, init, `${hostname}:${address.port}`, onTunnel);
   } else if (isSecure) startTls(impaired ?? null);
   else {
-    currentSocket = impaired ?? connectPlainly(address);
+    currentSocket = impaired ?? connectByName(resolver, address, connectPlainly);
     whenReady(currentSocket, 'connect', finish);
   }
+  return () => void currentSocket?.destroy();
 }
+
+type Route = Pick<DialInit, 'link' | 'resolver'>;
+
+/** Behind a proxy, the only name that the client resolves is the proxy's. */
+const resolvedHost = ({ proxy }: ConnectionSettings, origin: string): string => proxy?.hostname ?? /\/\/([^:/]*)/.exec(origin)?.[1] ?? '';
+
+/** Returns how much of the time since `sinceMs` a new connection to the origin has waited for a name lookup. */
+export const lookupWaitMs = ({ link, resolver }: Route, origin: string, sinceMs: number): number =>
+  resolver.waitedMs(resolvedHost(link, origin), sinceMs);
+
+/** Returns the error for a connection to the origin that times out now, if it is still waiting for a name lookup. */
+export const pendingLookupError = ({ link, resolver }: Route, origin: string): Error | null =>
+  resolver.pendingError(resolvedHost(link, origin));
 
 /** Returns the TLS options for connecting to a target. */
 export const tlsOptionsFor = (settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
@@ -93,30 +115,20 @@ function whenReady(socket: Socket, event: 'connect' | 'secureConnect', callback:
 const HEAD_BYTES_MAX = 16 * 1024;
 
 /** `target` is host:port. Destroy the returned socket to abort. */
-export function openTunnel(
-  proxy: ForwardProxy,
-  settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
-  target: string,
-  callback: DialCallback,
-  tcpLink?: ImpairedLink,
-): Socket {
+function openTunnel(proxy: ForwardProxy, { link: settings, resolver, tcpLink }: DialInit, target: string, callback: DialCallback): Socket {
   const { hostname: host, port, isSecure, authorization } = proxy;
-  const impaired = tcpLink && connectImpaired(tcpLink, { host, port });
+  const tcpSocket = tcpLink ? connectImpaired(tcpLink, { host, port }) : connectByName(resolver, { host, port }, connectPlainly);
   const socket: Socket | TLSSocket = isSecure
     ? connectSafely({
         host,
-        port,
-        socket: impaired,
+        socket: tcpSocket,
         servername: isIP(host) === 0 ? host : '',
         secureContext: settings.secureContext,
         rejectUnauthorized: settings.isVerified,
       })
-    : (impaired ?? connectPlainly({ host, port }));
+    : tcpSocket;
   whenReady(socket, isSecure ? 'secureConnect' : 'connect', (error) => {
-    if (error !== null) {
-      error.message = `the proxy ${host}:${port}: ${error.message}`;
-      return callback(error, null);
-    }
+    if (error !== null) return callback(new DialError(error.code ?? '', `the proxy ${host}:${port}: ${error.message}`), null);
     const authorizationLine = authorization === undefined ? '' : `proxy-authorization: ${authorization}\r\n`;
     socket.write(`CONNECT ${target} HTTP/1.1\r\nhost: ${target}\r\n${authorizationLine}\r\n`);
     readTunnelResponse(socket, target, callback);

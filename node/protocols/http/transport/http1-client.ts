@@ -5,6 +5,7 @@
 
 import { connect, type Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { connectByName } from '../../dns/connect-by-name.ts';
 import type { DirectSocket, DirectSocketListener } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import { type ResponseFields, ResponseParser, type ResponseSink, requestHead, unsendableField } from '../codec/http1.ts';
@@ -197,7 +198,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
     const { tcpLink, throttle, sockets } = this.#init;
-    const socket = tcpLink ? connectImpaired(tcpLink, { host, port }) : connect({ host, port, noDelay: true, onread: reader.options() });
+    const socket = tcpLink
+      ? connectImpaired(tcpLink, { host, port })
+      : connectByName(sockets.resolver, { host, port }, (to) => connect({ ...to, noDelay: true, onread: reader.options() }));
     this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {

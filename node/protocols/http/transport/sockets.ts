@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
+import { type Resolver, resolverOf } from '../../dns/resolver.ts';
 import { type SocketPoller, socketPoller } from '../../tcp/direct-socket.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { type DialCallback, type DialInit, dial } from './dial.ts';
@@ -12,6 +13,7 @@ import { IdleTimeouts } from './idle-timeouts.ts';
 
 export interface HttpSockets {
   readonly link: ConnectionSettings;
+  readonly resolver: Resolver;
   /** Null where direct system calls are unavailable. */
   readonly poller: SocketPoller | null;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
@@ -54,6 +56,7 @@ interface TrackedSocket {
 
 export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
   const openSockets = new Set<TrackedSocket>();
+  const resolver = resolverOf(clock);
 
   const count = (tracked: TrackedSocket): void => {
     const { bytesWritten, bytesRead } = tracked.counters;
@@ -73,6 +76,7 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
   };
   return {
     link,
+    resolver,
     poller: socketPoller(),
     adopt,
     countResent: () => metrics?.resent.add(1),
@@ -80,7 +84,7 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     idleTimeouts: new IdleTimeouts(),
     dial({ origin, protocols, session, reader, tcpLink }, callback) {
       const startedMs = clock.nowMs();
-      dial({ link, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
+      dial({ link, resolver, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
         if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
         callback(error, socket);
       });

@@ -41,7 +41,7 @@ function streamOpener({ clock, network }: LinksInit): ByteStreamFactory['open'] 
       direct ??= new LinuxStreams(calls, clock, 'batched', TCP_POLL_INTERVAL_MS);
       return direct.open(init, listener);
     }
-    portable ??= new NodeStreams(clock.nowMs, calls && new LinuxDialer(calls));
+    portable ??= new NodeStreams(clock, calls && new LinuxDialer(calls));
     return portable.open(init, listener);
   };
 }

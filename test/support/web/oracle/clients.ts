@@ -1,7 +1,6 @@
 // Runs the same web journey with three clients: Chromium with real pages and forms, curl, and the http endpoint type.
 
 import { execFile } from 'node:child_process';
-import dns from 'node:dns';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
@@ -85,44 +84,32 @@ export const curlClient: JourneyClient = async (steps, recorder) => {
   await promisify(execFile)('curl', args).catch(() => {});
 };
 
-/** Browsers and curl resolve names under localhost to loopback without DNS (RFC 6761, 6.3), so this client must too. */
-function withLocalNames<T>(work: () => Promise<T>): Promise<T> {
-  const { lookup } = dns;
-  const localLookup = (host: string, ...rest: unknown[]): void =>
-    Reflect.apply(lookup, dns, [host.endsWith('.localhost') ? '127.0.0.1' : host, ...rest]);
-  dns.lookup = localLookup as unknown as typeof lookup;
-  return work().finally(() => {
-    dns.lookup = lookup;
+export const quiltClient: JourneyClient = async (steps, recorder) => {
+  const requests = steps.map(({ to, method = 'GET', form, files, text }) => ({
+    url: recorder.urlOf(to),
+    method,
+    ...(text === undefined ? {} : { text, headers: { 'content-type': 'text/plain' } }),
+    ...(form !== undefined && files === undefined ? (method === 'GET' ? { query: form } : { form }) : {}),
+    ...(files === undefined
+      ? {}
+      : {
+          multipart: {
+            ...form,
+            ...Object.fromEntries(Object.entries(files).map(([name, path]) => [name, { file: `./${basename(path)}` }])),
+          },
+        }),
+  }));
+  const behavior = { repeat: 1, cookies: true, onFailure: 'continue', requests };
+  const load = { endpoints: 1, shape: [{ step: 1, for: '20s' }] };
+  const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, behavior } } });
+  const hosts = ['127.0.0.1', 'login.shop.localhost', 'www.shop.localhost', 'other.localhost'];
+  const targets = hosts.flatMap((host) => recorder.ports.map((port) => `${host}:${port}`));
+  const folder = Object.values(steps.find(({ files }) => files !== undefined)?.files ?? {})[0];
+  const harness = await startWorkerHarness({
+    scenario,
+    targets,
+    ...(folder === undefined ? {} : { scenarioFolder: folder.replace(/\/[^/]*$/, '') }),
   });
-}
-
-export const quiltClient: JourneyClient = (steps, recorder) =>
-  withLocalNames(async () => {
-    const requests = steps.map(({ to, method = 'GET', form, files, text }) => ({
-      url: recorder.urlOf(to),
-      method,
-      ...(text === undefined ? {} : { text, headers: { 'content-type': 'text/plain' } }),
-      ...(form !== undefined && files === undefined ? (method === 'GET' ? { query: form } : { form }) : {}),
-      ...(files === undefined
-        ? {}
-        : {
-            multipart: {
-              ...form,
-              ...Object.fromEntries(Object.entries(files).map(([name, path]) => [name, { file: `./${basename(path)}` }])),
-            },
-          }),
-    }));
-    const behavior = { repeat: 1, cookies: true, onFailure: 'continue', requests };
-    const load = { endpoints: 1, shape: [{ step: 1, for: '20s' }] };
-    const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, behavior } } });
-    const hosts = ['127.0.0.1', 'login.shop.localhost', 'www.shop.localhost', 'other.localhost'];
-    const targets = hosts.flatMap((host) => recorder.ports.map((port) => `${host}:${port}`));
-    const folder = Object.values(steps.find(({ files }) => files !== undefined)?.files ?? {})[0];
-    const harness = await startWorkerHarness({
-      scenario,
-      targets,
-      ...(folder === undefined ? {} : { scenarioFolder: folder.replace(/\/[^/]*$/, '') }),
-    });
-    await harness.runAll();
-    await harness.close();
-  });
+  await harness.runAll();
+  await harness.close();
+};

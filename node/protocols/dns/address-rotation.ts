@@ -1,0 +1,76 @@
+// Chooses the order in which a connection tries the addresses of one host name and port. Connections rotate over the
+// working addresses of the preferred family. An address that has failed is tried last, except by an occasional
+// connection that finds out whether it has recovered.
+
+/** How long an address may stay silent before the next is tried (RFC 8305, 5), unless connections are known to be slow. */
+export const ATTEMPT_MS_MIN = 250;
+const ATTEMPT_CONNECT_TIMES = 3;
+/** Trying an address that refuses costs one round trip, whereas a silent one delays its connection by a whole attempt. */
+export const RETRY_MS = { refused: 1_000, silent: 10_000 } as const;
+
+export type AddressFailure = keyof typeof RETRY_MS;
+
+export interface AddressOrder {
+  readonly addresses: readonly string[];
+  /** The time limit for each address but the last. It is infinite if no other address is expected to work. */
+  readonly attemptMsMax: number;
+}
+
+export const familyOf = (address: string): 4 | 6 => (address.includes(':') ? 6 : 4);
+
+export class AddressRotation {
+  readonly #nowMs: () => number;
+  readonly #failures = new Map<string, { readonly kind: AddressFailure; readonly retryAtMs: number }>();
+  #turn: number;
+  #attemptMsMax = ATTEMPT_MS_MIN;
+
+  constructor(nowMs: () => number, firstTurn: number) {
+    this.#nowMs = nowMs;
+    this.#turn = firstTurn;
+  }
+
+  next(all: readonly string[]): AddressOrder {
+    for (const address of this.#failures.keys()) if (!all.includes(address)) this.#failures.delete(address);
+    const working = this.#rotate(all.filter((address) => !this.hasFailed(address)));
+    const failedBy = (kind: AddressFailure): string[] => all.filter((address) => this.#failures.get(address)?.kind === kind);
+    // A silent address may only be slow, so it gets the last attempt, which has no limit.
+    const failed = [...failedBy('refused'), ...failedBy('silent')];
+    const retried = working.length === 0 ? undefined : this.#takeRetry();
+    if (retried !== undefined) return { addresses: [retried, ...working], attemptMsMax: this.#attemptMsMax };
+    if (working.length > 1) return { addresses: working, attemptMsMax: this.#attemptMsMax };
+    return { addresses: [...working, ...failed], attemptMsMax: working.length === 1 ? Infinity : this.#attemptMsMax };
+  }
+
+  hasFailed(address: string): boolean {
+    return this.#failures.has(address);
+  }
+
+  recordFailure(address: string, kind: AddressFailure): void {
+    this.#failures.set(address, { kind, retryAtMs: this.#nowMs() + RETRY_MS[kind] });
+  }
+
+  recordSuccess(address: string, connectMs: number): void {
+    this.#failures.delete(address);
+    // The limit was too short for this target, so the addresses that exceeded it may be working too.
+    if (connectMs > this.#attemptMsMax) for (const [other, { kind }] of this.#failures) if (kind === 'silent') this.#failures.delete(other);
+    this.#attemptMsMax = Math.max(ATTEMPT_MS_MIN, Math.ceil(ATTEMPT_CONNECT_TIMES * connectMs));
+  }
+
+  #rotate(addresses: readonly string[]): readonly string[] {
+    if (addresses.length < 2) return addresses;
+    const family = familyOf(addresses[0] as string);
+    // Sorted, because a name server that rotates its records would otherwise disturb the turns.
+    const preferred = addresses.filter((address) => familyOf(address) === family).sort();
+    const first = this.#turn++ % preferred.length;
+    return [...preferred.slice(first), ...preferred.slice(0, first), ...addresses.filter((address) => familyOf(address) !== family)];
+  }
+
+  #takeRetry(): string | undefined {
+    for (const [address, { kind, retryAtMs }] of this.#failures) {
+      if (retryAtMs > this.#nowMs()) continue;
+      this.recordFailure(address, kind);
+      return address;
+    }
+    return undefined;
+  }
+}
