@@ -12,6 +12,8 @@ export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<P
   // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
   const groups = scenario.groups.map((group) => ({
     ...group,
+    // The details of a k6 script follow from its sources, whose hash is in the behavior.
+    ...(group.isSegmented && { behavior: { ...(group.behavior as object), details: undefined } }),
     uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT,
     connections: undefined,
     clientFaults: undefined,

@@ -38,6 +38,8 @@ export const isLoadLevel = (series: Series): series is Series & { readonly data:
 export const UNANSWERED = 'unanswered';
 /** How long each execution segment of a k6 script ran. k6 computes the rate of a counter over that time. */
 export const SEGMENT_DURATION = 'k6_segment_duration';
+/** The time of a k6 script's setup and teardown, which k6 adds to that. */
+export const HOOK_DURATION = 'k6_hook_duration';
 /** A generator error with this cause aborts the run, with its example as the reason. */
 export const TEST_ABORTED = 'test-aborted';
 
