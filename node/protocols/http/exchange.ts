@@ -10,6 +10,7 @@ import { isStatusIn } from '../../plan/option-schemas.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import { redirectedRequest } from './redirect.ts';
 import { type BodyText, bodyText } from './response-body.ts';
+import { TruncationCheck } from './truncation-check.ts';
 import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
 
 /** Maximum body bytes kept. The rest of a longer body is only counted. */
@@ -110,6 +111,7 @@ export class HttpExchange implements HttpResponse {
   /** Bytes of the shared memory budget that the chunks use. */
   #bytesKept = 0;
   #isOpen = false;
+  #truncationCheck: TruncationCheck | null = null;
   /** The body's progress as the sweeper last saw it, so that receiving bytes needs no clock reading. */
   #progressBytes = 0;
   #progressMs = Number.NaN;
@@ -276,10 +278,18 @@ export class HttpExchange implements HttpResponse {
     this.reader = options.reader ?? null;
     this.reader?.open(this);
   }
+
+  /** Call after `begin` if the response has a Content-Encoding. A stream checks its own body, and a range is cut off on purpose. */
+  expectCompressed(coding: string, hasLength: boolean): void {
+    if (this.reader === null && this.status < 300 && this.status !== 206)
+      this.#truncationCheck = TruncationCheck.of(coding, hasLength, this.firstByteMs);
+  }
+
   take(bytes: Buffer): void {
     if (this.isAbandoned) return;
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.#clock.nowMs());
+    this.#truncationCheck?.write(bytes);
     const remainingBytes = this.#keptBytesMax - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
     if (remainingBytes <= 0) return;
@@ -290,7 +300,7 @@ export class HttpExchange implements HttpResponse {
 
   /** False if the rest of the body is only counted. */
   get needsBytes(): boolean {
-    return this.reader !== null || this.bodyBytes < this.#keptBytesMax;
+    return this.reader !== null || this.#truncationCheck !== null || this.bodyBytes < this.#keptBytesMax;
   }
 
   get #keptBytesMax(): number {
@@ -331,7 +341,9 @@ export class HttpExchange implements HttpResponse {
     if (this.reader !== null) return this.#endStream(this.reader, null, atMs);
     // A response can arrive after its timeout but before the next sweep.
     const isLate = atMs - this.dispatchedMs > this.deadlineMs - this.dueMs;
-    this.#end(isLate ? 'timeout' : 'answered', atMs);
+    if (isLate) return this.#end('timeout', atMs);
+    if (this.#truncationCheck !== null) this.error = this.#truncationCheck.end(atMs);
+    this.#end(this.error === null ? 'answered' : 'failed', atMs);
   }
   fail(error: Error): void {
     if (this.isAbandoned) return;
@@ -350,6 +362,7 @@ export class HttpExchange implements HttpResponse {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#transfer = null;
+    this.#truncationCheck = null;
     this.ended = ended;
     this.endMs = atMs;
     this.reader?.close(this);

@@ -15,6 +15,8 @@ type Decompress = (bytes: Buffer, options: { readonly maxOutputLength: number; r
 
 /** Limit on the decompressed size, as a defense against decompression bombs. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
+/** Decompressing more than this only to check a body would stall the event loop. */
+const CHECKED_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
  * Cache of recently decompressed bodies. Thousands of viewers receive the same few playlists, and initializing zlib
@@ -56,6 +58,16 @@ export function decompressedBody(bytes: Buffer, headers: IncomingHttpHeaders): B
     }
   }
   return body;
+}
+
+/** Whether compressed data ends before its final block. */
+export function isCutOff(bytes: Buffer, coding: string): boolean {
+  try {
+    if (Object.hasOwn(decompressors, coding)) decompressors[coding]?.(bytes, { maxOutputLength: CHECKED_BYTES_MAX });
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'Z_BUF_ERROR';
+  }
 }
 
 export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {

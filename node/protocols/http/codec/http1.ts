@@ -19,6 +19,9 @@ export interface ResponseFields {
   readonly all: () => Readonly<Record<string, string | string[]>>;
   /** How long the server keeps an idle connection, from Keep-Alive. Infinity if unspecified. */
   readonly idleMsMax: number;
+  /** Content-Encoding in lower case. */
+  readonly contentCoding: string | undefined;
+  readonly hasLength: boolean;
 }
 
 /** How the body is delimited. */
@@ -47,7 +50,9 @@ const HEAD_END = '\r\n\r\n';
 const STATUS_LINE = /^HTTP\/1\.([01]) (\d{3})(?: [^\r\n]*)?\r\n/;
 const CONTENT_LENGTH = /\r\ncontent-length:[ \t]*([^\r\n]*)/i;
 const TRANSFER_ENCODING = /\r\ntransfer-encoding:[ \t]*([^\r\n]*)/i;
+const CONTENT_ENCODING = /\r\ncontent-encoding:[ \t]*([^\r\n]*)/i;
 const CONNECTION = /\r\nconnection:[ \t]*([^\r\n]*)/i;
+const ENDS_CHUNKED = /(^|,)\s*chunked\s*$/i;
 const IDLE_TIMEOUT = /\r\nkeep-alive:[^\r\n]*timeout=(\d{1,6})/i;
 
 /** For the few hundred bytes of a head, this search is faster than a call into native code. Most steps skip four bytes. */
@@ -83,7 +88,12 @@ function parseHead(head: string): Head | string {
   const connection = CONNECTION.exec(head)?.[1]?.toLowerCase() ?? '';
   const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
-  const fields = { all: () => fieldsOf(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
+  const fields = {
+    all: () => fieldsOf(head),
+    idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000,
+    contentCoding: CONTENT_ENCODING.exec(head)?.[1]?.trim().toLowerCase(),
+    hasLength: framing.kind === 'length',
+  };
   return { text: head, status, framing, isReusable, fields };
 }
 
@@ -93,7 +103,7 @@ function parseHead(head: string): Head | string {
  */
 function framingOf(head: string): Framing | string {
   const coding = TRANSFER_ENCODING.exec(head)?.[1];
-  if (coding !== undefined) return /(^|,)\s*chunked\s*$/i.test(coding) ? { kind: 'chunked' } : { kind: 'until-close' };
+  if (coding !== undefined) return ENDS_CHUNKED.test(coding) ? { kind: 'chunked' } : { kind: 'until-close' };
   const length = CONTENT_LENGTH.exec(head)?.[1]?.trim();
   if (length === undefined) return { kind: 'until-close' };
   if (!/^\d{1,15}$/.test(length)) return `invalid content-length: ${length.slice(0, 40)}`;
@@ -115,12 +125,23 @@ function parseFields(head: string): Record<string, string | string[]> {
     const colon = line.indexOf(':');
     if (colon <= 0) continue;
     const name = line.slice(0, colon).toLowerCase();
-    const value = decodeFieldValue(line.slice(colon + 1).trim());
+    const value = decodeFieldValue(trimmedFrom(line, colon + 1));
     const existing = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (name === 'set-cookie') fields[name] = Array.isArray(existing) ? [...existing, value] : [value];
     else fields[name] = existing === undefined ? value : `${existing}, ${value}`;
   }
   return fields;
+}
+
+const isBlank = (code: number): boolean => code === 0x20 || code === 0x09;
+
+/** Removes only spaces and tabs (RFC 9110, 5.5). `trim` would also remove 0xA0, which is the last byte of many UTF-8 characters. */
+function trimmedFrom(line: string, from: number): string {
+  let start = from;
+  let end = line.length;
+  while (start < end && isBlank(line.charCodeAt(start))) start++;
+  while (end > start && isBlank(line.charCodeAt(end - 1))) end--;
+  return line.slice(start, end);
 }
 
 /** Decodes a field value as UTF-8 if it is valid UTF-8, and otherwise as Latin-1, the historical encoding. */
@@ -359,6 +380,23 @@ export interface RequestHead {
 
 const METHODS_WITH_BODY: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
+/** Whether the fields of a request ask for a chunked body. */
+export function isChunked(fields: readonly string[]): boolean {
+  for (let index = 0; index < fields.length; index += 2)
+    if (fields[index] === 'transfer-encoding') return ENDS_CHUNKED.test(fields[index + 1] as string);
+  return false;
+}
+
+const LINE_END = Buffer.from('\r\n');
+const LAST_CHUNK = Buffer.from('0\r\n\r\n');
+
+/** Frames each part of a body as a chunk, without copying it (RFC 9112, 7.1). */
+export function chunkedBody(body: string | Buffer | readonly Buffer[]): Buffer[] {
+  const parts = typeof body === 'string' ? [Buffer.from(body)] : [body].flat();
+  const chunks = parts.flatMap((part) => (part.length === 0 ? [] : [Buffer.from(`${part.length.toString(16)}\r\n`), part, LINE_END]));
+  return [...chunks, LAST_CHUNK];
+}
+
 /** Serializes a request head, one character per byte. Returns null if a value cannot be sent. */
 export function requestHead({ method, path, host, fields, bodyBytes, keepAlive = false }: RequestHead): string | null {
   let head = `${method} ${path} HTTP/1.1\r\n`;
@@ -370,12 +408,13 @@ export function requestHead({ method, path, host, fields, bodyBytes, keepAlive =
     if (CONTROL_CHARACTERS.test(value)) return null;
     isHostGiven ||= name === 'host';
     isConnectionGiven ||= name === 'connection';
+    if (name === 'transfer-encoding' && bodyBytes === null) continue;
     // Content-Length is always computed from the actual body.
     if (name !== 'content-length') head += `${name}: ${encodeFieldValue(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;
   if (keepAlive && !isConnectionGiven) head += 'connection: keep-alive\r\n';
-  if (bodyBytes !== null) head += `content-length: ${bodyBytes}\r\n`;
-  else if (METHODS_WITH_BODY.has(method)) head += 'content-length: 0\r\n';
+  if (bodyBytes !== null && !isChunked(fields)) head += `content-length: ${bodyBytes}\r\n`;
+  else if (bodyBytes === null && METHODS_WITH_BODY.has(method)) head += 'content-length: 0\r\n';
   return CONTROL_CHARACTERS.test(path) || path.includes(' ') ? null : `${head}\r\n`;
 }

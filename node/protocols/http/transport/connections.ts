@@ -74,18 +74,18 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   ): Connection => {
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
-    if (!isOffered || !keepAlive) return create(origin);
+    if (!isOffered) return create(origin);
     const fallBack = (socket: Socket, reader: SocketReader): Connection => {
       const client = create(origin);
       client.adoptSocket(socket, reader);
       return client;
     };
-    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack, tcpLink });
+    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, keepAlive, fallBack, tcpLink });
   };
   const createClient = (origin: string, { throttle, tcpLink }: EndpointConnections): Connection => {
     const init = { origin, sockets, nowMs, keepAlive, throttle, tcpLink };
     const create = (): Http1Client | Http1Pool => (isParallel ? new Http1Pool(init, Number.POSITIVE_INFINITY) : new Http1Client(init));
-    const client = throttle === null ? withHttp2(origin, 1, create, tcpLink) : create();
+    const client = throttle === null ? withHttp2(origin, keepAlive ? 1 : Number.POSITIVE_INFINITY, create, tcpLink) : create();
     clients.add(client);
     return client;
   };

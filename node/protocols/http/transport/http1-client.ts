@@ -8,7 +8,15 @@ import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { DirectSocket, DirectSocketListener } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
-import { type ResponseFields, ResponseParser, type ResponseSink, requestHead, unsendableField } from '../codec/http1.ts';
+import {
+  chunkedBody,
+  isChunked,
+  type ResponseFields,
+  ResponseParser,
+  type ResponseSink,
+  requestHead,
+  unsendableField,
+} from '../codec/http1.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
@@ -104,7 +112,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       return this.#init.onFree?.(this);
     }
     this.#exchange = exchange;
-    this.#request = request;
+    this.#request = request.body !== undefined && isChunked(request.headers) ? { ...request, body: chunkedBody(request.body) } : request;
     this.#head = head;
     const isStale = this.#socket !== null && this.#init.nowMs() - this.#idleSinceMs > this.#idleMsMax;
     if (isStale) this.#closeSocket();
@@ -340,7 +348,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#idleMsMax = Math.min(IDLE_MS_MAX, Math.max(fields.idleMsMax - IDLE_MARGIN_MS, fields.idleMsMax / 2));
     // A server that has rejected a body may never read the rest, so the client stops sending it (RFC 9112, 9.5).
     if (status >= 300 && this.#upload?.isComplete === false) this.#mayReuse = false;
-    this.#exchange?.begin(status, fields.all, this.#readMs);
+    const exchange = this.#exchange;
+    exchange?.begin(status, fields.all, this.#readMs);
+    if (fields.contentCoding !== undefined) exchange?.expectCompressed(fields.contentCoding, fields.hasLength);
   }
 
   /** The bytes are in the shared read buffer, so the exchange copies what it keeps. */

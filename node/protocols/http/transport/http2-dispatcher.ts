@@ -21,6 +21,8 @@ export interface Http2DispatcherInit {
   readonly sockets: HttpSockets;
   readonly nowMs: () => number;
   readonly connectionsMax: number;
+  /** If false, each request uses a new connection. */
+  readonly keepAlive: boolean;
   readonly tcpLink?: ImpairedLink | undefined;
   /** Creates the client for a connection that negotiated HTTP/1.1. */
   readonly fallBack: (socket: Socket, reader: SocketReader) => RequestDispatcher & { destroy(): unknown };
@@ -29,12 +31,13 @@ export interface Http2DispatcherInit {
 interface QueuedRequest {
   readonly request: HttpRequest;
   readonly exchange: HttpExchange;
-  /** Number of times the request was sent but not processed. */
-  readonly resends: number;
+  readonly wasResent: boolean;
+  /** Number of times the server refused the request for another reason than retiring a connection. */
+  readonly refusals: number;
 }
 
-/** As in browsers, several retries are allowed, because the retry can also land on a connection that the server is retiring. */
-const RESENDS_MAX = 3;
+/** A connection that is retired has served other requests, so only the timeout limits the retries after that. */
+const REFUSALS_MAX = 3;
 
 export class Http2Dispatcher implements RequestDispatcher {
   readonly #init: Http2DispatcherInit;
@@ -52,7 +55,7 @@ export class Http2Dispatcher implements RequestDispatcher {
   }
 
   dispatch(request: HttpRequest, exchange: HttpExchange): void {
-    this.#assign({ request, exchange, resends: 0 });
+    this.#assign({ request, exchange, wasResent: false, refusals: 0 });
   }
 
   #assign(queued: QueuedRequest): void {
@@ -63,9 +66,12 @@ export class Http2Dispatcher implements RequestDispatcher {
     this.#maybeConnect();
   }
 
-  /** Opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
+  /** With keep-alive, opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
   #maybeConnect(): void {
-    if (this.#connecting === 0 && (this.#requiresHttp1 || this.#connections.size < this.#init.connectionsMax)) this.#connect();
+    const { keepAlive, connectionsMax } = this.#init;
+    const neededCount = keepAlive ? 1 : this.#queue.length;
+    const hasRoom = this.#requiresHttp1 || this.#connections.size + this.#connecting < connectionsMax;
+    if (this.#connecting < neededCount && hasRoom) this.#connect();
   }
 
   destroy(): void {
@@ -83,11 +89,11 @@ export class Http2Dispatcher implements RequestDispatcher {
     const reader = new SocketReader();
     sockets.dial({ origin, protocols, session: this.#tlsSession, reader, tcpLink }, (error, socket) => {
       this.#connecting--;
-      if (this.#isDestroyed) return void socket?.destroy();
+      if (this.#isDestroyed || this.#http1Fallback !== null) return void socket?.destroy();
       if (error !== null || socket === null) {
-        const failed = this.#queue.splice(0);
+        const failed = this.#queue.splice(0, this.#init.keepAlive ? this.#queue.length : 1);
         for (const { exchange } of failed) exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
-        return;
+        return this.#drainQueue();
       }
       if (hasPriorKnowledge || (socket as TLSSocket).alpnProtocol === 'h2') this.#addConnection(socket, reader);
       else this.#http1Fallback = this.#init.fallBack(socket, reader);
@@ -105,8 +111,8 @@ export class Http2Dispatcher implements RequestDispatcher {
       onCapacity: () => this.#drainQueue(),
       onClosed: () => this.#connections.delete(connection),
       onUnprocessed: (unprocessed) => {
-        sockets.countResent();
-        this.#assign({ ...unprocessed, resends: unprocessed.resends + 1 });
+        if (!unprocessed.wasResent) sockets.countResent();
+        this.#assign({ ...unprocessed, wasResent: true });
       },
       onHttp1: (unprocessed) => {
         if (sockets.link.http2 === 'prior-knowledge')
@@ -136,7 +142,7 @@ export class Http2Dispatcher implements RequestDispatcher {
   }
 }
 
-interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs'> {
+interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs' | 'keepAlive'> {
   readonly onCapacity: () => void;
   readonly onClosed: () => void;
   readonly onUnprocessed: (unprocessed: QueuedRequest) => void;
@@ -152,6 +158,8 @@ class Http2ClientConnection {
   readonly #authority: string;
   #outgoing: Buffer[] = [];
   #isOpen = true;
+  /** True once a connection without keep-alive has carried its request. */
+  #isSpent = false;
   /** Arrival time of the bytes being parsed. */
   readMs = 0;
   /** The error that closed the connection. Null while it is open, or if the client closed it. */
@@ -174,7 +182,7 @@ class Http2ClientConnection {
   }
 
   get availableStreams(): number {
-    return this.#isOpen ? this.#client.availableStreams : 0;
+    return this.#isOpen && !this.#isSpent ? this.#client.availableStreams : 0;
   }
 
   send(queued: QueuedRequest): void {
@@ -186,6 +194,7 @@ class Http2ClientConnection {
     // The endpoint has already abandoned the request.
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
+    this.#isSpent = !this.#init.keepAlive;
     stream.id = this.#client.request({ method, path, scheme: this.#scheme, authority: this.#authority, fields, body: chunks }, stream);
   }
 
@@ -196,14 +205,15 @@ class Http2ClientConnection {
 
   /** Closes the connection if it has drained after GOAWAY, and lets queued requests use the freed capacity. */
   releaseCapacity(): void {
-    if (this.#client.isExhausted && this.#client.activeStreams === 0) this.destroy();
+    if ((this.#isSpent || this.#client.isExhausted) && this.#client.activeStreams === 0) this.destroy();
     this.#init.onCapacity();
   }
 
   /** Handles a request that got no response: retries it if the server did not process it, and otherwise fails it. */
   retryOrFail(queued: QueuedRequest, error: Error, isUnprocessed: boolean): void {
-    const { exchange, resends } = queued;
-    if (isUnprocessed && resends < RESENDS_MAX && !exchange.isAbandoned) this.#init.onUnprocessed(queued);
+    const { exchange } = queued;
+    const refusals = queued.refusals + (this.#client.isRetired ? 0 : 1);
+    if (isUnprocessed && refusals <= REFUSALS_MAX && !exchange.isAbandoned) this.#init.onUnprocessed({ ...queued, refusals });
     else exchange.fail(error);
   }
 
@@ -246,6 +256,7 @@ class Http2ClientConnection {
     this.error = error;
     this.destroy();
     this.#client.close(error.message);
+    this.#init.onCapacity();
   }
 }
 
@@ -266,6 +277,9 @@ class Stream implements Http2StreamSink, AbortableTransfer {
   onHead(status: number, fields: readonly HeaderField[]): void {
     this.queued.exchange.httpVersion = '2';
     this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs);
+    const coding = fieldValue(fields, 'content-encoding');
+    if (coding !== undefined)
+      this.queued.exchange.expectCompressed(coding.toLowerCase(), fieldValue(fields, 'content-length') !== undefined);
   }
   onData(bytes: Buffer): void {
     this.queued.exchange.take(bytes);
@@ -280,6 +294,11 @@ class Stream implements Http2StreamSink, AbortableTransfer {
   onReset(reason: string, isUnprocessed: boolean): void {
     this.#connection.retryOrFail(this.queued, this.#connection.error ?? new HttpClientError('ECONNRESET', reason), isUnprocessed);
   }
+}
+
+function fieldValue(fields: readonly HeaderField[], name: string): string | undefined {
+  for (const field of fields) if (field[0] === name) return field[1];
+  return undefined;
 }
 
 function headersOf(fields: readonly HeaderField[]): IncomingHttpHeaders {

@@ -68,7 +68,7 @@ it.each([
 ])('ends a feed whose endpoint leaves at %d ms as %s', (atMs, outcome) => {
   const { exchange, outcomes, at } = openStream({ isFeed: true });
   at(200, 'data: a\n\n');
-  exchange.isLeaving = true;
+  exchange.leaveByMs = 60_000;
   at(atMs);
   expect(outcomes).toEqual([outcome]);
 });
