@@ -38,6 +38,8 @@ export interface ItemList {
   /** The name under which templates see an item. */
   readonly name: string;
   readonly source: string;
+  /** The placeholders that the list uses. */
+  readonly names: readonly string[];
   /** Returns null if the result is neither a JSON array nor a count, and undefined after it has reported a name without a value. */
   readonly render: (owner: ListOwner, captured: TemplateValues) => unknown[] | null | undefined;
 }
@@ -71,7 +73,7 @@ export function compileItemList(list: NonNullable<z.output<typeof forEachFields.
     if (isFromSetup && items?.length === 0) owner.reportGeneratorError(EMPTY_SETUP_LIST, `forEach: ${source} has no items`);
     return items;
   };
-  return { name, source, render: constant === undefined ? render : () => constant };
+  return { name, source, names: template.names, render: constant === undefined ? render : () => constant };
 }
 
 export function itemValues(name: string, item: unknown, secrets: SecretKeeper): TemplateValues {

@@ -44,13 +44,13 @@ export const checkSchema = z
     message: 'equals, contains, matches and exists require header or json',
   });
 
-const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text'] as const;
+const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text', 'status'] as const;
 
 const isHeaderWithRegex = (capture: object): boolean =>
   presentKeys(capture, CAPTURE_SOURCES).length === 2 && 'header' in capture && 'regex' in capture;
 
 /** Selects a value in a response. */
-export const captureSchema = z.union([
+const responseCaptureSchema = z.union([
   jsonPathSchema.describe('Short for {json: ...}.'),
   z
     .strictObject({
@@ -60,6 +60,7 @@ export const captureSchema = z.union([
         .optional()
         .describe('Matched against the body, or against `header`. Captures the first group, or else the whole match.'),
       text: z.literal(true).optional().describe('The whole body.'),
+      status: z.literal(true).optional().describe('Captures the status code. List the statuses that the journey handles under `expect`.'),
       where: z
         .record(z.string().min(1), z.union([z.string(), z.number(), z.boolean(), z.null()]))
         .optional()
@@ -70,7 +71,7 @@ export const captureSchema = z.union([
       secret: secretSchema,
     })
     .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isHeaderWithRegex(capture), {
-      message: 'a capture needs exactly one of: json, header, regex, text; or header together with regex',
+      message: 'a capture needs exactly one of: json, header, regex, text, status; or header together with regex',
     })
     .refine((capture) => 'json' in capture || presentKeys(capture, ['where', 'value']).length === 0, {
       message: 'where and value require json, because they select from the items of a list',
@@ -80,7 +81,20 @@ export const captureSchema = z.union([
     }),
 ]);
 
-const capturesSchema = z.record(nameSchema, captureSchema);
+const capturesSchema = z.record(nameSchema, responseCaptureSchema);
+
+/** Selects a value in a message or an event. */
+export const captureSchema = responseCaptureSchema.refine(
+  (capture) => typeof capture === 'string' || !('status' in capture),
+  'only an HTTP response has a status',
+);
+
+const responseCheckSchema = checkSchema.safeExtend({
+  informational: z
+    .boolean()
+    .optional()
+    .describe('A failure counts in `checks`, but does not make the response wrong. Default: true for header and durationBelow.'),
+});
 
 export const methodSchema = z
   .string()
@@ -184,10 +198,10 @@ export const callFields = {
     .describe('Maximum number of retries after 429 or 503. Waits for Retry-After, or else 1 s, 2 s, 4 s and so on.'),
   timeout: durationSchema.optional(),
   expect: statusesSchema.optional().describe('Statuses that do not count as failed: 201, 2xx, [200, 404].'),
-  checks: z.array(checkSchema).max(50).optional(),
+  checks: z.array(responseCheckSchema).max(50).optional(),
   captures: capturesSchema
     .default({})
-    .describe('Values to capture from the response. NAME: $.path into the JSON body, or {json | header | regex | text}.'),
+    .describe('Values to capture from the response. NAME: $.path into the JSON body, or {json | header | regex | text | status}.'),
   save: capturesSchema.optional().describe('Alias of captures.'),
 };
 
@@ -223,7 +237,7 @@ export const hookCallSchema = z
   })
   .superRefine(validateCall);
 
-export type CheckOptions = z.output<typeof checkSchema>;
+export type CheckOptions = z.output<typeof responseCheckSchema>;
 export type CaptureOptions = z.output<typeof captureSchema>;
 
 export type AuthOptions = z.output<typeof authSchema>;

@@ -11,6 +11,7 @@ import { createRequestMetrics } from '../../protocols/http/metrics.ts';
 import type { FileReader } from '../../protocols/http/request-body.ts';
 import { STREAM_CAUSES } from '../../protocols/http/request-error.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
+import { BODY_TRUNCATED } from '../../protocols/http/truncation-check.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { DECLINES_COOKIES, type HttpOptions, type JourneyStepOptions } from './options.ts';
@@ -43,7 +44,7 @@ const methodOf = (request: HookRequestOptions | JourneyStepOptions): string =>
 
 /** The causes of a journey, besides those of the network, of statuses, and of its checks and captures. */
 const CAUSES = [
-  ...[UNANSWERED, 'never-sent', 'until-unmet', 'not-a-list', 'body-unreadable'],
+  ...[UNANSWERED, 'never-sent', 'until-unmet', 'not-a-list', 'missing-field', 'body-unreadable', BODY_TRUNCATED],
   ...['redirect-limit', 'redirect-refused', 'target-refused', 'cannot-render', EMPTY_SETUP_LIST],
 ];
 

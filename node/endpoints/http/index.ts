@@ -9,6 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
 import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
@@ -51,12 +52,18 @@ function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] 
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
   const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
-  problems.push(...iterationProblems(options));
+  problems.push(...iterationProblems(options), ...contradictionErrors(options, requests));
   return [...problems, ...missingFiles(files, fileAccess), ...connectionSettingsProblems(options, fileAccess)];
 }
 
-/** Warns about a body without a method. In `before` and `after` a body implies POST, but in `requests` the default is always GET. */
 function warnings(options: HttpOptions, rawOptions: unknown): Problem[] {
+  const requests = allRequestsOf(options);
+  const urls = requests.map(({ url }) => url);
+  return [...methodWarnings(options, rawOptions), ...contradictionWarnings(options, requests, urls)];
+}
+
+/** Warns about a body without a method. In `before` and `after` a body implies POST, but in `requests` the default is always GET. */
+function methodWarnings(options: HttpOptions, rawOptions: unknown): Problem[] {
   return allRequestsOf(options).flatMap(({ request, key }): Problem[] => {
     if (request.method !== 'GET' || !BODY_KEYS.some((body) => request[body] !== undefined)) return [];
     const path = parseJsonPath(`$.${key}.method`);

@@ -8,6 +8,7 @@ import { itemValues } from '../../plan/for-each.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { HttpSession } from '../../protocols/http/http-session.ts';
+import { capturedItemKey, isFromCapturedItem } from '../../protocols/http/render.ts';
 import type { HttpOptions } from './options.ts';
 import { type FanOut, JourneyCursor, type JourneyInstruction, type JourneyProgram, listCompiledRequests } from './program.ts';
 
@@ -163,9 +164,13 @@ export class JourneyRunner {
   #tasksOf({ programs, list }: FanOut): Task[] | null {
     if (list === null) return programs.map((program) => ({ program }));
     const { context } = this.#owner;
-    const items = list.render(context, this.#session.captured);
-    if (Array.isArray(items))
-      return items.map((item) => ({ program: programs[0] ?? [], item: () => itemValues(list.name, item, context) }));
+    const { captured } = this.#session;
+    const items = list.render(context, captured);
+    if (Array.isArray(items)) {
+      const isCaptured = list.names.some((name) => name.startsWith('captured.') || isFromCapturedItem(name, captured));
+      const marker = isCaptured ? { [capturedItemKey(list.name)]: '' } : null;
+      return items.map((item) => ({ program: programs[0] ?? [], item: () => Object.assign(itemValues(list.name, item, context), marker) }));
+    }
     if (items === undefined) return null;
     const [first] = listCompiledRequests(programs[0] ?? []);
     const example = `forEach: ${list.source} is not a JSON array`;

@@ -2,9 +2,9 @@
 
 import { inspect } from 'node:util';
 import { excerpt } from '../../protocols/http/excerpt.ts';
-import type { Recorder } from '../../stats/stats-types.ts';
+import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { ScriptResponse } from './http/response.ts';
-import { cached } from './metrics.ts';
+import { cached, tagsKey } from './metrics.ts';
 import { isCounted, type ScriptSession } from './session.ts';
 
 type Conditions<Value> = Readonly<Record<string, boolean | ((value: Value) => unknown)>>;
@@ -43,21 +43,23 @@ function evaluate<Value>(condition: Conditions<Value>[string] | undefined, value
   }
 }
 
-export function check<Value>(session: ScriptSession, value: Value, conditions: Conditions<Value>): boolean {
+export function check<Value>(session: ScriptSession, value: Value, conditions: Conditions<Value>, tags?: Tags): boolean {
   if (typeof conditions !== 'object' || conditions === null)
     throw new TypeError("check needs a value and named conditions: user.check(response, { 'is 200': (r) => r.status === 200 })");
   if (value instanceof Promise) throw new TypeError('check got a promise; await the request first');
-  const { recorder, trace } = session.group.context;
+  const { recorder, trace, options } = session.group.context;
+  const keySuffix = tagsKey(tags, options.requestTags, 'the option requestTags');
   const checks = session.group.service(createChecks);
   const response = value instanceof ScriptResponse ? value : null;
   const route = response && ScriptResponse.routeOf(response);
   let isRight = true;
   for (const fullName in conditions) {
     const name = fullName.slice(0, NAME_LENGTH_MAX);
+    const key = name + keySuffix;
     const series =
-      checks.get(name) ??
-      cached(checks, name, () => ({
-        rate: recorder.rate('checks', { check: name }),
+      checks.get(key) ??
+      cached(checks, key, () => ({
+        rate: recorder.rate('checks', { ...tags, check: name }),
         hasPassed: false,
         example: '',
         exampleAtMs: Number.NEGATIVE_INFINITY,

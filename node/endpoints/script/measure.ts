@@ -17,6 +17,7 @@ const createRoute = (recorder: Recorder, name: string) => ({
   duration: recorder.trend('operation_duration', { name }),
   count: recorder.counter('operations', { name }),
   failed: recorder.rate('operation_failed', { name }),
+  interrupted: recorder.counter('operations_interrupted', { name }),
   recentMaxLatency: new RecentMaxLatency(),
 });
 type OperationRoute = ReturnType<typeof createRoute>;
@@ -120,9 +121,14 @@ class Operation<Result> implements Resource {
     const isTimeout = nowMs >= this.#timeoutAtMs;
     if (!isTimeout && this.#route.recentMaxLatency.recordInterruption(nowMs - this.#startMs) === 'unanswered')
       this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
+    else if (!isTimeout) this.#route.interrupted.add(1);
     const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();
     this.settled.reject(error);
     this.#controller?.abort(error);
+  }
+
+  get firstWait(): Resource['firstWait'] {
+    return this.#route.recentMaxLatency.ms === 0 ? { route: this.#route, timeoutMs: this.#timeoutAtMs - this.#dueMs } : null;
   }
 
   isOverdue(nowMs: number): boolean {
@@ -159,7 +165,7 @@ export async function measure<Result>(
   const timeoutMs = timeout === undefined ? session.group.context.options.timeout : durationMs(timeout);
   const pending = new Operation<Result>(session, route, hostPortOf(target) ?? target, timeoutMs);
   session.hold(pending);
-  session.expectResponse(route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
+  session.expectResponse(pending.firstWait?.timeoutMs ?? route.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
   void pending.start(operation);
   return pending.settled.promise;
 }

@@ -14,6 +14,13 @@ export const scriptMetrics: readonly MetricDeclaration[] = [
     requests: { by: 'name', count: 'operations', failed: 'operation_failed' },
   },
   { name: 'operations', kind: 'counter', unit: 'count', help: 'operations of `user.measure` that ended', tags: ['name'] },
+  {
+    name: 'operations_interrupted',
+    kind: 'counter',
+    unit: 'count',
+    help: 'operations canceled because their user left, before they had succeeded or failed',
+    tags: ['name'],
+  },
   { name: 'operation_failed', kind: 'rate', unit: 'percent', help: 'fraction of operations that failed or timed out', tags: ['name'] },
   {
     name: SCRIPT_METRIC.exceptions,

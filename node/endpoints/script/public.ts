@@ -140,8 +140,12 @@ export interface User<State extends object = Record<string, any>> {
   hls(client: string, params?: ClientParams): Player;
   /** Throws unless the address is a target of the run, and returns it. Call it before another client connects. */
   admit(address: string): string;
-  /** Counts each condition in the metric `checks`, as in k6. Returns whether all of them hold. */
-  check<Value>(value: Value, conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>): boolean;
+  /** Counts each condition in the metric `checks`, as in k6. Returns whether all of them hold. Declare `tags` in `requestTags`. */
+  check<Value>(
+    value: Value,
+    conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>,
+    tags?: RequestOptions['tags'],
+  ): boolean;
   /** Waits for a duration, or for a random one between two. */
   sleep(duration: Duration, max?: Duration): Promise<void>;
   /** Runs a task beside the iterations, until it returns or the user leaves. */

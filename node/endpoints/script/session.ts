@@ -23,6 +23,8 @@ export interface Resource {
   cut?(): void;
   /** Called once per second. Whether a response has been awaited much longer than any recent one took. */
   isOverdue?(nowMs: number): boolean;
+  /** The pending request, if it has never had a response, so that only its timeout says how long it may take. */
+  readonly firstWait?: { readonly route: unknown; readonly timeoutMs: number } | null;
   /** An exception has ended the current iteration. */
   abortIteration?(): void;
   /** The script has ended. Close gracefully until `byMs`, which has already passed if the user must stop at once. */
@@ -43,8 +45,8 @@ export function durationMs(duration: Duration): number {
   throw new TypeError(`invalid duration ${String(duration)}: ${durationErrorMessage(String(duration))}`);
 }
 
-/** Minimum time before a pending response counts as overdue, however fast the others were. */
-export const OVERDUE_MS_MIN = 5000;
+export { OVERDUE_MS_MIN } from '../../protocols/http/recent-max-latency.ts';
+
 /** A user that gets a new token in every iteration keeps only the latest ones masked. Found ones do not displace marked ones. */
 const SECRETS_MAX = { marked: 100, found: 10 } as const;
 type SecretOrigin = keyof typeof SECRETS_MAX;
@@ -308,8 +310,16 @@ export class ScriptSession {
   /** Returns the number of overdue responses, and reports them to the delivery account. */
   review(nowMs: number): number {
     let count = 0;
-    for (const resource of this.#resources) if (resource.isOverdue?.(nowMs)) count++;
-    if (count > 0) this.reportOverdue();
+    let isUndelivered = false;
+    let firstWait: Resource['firstWait'];
+    for (const resource of this.#resources) {
+      if (!resource.isOverdue?.(nowMs)) continue;
+      count++;
+      firstWait ??= resource.firstWait;
+      isUndelivered ||= !resource.firstWait;
+    }
+    if (isUndelivered) this.reportOverdue();
+    else if (firstWait) this.#responses?.awaitFirst(firstWait.route, firstWait.timeoutMs);
     return count;
   }
 

@@ -118,8 +118,12 @@ export class ScriptUser implements User {
     return address;
   }
 
-  check<Value>(value: Value, conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>): boolean {
-    return check(this.#session, value, conditions);
+  check<Value>(
+    value: Value,
+    conditions: Readonly<Record<string, boolean | ((value: Value) => unknown)>>,
+    tags?: RequestOptions['tags'],
+  ): boolean {
+    return check(this.#session, value, conditions, tags);
   }
 
   sleep(duration: Duration, max?: Duration): Promise<void> {

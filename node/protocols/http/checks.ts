@@ -30,6 +30,8 @@ export interface ResponseCheck {
   readonly needsBody: boolean;
   /** It judges the response's duration, not its content. */
   readonly isTiming: boolean;
+  /** Its failure does not make an HTTP response wrong. */
+  readonly isInformational: boolean;
   readonly passes: (response: CheckedResponse) => boolean;
   /** The part of the response that the check examines, and its value. Only traces use them. */
   readonly source: string;
@@ -56,7 +58,8 @@ export function compileCheck(options: CheckOptions, recorder: Recorder | undefin
   const { description, passes, needsBody } = predicateOf(options);
   const name = options.name ?? description;
   const isTiming = options.durationBelow !== undefined;
-  return { name, passes, needsBody, isTiming, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
+  const isInformational = options.informational ?? (isTiming || options.header !== undefined);
+  return { name, passes, needsBody, isTiming, isInformational, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
 }
 
 function sourceOf({ status, header, json, durationBelow }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
@@ -187,6 +190,7 @@ const textOrUndefined = (value: unknown): string | undefined => (value === undef
 
 function extractorOf(options: Exclude<CaptureOptions, string>): Extractor {
   const { json, header, regex, pick, where, value } = options;
+  if (options.status) return { description: 'the status', needsBody: false, extract: (response) => String(response.status) };
   if (json !== undefined) {
     if (pick !== undefined || where !== undefined || value !== undefined) return itemExtractorOf(json, options);
     const path = parseJsonPath(json) as JsonPath;

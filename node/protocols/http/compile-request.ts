@@ -102,7 +102,9 @@ export function compileRequest(
 ): CompiledRequest {
   const method = source.method ?? defaults.method;
   const name = requestNameOf(source, method);
-  const expect = source.expect ?? defaults.expect;
+  // A check for a status such as 401 declares that status as intended.
+  const checkedStatuses = (source.checks ?? []).flatMap(({ status, informational }) => (informational ? [] : (status ?? [])));
+  const expect = source.expect ?? [...defaults.expect, ...checkedStatuses];
   const checks = (source.checks ?? []).map((check) => compileCheck(check, defaults.recorder));
   const captures = Object.entries(source.save ?? source.captures).map(([captureName, captureOptions]) =>
     compileCapture(captureName, captureOptions),

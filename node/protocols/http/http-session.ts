@@ -17,7 +17,7 @@ import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
-import { emptyListOf, renderRequest } from './render.ts';
+import { emptyListOf, missingItemFieldOf, renderRequest } from './render.ts';
 import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
@@ -45,6 +45,8 @@ export interface RequestExpectation extends Pick<Expectation, 'set' | 'suspend'>
   /** A request begins, whose response is overdue after `withinMs`. */
   begin(withinMs: number): void;
   attempt(isOk: boolean, request: CompiledRequest | null): void;
+  /** A request without any response so far is taking long. The wait is delivered if it succeeds within `withinMs`. */
+  awaitFirst(request: CompiledRequest, withinMs: number): void;
 }
 
 /** `no-answer`: no usable response. `left`: the endpoint is leaving. */
@@ -177,7 +179,8 @@ export class HttpSession implements RequestObserver {
       return 'streaming';
     }
     if (!(reader?.isOverdue(nowMs) ?? nowMs - this.#waitingSinceMs > compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN))) return null;
-    this.#expectation?.set(false);
+    if (isAwaitingFirst(compiled)) this.#expectation?.awaitFirst(compiled, compiled.sendOptions.timeoutMs);
+    else this.#expectation?.set(false);
     return 'overdue';
   }
 
@@ -203,14 +206,14 @@ export class HttpSession implements RequestObserver {
     const request = renderRequest(compiled, this.#context.values, this.#captured);
     if (typeof request === 'string') {
       this.lastEndMs = clock.nowMs();
-      const list = emptyListOf(compiled, this.#context.values, this.#captured);
-      if (list === undefined) this.#reportGeneratorError('cannot-render', request);
-      else this.failUnsent(compiled, 'not-a-list', `${compiled.name}: random.pick found no item in ${list}`);
+      this.#reportUnrendered(compiled, request);
       return 'no-answer';
     }
     // Signing a token can take longer than the request, and is the client's work. Any earlier delay still counts.
     const dueMs = compiled.hasNamedValues ? scheduledMs + (clock.nowMs() - renderStartMs) : scheduledMs;
-    this.#expectation?.begin(compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN));
+    this.#expectation?.begin(
+      isAwaitingFirst(compiled) ? compiled.sendOptions.timeoutMs : compiled.recentMaxLatency.overdueAfterMs(OVERDUE_MS_MIN),
+    );
     this.#current = compiled;
     this.retryAfterMs = 0;
     this.#retries = 0;
@@ -240,6 +243,15 @@ export class HttpSession implements RequestObserver {
       default:
         return 'no-answer';
     }
+  }
+
+  #reportUnrendered(compiled: CompiledRequest, problem: string): void {
+    const list = emptyListOf(compiled, this.#context.values, this.#captured);
+    if (list !== undefined) return this.failUnsent(compiled, 'not-a-list', `${compiled.name}: random.pick found no item in ${list}`);
+    const field = missingItemFieldOf(compiled, this.#context.values, this.#captured);
+    if (field === undefined) return this.#reportGeneratorError('cannot-render', problem);
+    const hint = `if it is optional, put the request under the loop's \`requests\` with \`if: '\${${field}}'\``;
+    this.failUnsent(compiled, 'missing-field', `${compiled.name}: the target sent no ${field}; ${hint}`);
   }
 
   /** Counts a request as failed that cannot be sent, because an earlier response lacks what it needs. */
@@ -418,7 +430,7 @@ export class HttpSession implements RequestObserver {
     let isRight = true;
     for (const check of checks) {
       const passed = check.passes(checked);
-      isRight &&= passed || check.isTiming;
+      isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked);
       if (!passed && !(check.needsBody && problem !== null))
         this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, { request: name });
@@ -478,6 +490,9 @@ export class HttpSession implements RequestObserver {
     this.#transport.trace?.({ kind: 'check', name: check.name, passed, source: check.source, found: check.find(checked) ?? null });
   }
 }
+
+/** Until a request has had a response, only its timeout says how long it may take. */
+const isAwaitingFirst = ({ recentMaxLatency, stream }: CompiledRequest): boolean => recentMaxLatency.ms === 0 && stream === undefined;
 
 const hasChecksOrCaptures = ({ checks, captures, stream }: CompiledRequest): boolean =>
   checks.length + captures.length > 0 || (stream !== undefined && stream.checks.length + stream.captures.length > 0);

@@ -5,7 +5,7 @@
 // while http_reqs and the phases count each of its requests, as the server sees them.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CONTENT_FAILED, ITERATIONS_LEFT, isLoginPage, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
+import { CONTENT_FAILED, ITERATIONS_LEFT, isLoginPage, REDIRECT_DURATION, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import type { RequestMetrics } from './compile-request.ts';
@@ -40,6 +40,13 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
     tags: REQUEST_TAGS,
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed', except: 'redirect' },
+  },
+  {
+    name: REDIRECT_DURATION,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled start of a request to the end of a redirect response that was followed',
+    tags: REQUEST_TAGS,
   },
   {
     name: 'http_req_service',
@@ -95,8 +102,8 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     name: 'http_reqs_resent',
     kind: 'counter',
     unit: 'count',
-    help: 'requests sent again, as browsers do, because the server had closed the idle connection',
-    remark: { of: 'http_reqs', text: 'requests were retried because the server had closed their idle connections' },
+    help: 'requests sent again, as browsers do, because the server had closed or retired their connection without processing them',
+    remark: { of: 'http_reqs', text: 'requests were retried because the server had closed or retired their connections' },
   },
   {
     name: REDIRECTED,
@@ -166,6 +173,7 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
   const failed = recorder.rate('http_req_failed', { name });
   const interrupted = recorder.counter('http_req_interrupted', { name });
   const durationOf = byStatus((status) => recorder.trend('http_req_duration', { name, method, status }));
+  const redirectDurationOf = byStatus((status) => recorder.trend(REDIRECT_DURATION, { name, method, status }));
   const count = requestCounter(recorder, { name }, method);
   const countRedirect = requestCounter(recorder, { name, redirect: 'followed' }, method);
   const cookiesIgnored = recorder.counter(COOKIES_IGNORED);
@@ -211,6 +219,7 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
     },
     addRedirect(response) {
       countRedirect(response, response.status);
+      redirectDurationOf(response.status).record(response.endMs - response.dueMs);
       addPhases(response);
     },
     addContent(isRight) {

@@ -51,6 +51,16 @@ export function emptyListOf(compiled: CompiledRequest, values: TemplateValues, c
     .find((list) => list !== undefined && captured[list] !== undefined);
 }
 
+/** Returns the key of the local value that marks an item of `forEach` as sent by the target. No template can name it. */
+export const capturedItemKey = (itemName: string): string => `captured item ${itemName}`;
+
+export const isFromCapturedItem = (name: string, captured: TemplateValues): boolean =>
+  capturedItemKey(name.replace(/\..*/, '')) in captured;
+
+/** Returns the name of a field that the request uses, but that an item of a captured list lacks. */
+export const missingItemFieldOf = (compiled: CompiledRequest, values: TemplateValues, captured: TemplateValues): string | undefined =>
+  missingNamesOf(compiled, values, captured).find((name) => isFromCapturedItem(name, captured));
+
 /** Renders header templates to alternating names and values. Returns undefined if a variable has no value. */
 export function renderFields(headers: CompiledRequest['headers'], values: TemplateValues, captured: TemplateValues): string[] | undefined {
   const fields: string[] = [];

@@ -13,7 +13,7 @@ export class ResponseAccount implements RequestExpectation {
   /** Both are null until the first request. */
   #main: Expectation | null = null;
   #current: Expectation | null = null;
-  /** Null until a request fails. */
+  /** Null until a request fails or waits long for its first response. */
   #byRequest: Map<unknown, Expectation> | null = null;
   #wasOk = false;
 
@@ -37,6 +37,15 @@ export class ResponseAccount implements RequestExpectation {
     const isAlone = !isOk && (this.#wasOk || own === this.#current);
     this.#wasOk = isOk;
     this.#switchTo(isAlone ? this.#expectationOf(request) : this.#main)?.attempt(isOk);
+  }
+
+  awaitFirst(request: unknown, withinMs: number): void {
+    // The session's own start-up covers its first request, and after a failure only a response shows a recovery.
+    if (!this.#wasOk) return this.#current?.set(false);
+    this.#byRequest ??= new Map();
+    const own = this.#byRequest.get(request) ?? this.#context.expect(STREAM, { withinMs, isStartCounted: true });
+    this.#byRequest.set(request, own);
+    this.#switchTo(own)?.set(false);
   }
 
   set(isDelivered: boolean): void {

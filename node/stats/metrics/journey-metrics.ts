@@ -2,6 +2,8 @@
 
 /** Counter of redirected requests, by `name` and destination (`to`). */
 export const REDIRECTED = 'http_reqs_redirected';
+/** Trend of the redirects that were followed, with the tags of http_req_duration. */
+export const REDIRECT_DURATION = 'http_redirect_duration';
 /** Gauge of a group's shared iterations that have not been started. */
 export const ITERATIONS_LEFT = 'iterations_left';
 /** Rate of the checked responses whose content was wrong, by `name`. */

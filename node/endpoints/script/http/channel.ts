@@ -59,7 +59,7 @@ export class HttpChannel implements RequestObserver, Resource {
     this.#startedMs = Number.NaN;
     this.#hasFlowed = false;
     this.failure = null;
-    session.expectResponse(this.#overdueAfterMs(prepared));
+    session.expectResponse(this.firstWait?.timeoutMs ?? this.#overdueAfterMs(prepared));
     session.firstRequest ??= prepared.route;
     if (session.leaveByMs !== Number.POSITIVE_INFINITY) this.#client.leaveBy(session.leaveByMs);
     return this.#client.send(prepared.request, prepared.dueMs, prepared, reader);
@@ -122,6 +122,10 @@ export class HttpChannel implements RequestObserver, Resource {
 
   #overdueAfterMs({ route, allowedMs }: PreparedRequest): number {
     return route.recentMaxLatency.overdueAfterMs(Math.max(allowedMs, OVERDUE_MS_MIN));
+  }
+
+  get firstWait(): PreparedRequest | null {
+    return this.#reader === null && this.#current?.route.recentMaxLatency.ms === 0 ? this.#current : null;
   }
 
   isOverdue(nowMs: number): boolean {
