@@ -46,3 +46,11 @@ export function explainLimit(metric: Metric, expression: ThresholdExpression): {
     hint: `write ${limit}% if the program reports fractions (0.75 is 75%), or declare unit: count if it reports 0 to 100`,
   };
 }
+
+/** Explains for the summary how a limit was read whose scale depends on the data; null for every other limit. */
+export function explainObservedScale(metric: Metric, expression: ThresholdExpression, effective: number): string | null {
+  if (metric.percentScale !== 'unknown' || !isBarePercent(metric, expression) || isUpperLimit(expression)) return null;
+  const { limit } = expression;
+  const reading = effective === limit ? `the plain number ${limit}, because a value` : `${limit}%, because no value`;
+  return `was read as ${reading} was above ${FRACTION_MAX}; write ${limit}% for fractions, or declare unit: count for values from 0 to 100`;
+}

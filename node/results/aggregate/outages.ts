@@ -9,6 +9,7 @@
 import { plannedFromCurve } from '../../plan/planned-load.ts';
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { REVISION } from '../schemas/revision.ts';
 import type { Aggregate } from './aggregate.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
@@ -25,7 +26,7 @@ export interface Outage {
   readonly fault?: string;
 }
 
-const OUTAGE_MS_MIN = 3000;
+export const OUTAGE_MS_MIN = 3000;
 /** A period in which the endpoints got this fraction of what they expected was not an outage. */
 const DELIVERED_RATIO_MIN = 0.9;
 const FAILURES_MIN = 3;
@@ -33,6 +34,9 @@ const FAILURES_MIN = 3;
 const LOW_LOAD_RATIO = 0.2;
 /** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
 const PROBABILITY_MAX = 1e-4;
+
+/** A target that failed less often than this before the end was not failing all along. */
+const ONGOING_FAILURE_RATE_MIN = 0.01;
 
 interface OutcomeCounts {
   readonly failed: number;
@@ -88,6 +92,36 @@ function isSignificant(failures: number, total: OutcomeCounts): boolean {
   return failures >= FAILURES_MIN && (otherFailures / Math.max(1, otherFailures + total.succeeded)) ** failures < PROBABILITY_MAX;
 }
 
+const totalOf = (outcomes: readonly OutcomeCounts[]): OutcomeCounts => ({
+  failed: outcomes.reduce((total, { failed }) => total + failed, 0),
+  succeeded: outcomes.reduce((total, { succeeded }) => total + succeeded, 0),
+});
+
+/** If some requests hang all along, the last of them time out after the last success, although they began before it. */
+function endsInTrailingTimeouts(outcomes: readonly PointOutcomes[], pointMs: number): boolean {
+  const lastSuccess = outcomes.findLastIndex(({ succeeded }) => succeeded > 0);
+  const earlier = totalOf(outcomes.slice(0, lastSuccess + 1));
+  const beganEarlier = ({ key, longestMs }: PointOutcomes): boolean => key - longestMs / pointMs <= outcomes[lastSuccess]!.key + 1;
+  const trailing = outcomes.slice(lastSuccess + 1).filter(({ failed }) => failed > 0);
+  return earlier.failed >= earlier.succeeded * ONGOING_FAILURE_RATE_MIN && trailing.every(beganEarlier);
+}
+
+/**
+ * Returns whether more of a group's failures are among its last requests than chance explains (Chernoff bound). Users
+ * that leave after one failure turn an outage into such a burst, which is too short to be found otherwise.
+ */
+export function endsInFailureBurst({ timeline }: Pick<Aggregate, 'timeline'>, rules: RequestRules, group: string): boolean {
+  const points = [...timeline.points].sort(([left], [right]) => left - right);
+  const outcomes = pointOutcomesOf(points, rules, group);
+  const lastSuccess = outcomes.findLastIndex(({ succeeded }) => succeeded > 0);
+  const [all, last] = [totalOf(outcomes), totalOf(outcomes.slice(Math.max(0, lastSuccess)))];
+  const expected = (last.failed + last.succeeded) / (all.failed + all.succeeded);
+  const observed = last.failed / all.failed;
+  if (last.failed < FAILURES_MIN || observed <= expected) return false;
+  const bound = (expected / observed) ** observed * ((1 - expected) / (1 - observed)) ** (1 - observed);
+  return bound ** all.failed < PROBABILITY_MAX;
+}
+
 /** The period since the last success. */
 interface OpenPeriod {
   readonly fromMs: number;
@@ -113,7 +147,13 @@ function wasDelivered({ points }: Aggregate['timeline'], group: string, fromKey:
 /** Returns the outages of each group in time order. Groups without outages are omitted. */
 export function outagesOf(
   aggregate: Pick<Aggregate, 'timeline' | 'groups' | 'tainted' | 'nodes'>,
-  { t0SwarmMs, endSwarmMs, types, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'types' | 'plannedCurve'>,
+  {
+    t0SwarmMs,
+    endSwarmMs,
+    types,
+    plannedCurve,
+    revision = REVISION.first,
+  }: Pick<SummaryFacts, 'revision' | 't0SwarmMs' | 'endSwarmMs' | 'types' | 'plannedCurve'>,
 ): ReadonlyMap<string, readonly Outage[]> {
   const found = new Map<string, readonly Outage[]>();
   const { timeline, groups } = aggregate;
@@ -130,6 +170,7 @@ export function outagesOf(
     const outages = findOutages(outcomes, { pointMs, lengthMs, t0SwarmMs, levelAt, isOverloaded: (key) => overloaded.has(key) }).filter(
       ({ fromMs, toMs }) => toMs === null || !wasDelivered(timeline, group, (t0SwarmMs + fromMs) / pointMs, (t0SwarmMs + toMs) / pointMs),
     );
+    if (revision >= REVISION.declarations && outages.at(-1)?.toMs === null && endsInTrailingTimeouts(outcomes, pointMs)) outages.pop();
     if (outages.length > 0) found.set(group, outages);
   }
   return found;
@@ -148,8 +189,7 @@ function findOutages(outcomes: readonly PointOutcomes[], { pointMs, lengthMs, t0
   const [first, last] = [successful[0], successful.at(-1)];
   // A target that never responded had no outage; it was never up.
   if (first === undefined || last === undefined) return [];
-  const sum = (count: (outcome: PointOutcomes) => number): number => outcomes.reduce((total, outcome) => total + count(outcome), 0);
-  const total = { failed: sum(({ failed }) => failed), succeeded: sum(({ succeeded }) => succeeded) };
+  const total = totalOf(outcomes);
   const isSteady = successful.length * 2 > last.key - first.key;
   const levelMax = Math.max(...outcomes.map(({ key }) => levelAt(key)));
   const outages: Outage[] = [];

@@ -5,6 +5,7 @@ import type { MissingWindows } from '../../core/events.ts';
 import type { Injection, StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
+import type { StreamPolicies } from '../../stats/delivery-account.ts';
 import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
@@ -22,6 +23,8 @@ export interface GroupFacts {
   readonly livesLostOnPurpose?: number;
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
+  readonly streams?: StreamPolicies;
+  readonly isImpaired?: true;
 }
 
 export interface NodeFacts {
@@ -51,6 +54,8 @@ export interface SummaryFacts {
   /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
   readonly targets?: readonly string[];
   readonly version: string;
+  /** See schemas/revision.ts. Absent up to release 0.3.0. */
+  readonly revision?: number;
   readonly planHash: string;
   readonly tags: Tags;
   readonly startedWallMs: number | null;
@@ -79,6 +84,7 @@ export interface SummaryFacts {
   /** Metrics of each endpoint type used in the run. The summary adds the built-in metrics. */
   readonly types: readonly TypeMetrics[];
   readonly thresholds: readonly Threshold[];
+  readonly stopConditions?: readonly Threshold[];
   readonly nodes: readonly NodeFacts[];
   readonly missing: readonly MissingWindows[];
   readonly events: readonly EventFacts[];

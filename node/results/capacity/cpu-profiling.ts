@@ -6,8 +6,9 @@
 
 import { mean, sum } from '../../stats/numbers.ts';
 import { criticalT } from '../compare/student.ts';
+import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { driftOf } from './steady-state.ts';
-import { ABSENT_FRACTION_MAX, TAINTED_FRACTION_MAX } from './trial.ts';
+import { taintedSecondsOf } from './trial.ts';
 import type { CpuSplit, Estimate, LoadChange, SearchConfig, SearchPorts, SwarmSecond } from './types.ts';
 
 export interface CpuProfilingPorts extends SearchPorts {
@@ -90,8 +91,9 @@ function computeCpuSplit({ types, cores, rules }: CpuProfiling): CpuSplit {
 /** Returns why this interval does not represent the normal cost of the endpoints, or null if it does. */
 function findProblem({ interval, load, cores }: CpuProfiling, untilS: number, ports: CpuProfilingPorts): string | null {
   const tainted = interval.flatMap((second) => second.tainted.slice(0, 1));
-  if (tainted.length > TAINTED_FRACTION_MAX * interval.length) return tainted[0]!;
-  if (mean(interval.map(({ absent }) => absent)) > Math.max(1, ABSENT_FRACTION_MAX * load)) return 'users had failed or finished';
+  if (taintedSecondsOf(interval) > VERDICT_LIMITS.taintedFractionMax * interval.length) return tainted[0]!;
+  if (mean(interval.map(({ absent }) => absent)) > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * load))
+    return 'users had failed or finished';
   if (ports.evaluate(untilS - interval.length, untilS).some(({ state }) => state === 'fail'))
     return cores.length === 0 ? 'the target did not recover' : 'a threshold failed';
   return driftOf(interval);

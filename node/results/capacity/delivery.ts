@@ -5,8 +5,8 @@ import { sum } from '../../stats/numbers.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import { deliveryEstimate, streamName, streamSubject } from '../compare/delivery.ts';
-import { LOST_FRACTION_MAX } from '../summary/summary-delivery.ts';
-import type { StreamSample, SwarmSecond } from './types.ts';
+import { VERDICT_LIMITS } from '../verdict/limits.ts';
+import type { StepLosses, StreamSample, SwarmSecond } from './types.ts';
 
 /** `weight` is the fraction of the window that counts. */
 export function streamSamplesOf({ series }: Pick<Window, 'series'>, weight: number): StreamSample[] {
@@ -20,18 +20,19 @@ export function streamSamplesOf({ series }: Pick<Window, 'series'>, weight: numb
 }
 
 /** Describes a stream that lost more than a run may lose, in number or clearly in time. Returns null if there is none. */
-export function deliveryShortfall(interval: readonly SwarmSecond[]): string | null {
+export function deliveryShortfall(interval: readonly SwarmSecond[], losses?: StepLosses): string | null {
   const requestCount = sum(interval.map(({ throughputPerS }) => throughputPerS));
   const samples = interval.flatMap(({ streams = [] }) => streams);
   for (const rows of Map.groupBy(samples, streamSubject).values()) {
+    if (losses?.allowsStream(rows[0]!)) continue;
     const name = streamName(rows[0]!);
     const total = (field: 'expectedMs' | 'ended' | 'lost'): number => sum(rows.map((row) => row[field]));
     const delivered = deliveryEstimate(rows, requestCount);
-    if (delivered !== null && delivered.value + delivered.above < 1 - LOST_FRACTION_MAX)
+    if (delivered !== null && delivered.value + delivered.above < 1 - VERDICT_LIMITS.failedFractionMax)
       return `${name} was delivered for only ${formatPercent(delivered.value)} of the expected time`;
     // A stream gets its outcome only when it ends, so the streams that are still open count as well.
     const streams = Math.max(total('ended'), total('expectedMs') / 1000 / interval.length);
-    if (total('lost') > Math.max(1, streams * LOST_FRACTION_MAX))
+    if (total('lost') > Math.max(1, streams * VERDICT_LIMITS.failedFractionMax))
       return `${name} was lost in ${formatCount(total('lost'))} of ${formatCount(streams)} streams`;
   }
   return null;

@@ -77,6 +77,7 @@ export function aggregateSecond(
     ...errors.filter(({ side }) => side === 'generator').map(({ cause }) => cause),
   ]);
   if (level(() => 1) < nodes.size - MISSING_FRACTION_MAX) tainted.push('measurements are missing');
+  const isOnlyLag = tainted.length === sum(parts.map(({ health }) => health.tainted.length));
   return {
     throughputPerS: amount(({ successful }) => successful),
     latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
@@ -87,6 +88,7 @@ export function aggregateSecond(
     cpuCores: level(({ health }) => health.cpuCores),
     streams: parts.flatMap((part) => streamSamplesOf(part, part.overlapMs / part.durationMs)),
     tainted,
+    taintedFraction: isOnlyLag ? level(({ health }) => Math.sign(health.tainted.length)) / nodes.size : 1,
   };
 }
 
@@ -126,18 +128,28 @@ function withSamples(
   };
 }
 
-/** Evaluates the thresholds on the windows whose midpoint lies in this range of swarm time. */
+/** Aggregates the windows whose midpoint lies in this range of swarm time. */
+export function aggregateInterval(
+  windows: readonly DecodedNodeWindow[],
+  criteria: CapacityCriteria,
+  fromMs: number,
+  untilMs: number,
+): Aggregate {
+  const aggregate = createAggregate({ isWinner: () => true, selectors: () => criteria.thresholds });
+  for (const { node, window } of windows) {
+    const middleMs = window.startMs + window.durationMs / 2;
+    if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);
+  }
+  return aggregate;
+}
+
 export function evaluateInterval(
   windows: readonly DecodedNodeWindow[],
   criteria: CapacityCriteria,
   fromMs: number,
   untilMs: number,
 ): EvaluatedThreshold[] {
-  const aggregate = createAggregate({ isWinner: () => true, selectors: () => criteria.thresholds });
-  for (const { node, window } of windows) {
-    const middleMs = window.startMs + window.durationMs / 2;
-    if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);
-  }
+  const aggregate = aggregateInterval(windows, criteria, fromMs, untilMs);
   const results = evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
   return results.map((result, index) => withSamples(result, criteria.thresholds[index]!, aggregate, criteria));
 }

@@ -3,13 +3,22 @@
 // is held longer if it must be confirmed, if it failed during warm-up, or if a rate is within sampling noise of its
 // limit.
 
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { mean } from '../../stats/numbers.ts';
+import { mean, sum } from '../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../stats/units.ts';
 import { proportionEstimate } from '../compare/sampling-error.ts';
+import { VERDICT_LIMITS } from '../verdict/limits.ts';
 import { deliveryShortfall } from './delivery.ts';
 import { driftOf } from './steady-state.ts';
-import type { EvaluatedThreshold, LoadChange, SearchConfig, SearchPorts, SearchStep, SearchStepOutcome, SwarmSecond } from './types.ts';
+import type {
+  EvaluatedThreshold,
+  LoadChange,
+  SearchConfig,
+  SearchPorts,
+  SearchStep,
+  SearchStepOutcome,
+  StepLosses,
+  SwarmSecond,
+} from './types.ts';
 
 export interface TrialInit {
   readonly rules: SearchConfig;
@@ -29,6 +38,8 @@ export interface Trial extends TrialInit {
   readonly interval: SwarmSecond[];
   /** Taint reasons of all seconds since the load change began. */
   readonly taints: Set<string>;
+  /** The seconds from `sinceS` on. */
+  counted: SwarmSecond[];
   failedUsers: number;
   /** The second from which all samples count, or null during warm-up. */
   sinceS: number | null;
@@ -36,18 +47,19 @@ export interface Trial extends TrialInit {
   warmUpFailure: string | null;
 }
 
+interface Evaluation {
+  readonly thresholds: readonly EvaluatedThreshold[];
+  readonly losses: StepLosses | undefined;
+}
+
 /** Null means that it is too early to decide. */
 type Verdict = readonly [outcome: SearchStepOutcome, why: string] | null;
 
-/** An overloaded generator makes results worse, never better, so a load may hold despite a few tainted seconds. */
-export const TAINTED_FRACTION_MAX = 0.2;
-/** If more users are missing, the thresholds describe a lower load than the nominal one. */
-export const ABSENT_FRACTION_MAX = 0.05;
 /** Number of intervals that confirm a load. By default this is one minute, after which unanswered calls have timed out. */
 const CONFIRMING_HOLDS = 6;
 
 export function beginTrial(init: TrialInit): Trial {
-  return { ...init, interval: [], taints: new Set(), failedUsers: 0, sinceS: null, warmUpFailure: null };
+  return { ...init, interval: [], counted: [], taints: new Set(), failedUsers: 0, sinceS: null, warmUpFailure: null };
 }
 
 /** Adds the second `atS` after T0. Returns whether a full interval at this load is available. */
@@ -55,6 +67,7 @@ export function addTrialSecond(trial: Trial, atS: number, second: SwarmSecond): 
   const { change, interval, rules } = trial;
   if (atS < change.beginS) return false;
   for (const reason of second.tainted) trial.taints.add(reason);
+  if (trial.sinceS !== null) trial.counted.push(second);
   trial.failedUsers += second.failed;
   if (atS >= change.fullS && interval.push(second) > rules.holdS) interval.shift();
   return interval.length === rules.holdS;
@@ -109,40 +122,52 @@ function thresholdsOf(
 
 const generatorVerdict = (reasons: Iterable<string>): Verdict => ['generator', [...new Set(reasons)].join(', ')];
 
+export const taintedSecondsOf = (seconds: readonly SwarmSecond[]): number =>
+  sum(seconds.map(({ tainted, taintedFraction = 1 }) => (tainted.length > 0 ? taintedFraction : 0)));
+
+/** The limit of a run applies to the interval during warm-up, and then to the time that confirms a load. */
+function isTainted({ interval, counted, sinceS, rules }: Trial): boolean {
+  const durationS = sinceS === null ? interval.length : Math.max(counted.length, CONFIRMING_HOLDS * rules.holdS);
+  return taintedSecondsOf(sinceS === null ? interval : counted) > VERDICT_LIMITS.taintedFractionMax * durationS;
+}
+
 /** Returns the current problem with this load, whether it is transient or not. */
-function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], isFinal: boolean): Verdict {
+function findProblem(trial: Trial, { thresholds, losses }: Evaluation, isFinal: boolean): Verdict {
   const { interval, taints, load } = trial;
   const failed = thresholds.filter((threshold) => threshold.state === 'fail' && (isFinal || !needsMoreSamples(threshold)));
   const persistent = failed.find(({ isRare }) => !isRare);
-  // A threshold on the delivered fraction replaces the built-in limit.
-  const shortfall = thresholds.some(({ selector }) => selector.startsWith(METRIC.delivered)) ? null : deliveryShortfall(interval);
-  const tainted = interval.filter((second) => second.tainted.length > 0);
-  if (
-    tainted.length > (persistent !== undefined || shortfall !== null || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length)
-  )
-    return generatorVerdict(tainted.flatMap((second) => second.tainted));
+  const shortfall = deliveryShortfall(interval, losses) ?? losses?.failingRequests ?? null;
+  const recentTaints = interval.flatMap(({ tainted }) => tainted);
+  // The search never returns to a load that broke, so the target is not blamed while the generator lags at all.
+  const mayBreak = persistent !== undefined || shortfall !== null || isTargetSilent(trial);
+  if (recentTaints.length > 0 && (mayBreak || isTainted(trial))) return generatorVerdict(recentTaints);
   if (persistent !== undefined) return ['broke', formatEvaluatedThreshold(persistent)];
   if (isTargetSilent(trial)) return ['broke', 'no request succeeds'];
-  const absent = absentUserCount(trial);
-  const lost = Math.min(absent, Math.round(trial.failedUsers));
-  if (failed.length > 0 || lost > ABSENT_FRACTION_MAX * load) {
+  const hasFailedUsers = trial.failedUsers > VERDICT_LIMITS.failedFractionMax * load;
+  const allowed = hasFailedUsers && losses?.allowsFailedUsers(load) ? Math.round(trial.failedUsers) : 0;
+  const absent = absentUserCount(trial) - allowed;
+  const lost = Math.min(absent, Math.round(trial.failedUsers) - allowed);
+  if (failed.length > 0 || lost > VERDICT_LIMITS.failedFractionMax * load) {
     if (taints.size > 0) return generatorVerdict(taints);
     return ['broke', failed[0] === undefined ? `${lost} of the users failed` : formatEvaluatedThreshold(failed[0])];
   }
   if (shortfall !== null) return ['broke', shortfall];
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
-  return absent > Math.max(1, ABSENT_FRACTION_MAX * load) ? ['unsettled', `${absent} users had failed or finished`] : null;
+  return absent > Math.max(1, VERDICT_LIMITS.missingLoadFractionMax * load)
+    ? ['unsettled', `${absent} users had failed or finished`]
+    : null;
 }
 
-function warmUp(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number): Verdict {
+function warmUp(trial: Trial, evaluation: Evaluation, untilS: number): Verdict {
   const { interval, rules, change, mayBeBacklog } = trial;
   const elapsedS = untilS - change.fullS;
   const drift = driftOf(interval);
-  const problem: Verdict = findProblem(trial, thresholds, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${elapsedS} s`]);
+  const problem: Verdict = findProblem(trial, evaluation, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${elapsedS} s`]);
   if (problem === null) {
     trial.sinceS = untilS - rules.holdS;
-    return hold(trial, thresholds, untilS, rules.holdS);
+    trial.counted = [...interval];
+    return hold(trial, evaluation, untilS, rules.holdS);
   }
   const [outcome, why] = problem;
   if (outcome === 'broke') trial.warmUpFailure ??= why;
@@ -154,11 +179,11 @@ function warmUp(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS:
   return elapsedS >= (isConclusive ? 2 * rules.holdS : rules.patienceS) ? problem : null;
 }
 
-function hold(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number, heldS: number): Verdict {
+function hold(trial: Trial, evaluation: Evaluation, untilS: number, heldS: number): Verdict {
   const { rules, change, mustConfirm, warmUpFailure } = trial;
   const confirmingS = CONFIRMING_HOLDS * rules.holdS;
   const isFinal = heldS >= (mustConfirm ? 2 : 1) * confirmingS;
-  const problem = findProblem(trial, thresholds, isFinal);
+  const problem = findProblem(trial, evaluation, isFinal);
   if (problem?.[0] === 'generator' && untilS - change.fullS < rules.patienceS) {
     trial.sinceS = null;
     return null;
@@ -169,7 +194,7 @@ function hold(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: n
   // provide it.
   const isInconclusive = (threshold: EvaluatedThreshold): boolean =>
     needsMoreSamples(threshold) && (mustConfirm || threshold.state === 'fail' || !Number.isInteger(threshold.observed));
-  if (!isFinal && thresholds.some(isInconclusive)) return null;
+  if (!isFinal && evaluation.thresholds.some(isInconclusive)) return null;
   const absent = absentUserCount(trial);
   const caveats = [
     warmUpFailure === null ? [] : `not during warm-up: ${warmUpFailure}`,
@@ -184,7 +209,8 @@ export function tryConcludeTrial(trial: Trial, untilS: number, ports: SearchPort
   // Evaluate once per interval. Each evaluation reads all windows so far, and is another opportunity to pass by luck.
   if (sinceS !== null && (untilS - sinceS) % rules.holdS !== 0) return null;
   const thresholds = thresholdsOf(trial, untilS, ports);
-  const verdict = sinceS === null ? warmUp(trial, thresholds, untilS) : hold(trial, thresholds, untilS, untilS - sinceS);
+  const evaluation = { thresholds, losses: ports.losses?.(trial.change.beginS, untilS - rules.holdS, untilS) };
+  const verdict = sinceS === null ? warmUp(trial, evaluation, untilS) : hold(trial, evaluation, untilS, untilS - sinceS);
   if (verdict === null) return null;
   const [outcome, why] = verdict;
   const latencies = interval.flatMap(({ latencyMs }) => latencyMs ?? []);

@@ -16,7 +16,17 @@ export interface SearchConfig {
   readonly patienceS: number;
 }
 
+/** What the built-in rules of a run find in a step, and which losses the thresholds allow. */
+export interface StepLosses {
+  /** Describes requests that failed too often, or is null. */
+  readonly failingRequests: string | null;
+  allowsStream(stream: Pick<StreamDelivery, 'group' | 'stream'>): boolean;
+  allowsFailedUsers(load: number): boolean;
+}
+
 export interface SearchPorts {
+  /** Users are counted from `beginS`, when the load changed, and everything else from `fromS`. */
+  losses?(beginS: number, fromS: number, untilS: number): StepLosses;
   /** Evaluates the thresholds over this range of seconds after T0. */
   evaluate(fromS: number, untilS: number): readonly EvaluatedThreshold[];
   /** Sets the load. Returns the second in which the change begins and the first second at the full load. */
@@ -58,6 +68,8 @@ export interface SwarmSecond {
   readonly streams?: readonly StreamSample[];
   /** Reasons why the generator, rather than the target, may have determined these values. */
   readonly tainted: readonly string[];
+  /** The fraction of the nodes to which those reasons apply. Defaults to all. */
+  readonly taintedFraction?: number;
 }
 
 /** Only `broke` counts against the target. `unjudged` means that a threshold had no samples. */

@@ -8,7 +8,7 @@ import type { BudgetResult, BudgetVerdict } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
 import { budgetChange, undecidedSentence } from '../render/view/differences.ts';
 import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
-import { stopBreachText } from '../summary/breaches.ts';
+import { stopBreachText } from '../verdict/breaches.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 

@@ -62,6 +62,7 @@ const runSummarySchema = named(
     scenario: text('Scenario name.'),
     targets: texts('host:port of each target, with secrets masked. Absent in runs of earlier releases.').optional(),
     version: text('Version of quilt-swarm.'),
+    revision: count('Revision of the verdict rules and of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
     planHash: text('Hash of the plan. Equal plans have equal hashes.'),
     tags: labels('Tags given with --tag.'),
     startedWallMs: nullable(wallMs('T0, the start of the load. Null if the run never started.')),
@@ -96,6 +97,10 @@ const verdictSchema = named(
         )
         .optional(),
     }),
+    declarations: rows('The lines that together declare as intended what failed the built-in rules. Absent if none failed.', {
+      under: text('Where the line belongs in the scenario: thresholds, or groups.NAME.'),
+      line: text('One line of YAML. It replaces a line with the same key.'),
+    }).optional(),
   }),
 );
 

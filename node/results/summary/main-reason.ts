@@ -4,6 +4,7 @@
 import { formatCount } from '../../stats/units.ts';
 import type { Summary, VerdictReason } from '../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../schemas/taint-causes.ts';
+import { isAnsweredCallRow } from '../verdict/delivery.ts';
 import { diagnoseError, type ErrorDiagnosis, likelyJoinError } from './diagnosis.ts';
 import { legacyReasonCause } from './legacy-error-fields.ts';
 
@@ -18,6 +19,7 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
   'request-lost',
   'transport-lost',
   'stream-lost',
+  'requests-failed',
   'threshold-failed',
   'aborted-by-threshold',
   'stopped-answering',
@@ -33,6 +35,8 @@ const REPEATED_NOTES: ReadonlySet<string> = new Set([
   'fault-ended-early',
   'proxy-errors',
   'fault-not-recovered',
+  'loss-allowed',
+  'threshold-warning',
   'stream-degraded',
   'remarks',
 ]);
@@ -112,7 +116,8 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   const total = errors.targetTotal;
   if (isAllFailed(summary)) {
     const isUnresponsive = diagnoses.every((diagnosis) => diagnosis.isNoResponse);
-    const allFailed = requests?.rows.length ? 'every request failed' : 'every endpoint failed';
+    const attempt = requests?.rows.some(isAnsweredCallRow) ? 'call' : 'request';
+    const allFailed = requests?.rows.length ? `every ${attempt} failed` : 'every endpoint failed';
     if (isUnresponsive && diagnoses.filter(isNoticeable).length === 1 && !worst.isAddressAnExample)
       return {
         text: `no response${worst.address === null ? '' : ` from ${worst.address}`}: ${text}, ${formatCount(count)} of ${formatCount(total)} errors`,
@@ -125,7 +130,7 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   }
   if (reason.code === 'stopped-answering')
     return { text: `${reason.message}: ${formatDiagnoses(diagnoses, total)}`, hint: unresponsiveHint };
-  if (['request-lost', 'transport-lost', 'stream-lost'].includes(reason.code))
+  if (['request-lost', 'transport-lost', 'stream-lost', 'requests-failed'].includes(reason.code))
     return { text: `${reason.message}; most frequent errors: ${formatDiagnoses(diagnoses, total)}`, hint };
   if (reason.code === 'not-in') {
     const cause = likelyJoinError(errors.causes.filter(({ side }) => side === 'target'));

@@ -2,6 +2,7 @@
 // browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
 // verdict, but a transport on which a group never joined does.
 
+import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
 import { createHistogram, mergeHistograms, valueAtPercentile } from '../../stats/histogram.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
@@ -10,6 +11,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { BrowserComparison, WebrtcSummary } from '../schemas/summary-types.ts';
+import type { LostSeries } from '../verdict/facts.ts';
 
 /** Allowed difference: `absolute`, or the `relative` fraction of the browsers' value if that is larger. */
 const TOLERANCES: readonly { metric: string; unit: MetricUnit; absolute: number; relative: number }[] = [
@@ -83,13 +85,14 @@ function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefin
 }
 
 /** Describes the transports on which a group never joined. Their share of the group may be too small to fail it otherwise. */
-export function lostTransportTexts(aggregate: Aggregate): { group: string; text: string }[] {
+export function lostTransportTexts(aggregate: Aggregate): LostSeries[] {
   const joins = [...aggregate.series.values()].filter(({ metric, tags }) => metric === 'webrtc_join_failed' && ICE_TRANSPORT_TAG in tags);
   return [...Map.groupBy(joins, ({ tags }) => `over ${tags[ICE_TRANSPORT_TAG]} in group ${tags.group}`)].flatMap(([where, series]) => {
     const merged = mergeSeriesTotals(aggregate, series);
-    const isLost = merged?.kind === 'rate' && merged.total >= SAMPLES_MIN && merged.pass === merged.total;
+    const isLost = merged?.kind === 'rate' && merged.total >= DELIVERY_LIMITS.stoppedAfterFailures && merged.pass === merged.total;
+    const { group = '', [ICE_TRANSPORT_TAG]: transport = '' } = series[0]!.tags;
     return isLost
-      ? [{ group: series[0]?.tags.group ?? '', text: `all ${formatCount(merged.total)} attempts to join ${where} failed` }]
+      ? [{ group, tags: { [ICE_TRANSPORT_TAG]: transport }, text: `all ${formatCount(merged.total)} attempts to join ${where} failed` }]
       : [];
   });
 }

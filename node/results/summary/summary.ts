@@ -4,6 +4,7 @@
 
 import type { NodeId } from '../../core/messages.ts';
 import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { abortReasonOf, gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
 import { incidentEvents } from '../aggregate/incidents.ts';
@@ -14,6 +15,7 @@ import { partAfterWarmUp } from '../aggregate/warm-up.ts';
 import { measureInjections } from '../impact/measure.ts';
 import { attributeOutage, faultReasons, plannedLossesOf } from '../impact/reasons.ts';
 import { faultsSummary } from '../impact/summary-faults.ts';
+import { REVISION, revisionOf } from '../schemas/revision.ts';
 import {
   type EventSummary,
   type GroupSummary,
@@ -25,21 +27,23 @@ import {
   type ThresholdResult,
 } from '../schemas/summary-types.ts';
 import { mostFrequentTaintCause } from '../schemas/taint-causes.ts';
-import { noteMetAtEnd } from './breaches.ts';
+import { noteMetAtEnd } from '../verdict/breaches.ts';
+import { withDeclarations } from '../verdict/declarations.ts';
+import { deliverySummary, wrongResponseTexts } from '../verdict/delivery.ts';
+import type { GroupVerdictFacts, VerdictFacts } from '../verdict/facts.ts';
+import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/missing-load.ts';
+import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
+import { computeVerdict } from '../verdict/verdict.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
-import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
 import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './script-notes.ts';
-import { deliverySummary, wrongResponseTexts } from './summary-delivery.ts';
 import { hostsSummary, proxyErrorsText } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
 import { browserNotes, lostTransportTexts, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
-import type { VerdictFacts } from './verdict.ts';
-import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
 import { warmUpNotes } from './warm-up.ts';
 
 /** Number of samples in the small load chart. */
@@ -50,20 +54,25 @@ const CAUSES_SHOWN = 100;
 const durationOf = ({ t0SwarmMs, endSwarmMs }: SummaryFacts): number =>
   t0SwarmMs === null || endSwarmMs === null ? 0 : Math.max(0, endSwarmMs - t0SwarmMs);
 
+const metricsOf = ({ types }: SummaryFacts): MetricDeclaration[] => [...types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS];
+
 function peak(aggregate: Aggregate, metric: string, group?: string): number {
   const selected = selectMetric(aggregate, metric, group === undefined ? {} : { group });
   return selected?.kind === 'gauge' ? selected.max : 0;
 }
 
-function groupSummary(aggregate: Aggregate, { livesUnseen: _, livesLostOnPurpose: __, ...facts }: GroupFacts): GroupSummary {
-  const counted = aggregate.groups.get(facts.group) ?? { started: 0, finished: 0, failed: 0 };
+function groupSummary(aggregate: Aggregate, { group, type, livesDue, activePeakPlanned }: GroupFacts): GroupSummary {
+  const counted = aggregate.groups.get(group) ?? { started: 0, finished: 0, failed: 0 };
   return {
-    ...facts,
+    group,
+    type,
+    livesDue,
+    activePeakPlanned,
     started: counted.started,
     finished: counted.finished,
     failed: counted.failed,
-    ownedPeak: peak(aggregate, METRIC.planned, facts.group),
-    activePeak: peak(aggregate, METRIC.active, facts.group),
+    ownedPeak: peak(aggregate, METRIC.planned, group),
+    activePeak: peak(aggregate, METRIC.active, group),
   };
 }
 
@@ -262,6 +271,7 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
     scenario: facts.scenario,
     ...(facts.targets === undefined ? {} : { targets: facts.targets }),
     version: facts.version,
+    ...(facts.revision === undefined ? {} : { revision: facts.revision }),
     planHash: facts.planHash,
     tags: facts.tags,
     startedWallMs: facts.startedWallMs,
@@ -315,10 +325,21 @@ const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: Summ
   meetingsLeft,
 });
 
+/** A stored run keeps the rules of its revision. */
+function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
+  if (revisionOf(facts) < REVISION.declarations) return computeVerdict(found);
+  const metrics = metricsOf(facts);
+  const thresholdWarnings = [
+    ...(facts.end === 'completed' ? idleStopConditionNotes(aggregate, facts.stopConditions ?? [], metrics) : []),
+    ...guessedScaleNotes(facts.thresholds, found.thresholds, metrics),
+  ];
+  return computeVerdict({ ...withDeclarations(found, aggregate, facts), thresholdWarnings });
+}
+
 /** `hasClockProblems` means that some windows were found to have invalid times. */
 export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
   const durationMs = durationOf(facts);
-  const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  const metrics = metricsOf(facts);
   const measured = measureInjections(aggregate, facts);
   const faults = faultsSummary(facts, measured, aggregate.timeline.stepS * 1000);
   const { warmUpMs } = facts;
@@ -338,7 +359,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
   const webrtc = webrtcSummary(aggregate, facts.groups);
   const requests = summarizeRequests(aggregate, facts.types, durationMs);
   const delivery = deliverySummary(aggregate, facts.groups);
-  const verdict = computeVerdict({
+  const verdict = verdictOf(aggregate, facts, {
     end: facts.end,
     endMessage: facts.endMessage,
     endCause: facts.endCause,

@@ -24,7 +24,7 @@ import { evaluateWithoutWindows, type RecentEvaluations } from '../../faults/sch
 import type { SwarmInterval } from '../../faults/scheduler/recent-windows.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import type { Note } from '../../results/aggregate/notes.ts';
-import { stopBreachText } from '../../results/summary/breaches.ts';
+import { stopBreachText } from '../../results/verdict/breaches.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 

@@ -12,8 +12,10 @@ import {
   type ProfiledGroup,
   startCpuProfiling,
 } from '../../results/capacity/cpu-profiling.ts';
+import { stepLossesOf } from '../../results/capacity/losses.ts';
 import { advanceSearch, bracketOf, createSearchState, type SearchState } from '../../results/capacity/search.ts';
 import {
+  aggregateInterval,
   aggregateSecond,
   type CapacityCriteria,
   type DecodedNodeWindow,
@@ -130,6 +132,10 @@ export class CapacitySearch {
     const swarmMs = (second: number): number => t0SwarmMs + second * 1000;
     const ports: CpuProfilingPorts = {
       evaluate: (fromS, untilS) => evaluateInterval(this.#windows, criteria, swarmMs(fromS), swarmMs(untilS)),
+      losses: (beginS, fromS, untilS) => {
+        const since = (second: number) => aggregateInterval(this.#windows, criteria, swarmMs(second), swarmMs(untilS));
+        return stepLossesOf(since(fromS), () => since(beginS), criteria, reading.rules);
+      },
       setLoad: (load) => this.#controller.order(load, sinceT0Ms),
       raise: (type, load) => this.#controller.raise(type, load, sinceT0Ms),
     };

@@ -23,6 +23,7 @@ import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/aggregat
 import { TIMELINE_LIMITS } from '../../results/aggregate/timeline.ts';
 import { plannedLossesOf } from '../../results/impact/reasons.ts';
 import type { DashboardFacts } from '../../results/live/dashboard-view.ts';
+import { CURRENT_REVISION } from '../../results/schemas/revision.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { targetAddresses } from '../../results/summary/target-addresses.ts';
 import type { PlannedAt } from '../../results/summary/timeline-report.ts';
@@ -190,6 +191,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     scenario: scenario.name,
     targets: displayedTargets(run),
     version: init.version,
+    revision: CURRENT_REVISION,
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },
     startedWallMs: t0SwarmMs === null ? null : Math.round(init.wallMs - (swarmNow(state) - t0SwarmMs)),
@@ -203,6 +205,8 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => ({
       ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
+      ...(group.streams && { streams: group.streams }),
+      ...(group.impairment && { isImpaired: true }),
       ...(losses.length > 0 && { livesLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
     })),
     meetingsPlanned: plan.meetingCount,
@@ -210,6 +214,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
+    ...(scenario.timetable?.stop && { stopConditions: scenario.timetable.stop.thresholds }),
     ...(scenario.warmUpMs === undefined ? {} : { warmUpMs: scenario.warmUpMs }),
     nodes,
     missing: init.missing,

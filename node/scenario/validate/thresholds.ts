@@ -22,6 +22,7 @@ import {
   type MetricSelector,
   parseExpression,
   parseSelector,
+  satisfiesThreshold,
   type Threshold,
   trivialThresholdWarning,
 } from '../../stats/threshold-syntax.ts';
@@ -84,6 +85,21 @@ function checkSection(validation: ValidationContext, raw: unknown, section: Sect
   });
 }
 
+/** A guard, such as `count==0`, is met if nothing matches it. */
+function isGuard(item: string | { readonly threshold: string }): boolean {
+  const expression = parseExpression(typeof item === 'string' ? item : item.threshold);
+  if (!expression.ok) return false;
+  const { aggregation, operator, limit } = expression.value;
+  return aggregation.name === 'count' && satisfiesThreshold(operator, 0, limit);
+}
+
+/** A guard may name a method that no request uses yet, but not a misspelled one. */
+function withoutHttpMethod(selector: MetricSelector): MetricSelector {
+  const { method = '', ...tags } = selector.tags;
+  const isMethod = /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|TRACE|CONNECT)$/.test(method);
+  return isMethod && selector.metric === 'http_reqs' ? { ...selector, tags } : selector;
+}
+
 function checkList(
   { findings, warnings }: ValidationContext,
   selectorText: string,
@@ -98,9 +114,10 @@ function checkList(
       findings.push({ path, part: 'key', code, message, ...(hint === undefined ? {} : { hint }) });
   }
   const split = selector.ok ? (section.isLive ? selector.value : splitNodeLabels(selector.value, scenarioMetrics)) : null;
-  const declaration = split === null ? null : checkSelector(split, path, scenarioMetrics, findings);
-  const thresholds: Threshold[] = [];
   const list = Array.isArray(raw) ? raw : [raw];
+  const checked = split !== null && list.every(isGuard) ? withoutHttpMethod(split) : split;
+  const declaration = checked === null ? null : checkSelector(checked, path, scenarioMetrics, findings);
+  const thresholds: Threshold[] = [];
   for (const [index, item] of list.entries()) {
     const entry = typeof item === 'string' ? { threshold: item, abortOnFail: false, delayAbortEval: 0 } : item;
     const itemPath = [...path, ...(Array.isArray(raw) ? [index] : []), ...(typeof item === 'string' ? [] : ['threshold'])];
@@ -119,7 +136,9 @@ function checkList(
         ...(problem.hint === undefined ? {} : { hint: problem.hint }),
       });
     if (!expression.ok || split === null) continue;
-    const trivialWarning = declaration === null || problem ? null : trivialThresholdWarning(declaration, expression.value);
+    // Such a threshold declares that what it selects may always fail.
+    const allowsAnyLoss = !section.isLive && expression.value.unit === 'percent' && Object.keys(split.tags).length > 0;
+    const trivialWarning = declaration === null || problem || allowsAnyLoss ? null : trivialThresholdWarning(declaration, expression.value);
     if (trivialWarning !== null) {
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
       warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${entry.threshold}: ${trivialWarning}`, hint });

@@ -1,7 +1,7 @@
 // The assertions that decide whether a real run passed must not let exit 116 hide anything but a busy machine.
 
 import { expect, it } from 'vitest';
-import { VERDICT_TABLE } from '../../../node/results/summary/verdict.ts';
+import { VERDICT_TABLE } from '../../../node/results/verdict/rules.ts';
 import { exitCodeOverBudget, expectPassed } from '../../support/results/verdicts.ts';
 
 function summary(exitCode: number, ...codes: string[]): string {

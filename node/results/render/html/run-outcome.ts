@@ -43,11 +43,17 @@ export function verdictSection({ summary, missing, sources }: ReportContext): Ht
   const { verdict, run } = summary;
   const { tone, word } = VERDICT_BANNERS[verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
+  const declarations = (verdict.declarations ?? []).map(
+    ({ under, line }) => html`If this is intended, set under ${under}: <code>${line}</code>`,
+  );
   const missingFromSources = sources
     .filter(isExternalSource)
     .flatMap((sourceData) => sourceData.missing.map((entry) => ({ ...entry, text: `${sourceData.source}: ${entry.text}` })));
   return [
-    banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`)]),
+    banner(tone, word, [
+      list([...reasons, ...declarations]),
+      note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`),
+    ]),
     unhealedFaults(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
     tiles(keyMetrics(summary).map(keyTile), 'key'),
     run.startedWallMs !== null && tiles([['Duration', runDurationText(run)], ...secondaryMetrics(summary).map(keyTile)]),

@@ -6,7 +6,7 @@ import { shellJoin } from '../../../base/shell-quote.ts';
 import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { mainReasonOf } from '../../summary/main-reason.ts';
 import { qualityValues } from '../../summary/quality-metrics.ts';
-import { isStreamDegraded, isStreamLost } from '../../summary/summary-delivery.ts';
+import { isStreamDegraded, isStreamLost } from '../../verdict/delivery.ts';
 import { deliveryTable } from '../view/delivery.ts';
 import { transportTable } from '../view/metrics.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
@@ -17,7 +17,7 @@ import { compactErrorLines } from './summary-health.ts';
 import { categoryLines, thresholdLines } from './summary-metrics.ts';
 import { compactRequestLines } from './summary-requests.ts';
 import { labeled, totalLines } from './summary-totals.ts';
-import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
+import { declarationLines, headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
 
 const COLUMNS_MAX = 100;
 /** Target height of the summary. The table of requests gets the lines that the other sections leave. */
@@ -81,7 +81,12 @@ function noteLines(summary: Summary, page: TerminalPage): string[] {
 
 function verdictLines(summary: Summary, page: TerminalPage): string[] {
   const reasons = otherReasons(summary).filter(({ level }) => level !== 'note');
-  return [headline(summary, page), ...mainReasonLines(summary, page), ...reasons.flatMap((reason) => reasonLines(reason, page))];
+  return [
+    headline(summary, page),
+    ...mainReasonLines(summary, page),
+    ...reasons.flatMap((reason) => reasonLines(reason, page)),
+    ...declarationLines(summary, page),
+  ];
 }
 
 function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: TerminalPage): string[] {

@@ -31,6 +31,14 @@ export function reasonLines({ level, message }: VerdictReason, { style, truncate
   );
 }
 
+/** The lines are neither wrapped nor truncated, because users paste them. */
+export function declarationLines({ verdict: { declarations = [] } }: Summary, { style }: TerminalPage): string[] {
+  return [...Map.groupBy(declarations, ({ under }) => under)].flatMap(([under, lines]) => [
+    `    ${style.dim(`if this is intended, set under ${sanitizeLine(under)}:`)}`,
+    ...lines.map(({ line }) => `      ${sanitizeLine(line)}`),
+  ]);
+}
+
 export function mainReasonLines(summary: Summary, { style, truncateAt }: TerminalPage): string[] {
   const { text, hint } = mainReasonOf(summary);
   const paint = { pass: style.good, fail: style.bad, tainted: style.warn }[summary.verdict.verdict];

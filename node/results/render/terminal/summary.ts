@@ -14,7 +14,7 @@ import { errorLines, eventLines, locationLines, nodeLines } from './summary-heal
 import { loadLines } from './summary-load.ts';
 import { categoryLines, thresholdLines } from './summary-metrics.ts';
 import { requestLines } from './summary-requests.ts';
-import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
+import { declarationLines, headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
 
 const COLUMNS_MAX = 140;
 
@@ -29,7 +29,11 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
   const path = reportPath(summary);
   return joinSections([
     unhealedFaultLines(summary, page),
-    [headline(summary, page), ...summary.verdict.reasons.flatMap((reason) => reasonLines(reason, page))],
+    [
+      headline(summary, page),
+      ...summary.verdict.reasons.flatMap((reason) => reasonLines(reason, page)),
+      ...declarationLines(summary, page),
+    ],
     thresholdLines(summary, page),
     impactLines(summary, page),
     requestLines(summary, page),

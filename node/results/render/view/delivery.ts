@@ -2,7 +2,7 @@
 
 import { formatCount, formatPercent } from '../../../stats/units.ts';
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
-import { deliveredRatio, isStreamDegraded, isStreamLost, streamCount } from '../../summary/summary-delivery.ts';
+import { deliveredRatio, isStreamDegraded, isStreamLost, streamCount } from '../../verdict/delivery.ts';
 import { buildTable, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
 function deliveredCell(row: StreamDelivery): TableCell {

@@ -6,7 +6,7 @@ import { createEventLog } from '../../../../node/console/server/event-log.ts';
 import type { NodeReportEvent } from '../../../../node/core/events.ts';
 import { bandsOf, type Note, type NoteKind } from '../../../../node/results/aggregate/notes.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
-import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../../../node/results/summary/breaches.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../../../node/results/verdict/breaches.ts';
 import { type EventNote, noteOf } from '../../../../node/runtime/event-notes.ts';
 
 const ALL_KINDS = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);

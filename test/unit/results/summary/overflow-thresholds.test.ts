@@ -8,8 +8,8 @@ import {
   addWindowToAggregate,
   createAggregate,
 } from '../../../../node/results/aggregate/aggregate.ts';
-import { deliverySummary } from '../../../../node/results/summary/summary-delivery.ts';
 import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { deliverySummary } from '../../../../node/results/verdict/delivery.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { UNSORTED_TAGS } from '../../../../node/stats/overflow.ts';
 import { createStatistics, type StatisticsLimits } from '../../../../node/stats/stats.ts';

@@ -84,6 +84,11 @@ export function ReportView({
               <UntrustedText text={message} max={300} />
             </li>
           ))}
+          {verdict.declarations?.map(({ under, line }) => (
+            <li key={`${under} ${line}`} class="note">
+              <UntrustedText text={`If this is intended, set under ${under}: ${line}`} max={600} />
+            </li>
+          ))}
         </ul>
       )}
       {mainReason.hint !== null && (

@@ -32,7 +32,7 @@ export const withoutRoutineSwarmEvents = <Row extends NoteRow & Pick<EventRow, '
 
 const drawnKinds: ReadonlySet<NoteKind> = new Set(annotationKinds);
 
-/** A threshold is reported as met again after this delay (node/results/summary/breaches.ts), so not at all if the run ends first. */
+/** A threshold is reported as met again after this delay (node/results/verdict/breaches.ts), so not at all if the run ends first. */
 const MET_DELAY_MS = 5000;
 
 /** The state of the thresholds at a point in time. A threshold that is met closes its breach annotation, even without an event. */

@@ -6,12 +6,10 @@ import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
-import type { RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
+import type { RequestSummary, RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
+import type { LostSeries } from './facts.ts';
+import { VERDICT_LIMITS } from './limits.ts';
 
-/** Fraction of a group's streams of one name that may be lost. It equals the fraction of endpoints that may fail to join. */
-export const LOST_FRACTION_MAX = 0.1;
-/** A stream that was delivered for less of its expected time is mentioned in the verdict. */
-const NOTEWORTHY_RATIO = 0.95;
 const STREAMS_NAMED = 3;
 
 export const deliveredRatio = ({ deliveredMs, expectedMs }: StreamDelivery): number | null =>
@@ -21,10 +19,11 @@ export const streamCount = (row: StreamDelivery): number => row.delivered + row.
 
 /** Returns whether the loss of this stream fails the run. */
 export const isStreamLost = (row: StreamDelivery): boolean =>
-  row.never + row.stopped > streamCount(row) * LOST_FRACTION_MAX || (row.waiting > 0 && row.delivered === 0 && row.deliveredMs === 0);
+  row.never + row.stopped > streamCount(row) * VERDICT_LIMITS.failedFractionMax ||
+  (row.waiting > 0 && row.delivered === 0 && row.deliveredMs === 0);
 
 export const isStreamDegraded = (row: StreamDelivery): boolean =>
-  row.never + row.stopped > 0 || (deliveredRatio(row) ?? 1) < NOTEWORTHY_RATIO;
+  row.never + row.stopped > 0 || (deliveredRatio(row) ?? 1) < VERDICT_LIMITS.deliveredRatioMin;
 
 /** Returns the rows in the order of the groups. */
 export function deliverySummary(aggregate: Aggregate, groups: readonly { readonly group: string }[]): StreamDelivery[] {
@@ -72,7 +71,7 @@ export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>
   listed(rows.filter((row) => isStreamDegraded(row) && !isStreamLost(row)).map(streamText));
 
 /** Describes each request whose responses had an expected status, but never the expected content. */
-export function wrongResponseTexts(aggregate: Aggregate): string[] {
+export function wrongResponseTexts(aggregate: Aggregate): LostSeries[] {
   const rows = new Map<string, { group: string; name: string; failed: number; total: number }>();
   for (const series of aggregate.series.values()) {
     const { group, name } = series.tags;
@@ -83,21 +82,29 @@ export function wrongResponseTexts(aggregate: Aggregate): string[] {
   }
   return [...rows.values()]
     .filter(({ failed, total }) => total >= DELIVERY_LIMITS.stoppedAfterFailures && failed === total)
-    .map(({ group, name, total }) => `group ${group}: all ${formatCount(total)} responses to "${name}" failed a check or a capture`)
-    .sort();
+    .map(({ group, name, total }) => ({
+      group,
+      tags: { name },
+      text: `group ${group}: all ${formatCount(total)} responses to "${name}" failed a check or a capture`,
+    }))
+    .sort((left, right) => (left.text < right.text ? -1 : 1));
+}
+
+export const isRequestLost = ({ type, failed, count, judged = count }: RequestSummary): boolean =>
+  type !== '' && judged >= DELIVERY_LIMITS.stoppedAfterFailures && failed >= judged;
+
+/** The row of a call is named after its first message, but also counts the calls that failed after they were answered. */
+export const isAnsweredCallRow = ({ name, p50 }: RequestSummary): boolean => /^(INVITE|SETUP)$/i.test(name) && p50 !== null;
+
+function lostRequestText(row: RequestSummary): string {
+  const subject = isAnsweredCallRow(row) ? 'calls' : `requests of "${row.name}"`;
+  return `${row.group === null ? '' : `group ${row.group}: `}all ${formatCount(row.failed)} ${subject} failed`;
 }
 
 /** Describes the requests that never succeeded although others did, or returns an empty text. */
-export function lostRequestsText(requests: RequestsSummary | null, wrongResponses: readonly string[] = []): string {
-  const lost = (requests?.rows ?? []).filter(
-    ({ type, failed, count, judged = count }) => type !== '' && judged >= DELIVERY_LIMITS.stoppedAfterFailures && failed >= judged,
-  );
+export function lostRequestsText(requests: RequestsSummary | null, wrongResponses: readonly LostSeries[] = []): string {
+  const lost = (requests?.rows ?? []).filter(isRequestLost);
   // A request that failed in every group is named once.
   const named = lost.filter(({ name, group }) => group === null || !lost.some((row) => row.name === name && row.group === null));
-  return listed([
-    ...named.map(
-      ({ name, group, failed }) => `${group === null ? '' : `group ${group}: `}all ${formatCount(failed)} requests of "${name}" failed`,
-    ),
-    ...wrongResponses,
-  ]);
+  return listed([...named.map(lostRequestText), ...wrongResponses.map(({ text }) => text)]);
 }

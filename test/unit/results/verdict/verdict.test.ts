@@ -3,7 +3,9 @@ import { EXIT, type ExitName } from '../../../../node/base/errors.ts';
 import type { EndReason } from '../../../../node/core/messages.ts';
 import type { StreamDelivery, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
 import { scaleCommandsText } from '../../../../node/results/summary/scale-command-text.ts';
-import { computeVerdict, type GroupVerdictFacts, VERDICT_TABLE, type VerdictFacts } from '../../../../node/results/summary/verdict.ts';
+import type { GroupVerdictFacts, VerdictFacts } from '../../../../node/results/verdict/facts.ts';
+import { VERDICT_TABLE } from '../../../../node/results/verdict/rules.ts';
+import { computeVerdict } from '../../../../node/results/verdict/verdict.ts';
 
 const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({
   group: 'phones',
@@ -252,6 +254,10 @@ describe('the verdict', () => {
       'the load is paused from 8 s, the load is back to the plan from 14 s, phones is scaled x0.5 from 15 s',
     );
     expect(scaleCommandsText(commands, 8_000)).toBe('');
+  });
+
+  it('describes every row in one sentence', () => {
+    for (const { description } of VERDICT_TABLE) expect(description).toMatch(/^[A-Z](?!.*(undefined|NaN|\. )).*\.$/);
   });
 
   it('has a row for every end reason except completed, with notes last and unique codes', () => {

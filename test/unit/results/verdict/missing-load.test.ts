@@ -3,8 +3,8 @@
 
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { missingLoad } from '../../../../node/results/summary/missing-load.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
+import { missingLoad } from '../../../../node/results/verdict/missing-load.ts';
 import type { Window } from '../../../../node/stats/stats-types.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';

@@ -1,0 +1,16 @@
+// The revision of a run's results says which verdict rules apply to it and what its metrics mean. It is stored with the
+// run, so that a later release neither changes its verdict nor compares it with values that were measured differently.
+
+export const REVISION = {
+  first: 1,
+  /** Release 0.3.0. */
+  deliveryAccount: 2,
+  /** What the scenario declares outranks the built-in rules. */
+  declarations: 3,
+} as const;
+
+export const CURRENT_REVISION = REVISION.declarations;
+
+/** Runs of the first two revisions have only a version. */
+export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>
+  revision ?? (version === '0.1.0' ? REVISION.first : REVISION.deliveryAccount);

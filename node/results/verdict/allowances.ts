@@ -1,0 +1,205 @@
+// Decides which losses the thresholds of a scenario allow, for a run and for a step of a capacity search. A threshold
+// allows a loss only if it limits that kind of loss, selects it, and holds for the affected group, request or stream
+// alone. A limit on the whole run therefore never hides a small group or a rare request that got nothing.
+
+import { recordedNames } from '../../stats/call-metric-aliases.ts';
+import { ISOLATED_FAILURE } from '../../stats/delivery-account.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { matchesTags } from '../../stats/series.ts';
+import type { MetricDeclaration, Tags } from '../../stats/stats-types.ts';
+import { satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
+import type { Aggregate, SeriesTotals } from '../aggregate/aggregate.ts';
+import { endsInFailureBurst } from '../aggregate/outages.ts';
+import type { RequestRules } from '../aggregate/request-tally.ts';
+import type { StreamDelivery, ThresholdResult } from '../schemas/summary-types.ts';
+import { deliveredRatio, streamCount } from './delivery.ts';
+import {
+  type FailureSeries,
+  failedFraction,
+  failureSeriesOf,
+  interruptedStreamOf,
+  type LossCounts,
+  type LossScale,
+  lossOf,
+} from './failures.ts';
+import { VERDICT_LIMITS } from './limits.ts';
+
+/** A threshold under the name with which its metric is recorded, and with its limit in the scale of the values. */
+export interface LossLimit extends Pick<Threshold, 'metric' | 'tags' | 'operator' | 'limit'> {
+  readonly aggregation: Threshold['aggregation']['name'];
+}
+
+/** The streams without which a session has failed. */
+export const SESSION_STREAMS: readonly string[] = ['response', 'connection', 'registration', 'playback', 'call'];
+
+export const lossLimitsOf = (
+  thresholds: readonly Threshold[],
+  results: readonly ThresholdResult[],
+  metrics: readonly MetricDeclaration[],
+): LossLimit[] =>
+  thresholds.flatMap(({ metric, tags, operator, aggregation, nodeLabels }, index) => {
+    // Losses are not recorded by node label, so it is unknown which of them such a threshold selects.
+    if (nodeLabels !== undefined) return [];
+    const names = new Set([metric, ...recordedNames(metric, metrics)]);
+    return [...names].map((name) => ({ metric: name, tags, operator, aggregation: aggregation.name, limit: results[index]!.limit }));
+  });
+
+function holdsFor({ operator, limit }: LossLimit, scale: LossScale, loss: LossCounts): boolean {
+  const observed = { count: loss.failed, failed: failedFraction(loss), passed: 1 - failedFraction(loss) }[scale];
+  return satisfiesThreshold(operator, observed, limit);
+}
+
+const isWithinBuiltInLimit = (lost: number, total: number): boolean => lost <= total * VERDICT_LIMITS.failedFractionMax;
+
+export class Allowances {
+  readonly #aggregate: Aggregate;
+  readonly #rules: RequestRules;
+  readonly #limits: LossLimit[];
+  readonly #failures: ReadonlyMap<string | undefined, readonly FailureSeries[]>;
+
+  constructor(aggregate: Aggregate, rules: RequestRules, limits: readonly LossLimit[]) {
+    this.#aggregate = aggregate;
+    this.#rules = rules;
+    this.#limits = [...limits];
+    this.#failures = Map.groupBy(failureSeriesOf(aggregate, rules), ({ tags }) => tags.group);
+  }
+
+  add(limit: LossLimit): void {
+    this.#limits.push(limit);
+  }
+
+  failuresOf(group: string): readonly FailureSeries[] {
+    return this.#failures.get(group) ?? [];
+  }
+
+  /** Returns the series of each kind of request that failed more often than the built-in limit allows, and has no threshold. */
+  failingRequestsOf(group: string, excusedCount = 0): FailureSeries[][] {
+    const unlimited = this.failuresOf(group).filter((series) => series.request !== undefined && this.#limitsOn(series).length === 0);
+    return [...Map.groupBy(unlimited, ({ metric }) => metric)].flatMap(([metric, series]) => {
+      const stream = interruptedStreamOf(metric);
+      if (stream === null || this.#deliveryLimitsOn(group, stream).length > 0) return [];
+      const { failed, total } = lossOf(series);
+      const unexcused = failed - excusedCount - this.#allowedSessionCount(group);
+      return unexcused < VERDICT_LIMITS.failedRequestsMin || isWithinBuiltInLimit(unexcused, total) ? [] : [series];
+    });
+  }
+
+  /** Returns whether these series of one request may fail as often as they did. */
+  allowsFailures(group: string, series: readonly FailureSeries[]): boolean {
+    const loss = lossOf(series);
+    if (loss.failed <= this.#allowedSessionCount(group)) return true;
+    const checks = series[0]?.metric === CONTENT_FAILED ? this.failuresOf(group).filter(({ metric }) => metric === METRIC.checks) : [];
+    return this.#countUnallowed([...series, ...checks], (limit, { scale }) => holdsFor(limit, scale, loss)) === 0;
+  }
+
+  /** Returns whether a threshold allows the stream's undelivered time. */
+  allowsUndelivered(row: StreamDelivery): boolean {
+    const ratio = deliveredRatio(row) ?? 0;
+    return this.#deliveryLimitsOn(row.group, row.stream).some(({ operator, limit }) => satisfiesThreshold(operator, ratio, limit));
+  }
+
+  allowsLostStreams(row: StreamDelivery): boolean {
+    if (this.allowsUndelivered(row)) return true;
+    const { group, stream } = row;
+    const outcomes = this.#outcomesOf(group, stream);
+    const isUnlimited = (series: FailureSeries): boolean =>
+      !this.#limitsOn(series).some((limit) => limit.tags.outcome !== undefined && holdsFor(limit, 'count', series));
+    if (row.never + row.stopped === 0) return !outcomes.some(isUnlimited);
+    const lost = lossOf(outcomes.filter((series) => series.tags.outcome !== 'waiting' && isUnlimited(series))).failed;
+    const lostWithSessions = SESSION_STREAMS.includes(stream) ? this.#allowedSessionCount(group) : 0;
+    return this.#followsFromAllowedFailures(group, [stream], { failed: lost - lostWithSessions, total: streamCount(row) });
+  }
+
+  allowsFailedSessions(group: string, sessions: LossCounts): boolean {
+    return this.#allowedSessionCount(group) > 0 || this.#followsFromAllowedFailures(group, SESSION_STREAMS, sessions);
+  }
+
+  /** Returns whether requests failed, and their thresholds allow a failure rate as high as this loss. */
+  allowsAsFailureRate(group: string, streams: readonly string[], lost: LossCounts): boolean {
+    return this.#isExplained(group, streams, lost, lost.failed, (limit, scale) => holdsFor(limit, scale, lost));
+  }
+
+  /**
+   * An error rate allows the same rate of lost sessions or streams, and those that ended after an isolated failure. It
+   * does not allow users that hang, or an outage, which can both cause very few failed requests.
+   */
+  #followsFromAllowedFailures(group: string, streams: readonly string[], lost: LossCounts): boolean {
+    if (this.allowsAsFailureRate(group, streams, lost)) return true;
+    const isolated = streams.flatMap((stream) => this.#outcomesOf(group, stream)).filter(({ tags }) => matchesTags(tags, ISOLATED_FAILURE));
+    const isExplained = this.#isExplained(group, streams, lost, lossOf(isolated).failed, () => true);
+    return isExplained && !endsInFailureBurst(this.#aggregate, this.#rules, group);
+  }
+
+  /** Returns whether the loss is within the built-in limit once allowed failures have explained up to `countMax` of it. */
+  #isExplained(
+    group: string,
+    streams: readonly string[],
+    lost: LossCounts,
+    countMax: number,
+    isTolerant: (limit: LossLimit, scale: LossScale) => boolean,
+  ): boolean {
+    const series = this.failuresOf(group).filter(({ metric }) => streams.includes(interruptedStreamOf(metric) ?? ''));
+    const selectedBy = (limit: LossLimit): LossCounts =>
+      lossOf(series.filter(({ metric, tags }) => metric === limit.metric && matchesTags(tags, limit.tags)));
+    const failed = this.#countUnallowed(series, () => false);
+    const unallowed = this.#countUnallowed(
+      series,
+      (limit, { scale }) => isTolerant(limit, scale) && holdsFor(limit, scale, selectedBy(limit)),
+    );
+    // Any failure that is not allowed may have caused one of the losses.
+    const explained = Math.max(0, Math.min(countMax, failed) - unallowed);
+    return isWithinBuiltInLimit(lost.failed - explained, lost.total);
+  }
+
+  /** A wrong response is recorded both as such and as a failed check, and a threshold on either metric allows it. */
+  #countUnallowed(series: readonly FailureSeries[], allows: (limit: LossLimit, series: FailureSeries) => boolean): number {
+    const unallowed = series.filter((each) => each.failed > 0 && !this.#limitsOn(each).some((limit) => allows(limit, each)));
+    const countOf = (list: readonly FailureSeries[], name: string): number => lossOf(list.filter(({ metric }) => metric === name)).failed;
+    const [checks, wrong] = [countOf(unallowed, METRIC.checks), countOf(unallowed, CONTENT_FAILED)];
+    const requests = lossOf(unallowed).failed - checks - wrong;
+    const otherFailures = sum(series.map(({ metric, failed }) => (metric === METRIC.checks ? 0 : failed)));
+    if (otherFailures === 0) return checks;
+    const wrongWithoutCheck = Math.max(0, wrong - countOf(series, METRIC.checks));
+    return requests + Math.min(wrong, checks + wrongWithoutCheck);
+  }
+
+  /** Returns the thresholds that select a series and limit its failures from above. */
+  #limitsOn({ metric, tags, scale }: Pick<FailureSeries, 'metric' | 'tags' | 'scale'>): LossLimit[] {
+    const direction = scale === 'passed' ? '>' : '<';
+    const aggregation = scale === 'count' ? 'count' : 'rate';
+    // A rate that must exceed the built-in limit, as in a test of a rate limiter, declares the failures too.
+    const demandsFailures = ({ operator, limit }: LossLimit): boolean =>
+      scale === 'failed' && operator.startsWith('>') && limit >= VERDICT_LIMITS.failedFractionMax;
+    return this.#limits
+      .filter((limit) => limit.metric === metric && limit.aggregation === aggregation && matchesTags(tags, limit.tags))
+      .filter((limit) => limit.operator === '==' || limit.operator.startsWith(direction) || demandsFailures(limit));
+  }
+
+  /** A threshold that is stricter than the built-in limit adds to that limit instead of replacing it. */
+  #deliveryLimitsOn(group: string, stream: string): LossLimit[] {
+    const recorded = this.#seriesOf(METRIC.delivered, { group, stream });
+    const [first = [], ...others] = recorded.map(({ metric, tags }) => this.#limitsOn({ metric, tags, scale: 'passed' }));
+    return first.filter((each) => each.limit < 1 - VERDICT_LIMITS.failedFractionMax && others.every((limits) => limits.includes(each)));
+  }
+
+  /** Returns the counts of the streams that were not delivered. */
+  #outcomesOf(group: string, stream: string): FailureSeries[] {
+    return this.#seriesOf(METRIC.streams, { group, stream }).flatMap((series) => {
+      if (series.kind !== 'counter' || series.tags.outcome === 'delivered') return [];
+      return { metric: series.metric, tags: series.tags, scale: 'count', failed: series.sum, total: series.sum } as const;
+    });
+  }
+
+  /** Returns the number of the group's failed sessions if a threshold on `ep_failed` allows them, and 0 otherwise. */
+  #allowedSessionCount(group: string): number {
+    const { failed = 0, started = 0 } = this.#aggregate.groups.get(group) ?? {};
+    const limits = this.#limitsOn({ metric: METRIC.failed, tags: { group }, scale: 'count' });
+    return limits.some((limit) => holdsFor(limit, 'count', { failed, total: started })) ? failed : 0;
+  }
+
+  #seriesOf(metric: string, tags: Tags): SeriesTotals[] {
+    return [...this.#aggregate.series.values()].filter((series) => series.metric === metric && matchesTags(series.tags, tags));
+  }
+}

@@ -1,0 +1,156 @@
+// Applies what a scenario declares to the facts of its verdict. Each loss that a built-in rule finds is either allowed
+// (allowances.ts) and removed from the facts, or gets the line of YAML that would allow it (suggestions.ts).
+
+import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { matchesTags } from '../../stats/series.ts';
+import type { Tags } from '../../stats/stats-types.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { requestRules } from '../aggregate/request-tally.ts';
+import type { GroupFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+import type { RequestSummary, StreamDelivery } from '../schemas/summary-types.ts';
+import { Allowances, lossLimitsOf, SESSION_STREAMS } from './allowances.ts';
+import { isRequestLost, isStreamLost } from './delivery.ts';
+import type { GroupVerdictFacts, LostSeries, VerdictFacts } from './facts.ts';
+import { type FailureSeries, interruptedStreamOf } from './failures.ts';
+import { Suggestions } from './suggestions.ts';
+import { failingRequestsText, isRejected, isStalled, lastOutage } from './target-reasons.ts';
+
+/** One group with everything that the built-in rules look at. */
+class GroupLosses {
+  readonly name: string;
+  readonly #group: GroupVerdictFacts;
+  readonly #declared: GroupFacts;
+  readonly #streams: readonly StreamDelivery[];
+  readonly #allowances: Allowances;
+  /** The scenario causes failures on purpose, so their rate alone says nothing about the target. */
+  readonly #isDisturbed: boolean;
+
+  constructor(group: GroupVerdictFacts, { delivery = [] }: VerdictFacts, run: SummaryFacts, allowances: Allowances) {
+    this.name = group.group;
+    this.#group = group;
+    this.#declared = run.groups.find((each) => each.group === group.group)!;
+    this.#streams = delivery.filter((row) => row.group === group.group);
+    this.#allowances = allowances;
+    this.#isDisturbed = run.plays !== undefined || this.#declared.isImpaired === true;
+  }
+
+  /** Returns the facts without the sessions and the outage that the scenario allows. */
+  remainingFacts(): GroupVerdictFacts {
+    const group = this.#group;
+    const endedOutages = group.outages.filter(({ toMs }) => toMs !== null);
+    return {
+      ...group,
+      ...(!this.#isRejected() && { livesFailed: 0 }),
+      ...(!this.#isStalled() && { unanswered: 0, outages: endedOutages }),
+      failingRequests: this.#failingRequests().map(failingRequestsText),
+    };
+  }
+
+  lostStreams(): StreamDelivery[] {
+    return this.#streams.filter((row) => isStreamLost(row) && !this.#allowances.allowsLostStreams(row));
+  }
+
+  /** Returns the series of a request that always failed, or none if that is allowed. */
+  lostRequest({ group, type, name }: RequestSummary): FailureSeries[] {
+    if (group !== null && group !== this.name) return [];
+    return this.#unallowed(({ request }) => request?.type === type && request.name === name);
+  }
+
+  lostSeries(metric: string, { group, tags }: LostSeries): FailureSeries[] {
+    return group === this.name ? this.#unallowed((series) => series.metric === metric && matchesTags(series.tags, tags)) : [];
+  }
+
+  /** Suggests the most specific declarations first, because each can make later ones unnecessary. */
+  suggest(facts: VerdictFacts, suggestions: Suggestions): void {
+    if (suggestions.allowIntendedSilence(this.lostStreams())) return;
+    for (const row of facts.requests?.rows.filter(isRequestLost) ?? []) {
+      const series = this.lostRequest(row);
+      suggestions.allowFailures(series, requestTagsOf(series[0]));
+    }
+    for (const lost of facts.wrongResponses ?? []) suggestions.allowFailures(this.lostSeries(CONTENT_FAILED, lost), lost.tags);
+    for (const lost of facts.lostTransports ?? []) suggestions.allowFailures(this.lostSeries(JOIN_FAILED, lost), lost.tags);
+    for (const series of this.#failingRequests()) suggestions.allowFailures(series, {});
+    if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.livesFailed, this.#group.livesStarted);
+    if (this.#isStalled()) for (const row of this.#sessionStreams()) suggestions.allowSilence(row);
+    for (const row of this.lostStreams()) suggestions.allowSilence(row);
+  }
+
+  #unallowed(isSelected: (series: FailureSeries) => boolean): FailureSeries[] {
+    const series = this.#allowances.failuresOf(this.name).filter(isSelected);
+    return this.#allowances.allowsFailures(this.name, series) ? [] : series;
+  }
+
+  /** A plug-in can have only streams of its own. */
+  #sessionStreams(): readonly StreamDelivery[] {
+    const known = this.#streams.filter(({ stream }) => SESSION_STREAMS.includes(stream));
+    return known.length > 0 ? known : this.#streams;
+  }
+
+  #isRejected(): boolean {
+    const { livesFailed: failed, livesStarted: total } = this.#group;
+    if (!isRejected(this.#group) || this.#allowances.allowsFailedSessions(this.name, { failed, total })) return false;
+    return !this.#sessionStreams().some((row) => row.never + row.stopped >= failed && this.#allowances.allowsLostStreams(row));
+  }
+
+  #isStalled(): boolean {
+    if (!isStalled(this.#group)) return false;
+    const { streams = {} } = this.#declared;
+    const rows = this.#sessionStreams();
+    const mayEnd = (row: StreamDelivery): boolean => row.stream in streams || this.#allowances.allowsUndelivered(row);
+    // An optional stream that never began has no row.
+    if (rows.length === 0 ? Object.keys(streams).length > 0 : rows.every(mayEnd)) return false;
+    const { unanswered, livesStarted } = this.#group;
+    const lost = lastOutage(this.#group) === undefined ? { failed: unanswered, total: livesStarted } : { failed: 1, total: 1 };
+    return !this.#allowances.allowsAsFailureRate(this.name, SESSION_STREAMS, lost);
+  }
+
+  /** The failures during outages are left to the rules for outages. */
+  #failingRequests(): FailureSeries[][] {
+    if (this.#isDisturbed) return [];
+    const { streams = {} } = this.#declared;
+    const failing = this.#allowances.failingRequestsOf(this.name, sum(this.#group.outages.map(({ failures }) => failures)));
+    return failing.filter(([series]) => streams[interruptedStreamOf(series!.metric) ?? ''] !== 'optional');
+  }
+}
+
+const JOIN_FAILED = 'webrtc_join_failed';
+
+function requestTagsOf(series: FailureSeries | undefined): Tags {
+  const tag = series?.request?.by ?? '';
+  const value = series?.tags[tag];
+  return value === undefined ? {} : { [tag]: value };
+}
+
+export function withDeclarations(facts: VerdictFacts, aggregate: Aggregate, run: SummaryFacts): VerdictFacts {
+  const limits = lossLimitsOf(
+    run.thresholds,
+    facts.thresholds,
+    run.types.flatMap(({ metrics }) => metrics),
+  );
+  const allowances = new Allowances(aggregate, requestRules(run.types), limits);
+  const groups = facts.groups.map((group) => new GroupLosses(group, facts, run, allowances));
+  const inAnyGroup = (seriesOf: (group: GroupLosses) => readonly FailureSeries[]): boolean =>
+    groups.some((group) => seriesOf(group).length > 0);
+  const { requests = null, wrongResponses = [], lostTransports = [], delivery = [] } = facts;
+  const lostStreams = groups.flatMap((group) => group.lostStreams());
+  const remaining: VerdictFacts = {
+    ...facts,
+    groups: groups.map((group) => group.remainingFacts()),
+    requests: requests && {
+      ...requests,
+      rows: requests.rows.filter((row) => isRequestLost(row) && inAnyGroup((group) => group.lostRequest(row))),
+    },
+    wrongResponses: wrongResponses.filter((lost) => inAnyGroup((group) => group.lostSeries(CONTENT_FAILED, lost))),
+    lostTransports: lostTransports.filter((lost) => inAnyGroup((group) => group.lostSeries(JOIN_FAILED, lost))),
+    delivery,
+    allowedStreams: delivery.filter((row) => isStreamLost(row) && !lostStreams.includes(row)),
+  };
+  // This adds the suggested thresholds to the allowances, so it must come last.
+  const declarations = groups.flatMap((group, index) => {
+    const suggestions = new Suggestions(run.groups[index]!, aggregate, allowances);
+    group.suggest(remaining, suggestions);
+    return suggestions.lines();
+  });
+  return { ...remaining, declarations };
+}

@@ -1,0 +1,110 @@
+// The facts about a run from which its verdict is computed.
+
+import type { StopBreach } from '../../core/fault-injection.ts';
+import type { EndReason } from '../../core/messages.ts';
+import type { NodeLossPolicy } from '../../plan/plan-types.ts';
+import type { Tags } from '../../stats/stats-types.ts';
+import type { Outage } from '../aggregate/outages.ts';
+import type { FaultReasons } from '../impact/reasons.ts';
+import type { RequestsSummary, StreamDelivery, ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
+import type { TaintCause } from '../schemas/taint-causes.ts';
+import type { MissingLoad } from './missing-load.ts';
+
+export type Declaration = NonNullable<Verdict['declarations']>[number];
+
+/** Something that failed every time. `tags` select its samples within the group. */
+export interface LostSeries {
+  readonly group: string;
+  readonly tags: Tags;
+  readonly text: string;
+}
+
+export interface GroupVerdictFacts {
+  readonly group: string;
+  readonly type?: string;
+  /** Endpoint sessions that were due before the end, and those that started. A restart does not make up for a session that never ran. */
+  readonly livesDue: number;
+  readonly livesStarted: number;
+  readonly livesFinished: number;
+  /** Sessions that failed to join. */
+  readonly livesFailed: number;
+  /** The number of target errors, set if the generator had errors too. Each can account for one failed session. */
+  readonly targetErrors?: number;
+  readonly activePeakPlanned: number;
+  /** Null if no load was missing. */
+  readonly missing: MissingLoad | null;
+  /** Additional fraction of the planned load that was missing because faults stopped nodes. */
+  readonly lostOnPurposeShare?: number;
+  /** Endpoints that left while waiting for a response from the target. */
+  readonly unanswered: number;
+  readonly outages: readonly Outage[];
+  /** Descriptions of the kinds of requests that failed too often. */
+  readonly failingRequests?: readonly string[];
+  /** Description of the most frequent error, or empty if there was none. */
+  readonly errorSummary: string;
+}
+
+export interface VerdictFacts {
+  readonly end: EndReason;
+  readonly endMessage: string;
+  readonly endCause?: VerdictReason['cause'];
+  /** A script aborted the run. The load may have ended before the coordinator learned of it. */
+  readonly abortReason?: string | undefined;
+  readonly stopCondition?: StopBreach | undefined;
+  readonly madeAloneBy?: string | undefined;
+  readonly piecedFrom?: readonly string[] | undefined;
+  readonly thresholds: readonly ThresholdResult[];
+  readonly groups: readonly GroupVerdictFacts[];
+  /** Both are undefined in runs without a delivery account. */
+  readonly delivery?: readonly StreamDelivery[];
+  readonly requests?: RequestsSummary | null;
+  /** Descriptions of the requests that never had the expected content. */
+  readonly wrongResponses?: readonly LostSeries[];
+  /** Descriptions of the WebRTC transports on which a group never joined. */
+  readonly lostTransports?: readonly LostSeries[];
+  /** The rows of `delivery` whose loss a threshold allows. */
+  readonly allowedStreams?: readonly StreamDelivery[];
+  /** The lines that would allow the remaining losses. */
+  readonly declarations?: readonly Declaration[];
+  readonly thresholdWarnings?: readonly string[];
+  readonly onNodeLoss: NodeLossPolicy;
+  /** The number of load nodes in the roster, and the number of them that were lost. */
+  readonly nodesLoad: number;
+  readonly nodesLost: number;
+  /** Lost nodes that were declared lost before the load ended. */
+  readonly nodesLostUnderLoad: number;
+  /** A node died under load, even if it was restarted or declared lost only after the load had ended. */
+  readonly hasNodeDied?: boolean;
+  readonly windows: number;
+  readonly taintedShare: number;
+  /** The most frequent cause of the tainted windows, if the nodes measured one. */
+  readonly taintCause?: TaintCause | undefined;
+  /** Windows that surviving nodes will never deliver, and seconds of data lost with dead nodes (null if unknown). */
+  readonly windowsMissing: number;
+  readonly lostSeconds: number | null;
+  /** A claim was lost after its samples had been summed with those of other nodes (P3). */
+  readonly hasInseparableClaims?: boolean;
+  /** Load for which there is no window may have run nevertheless. */
+  readonly isLoadUnknown?: boolean;
+  readonly contractBreaks: number;
+  /** Description of the exceptions in scripts, or empty if there were none. */
+  readonly scriptErrors?: string;
+  /** Number of generator errors of any other cause. */
+  readonly generatorErrors: number;
+  /** Description of their most frequent causes. */
+  readonly generatorErrorSummary: string;
+  readonly teardownFailures: number;
+  readonly meetingsLeft?: string | undefined;
+  readonly teardownProblem?: string | undefined;
+  readonly faultsNotReverted: number;
+  /** Undefined in runs without faults and scouts. */
+  readonly faults?: FaultReasons | undefined;
+  /** Description of the connections that fault proxies could not forward, or empty if there were none. */
+  readonly proxyErrors?: string;
+  /** Whether a steady state was evaluated. */
+  readonly hasSteady?: boolean;
+  /** Description of the operator commands that changed the load, or empty if there were none. */
+  readonly orders: string;
+  /** Notes from endpoint types about conditions that are not failures. */
+  readonly remarks: readonly string[];
+}

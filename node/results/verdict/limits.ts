@@ -1,0 +1,22 @@
+// The limits of the built-in verdict rules, which apply to a run and to each step of a capacity search.
+
+export const VERDICT_LIMITS = {
+  /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */
+  taintedFractionMax: 0.05,
+  /** Fraction of due endpoint sessions that may fail to start, in addition to a tolerated node loss. */
+  shortfallFractionMax: 0.02,
+  /** Fraction of planned endpoint time that may be missing, because reassigning a lost node's load takes seconds. */
+  missingLoadFractionMax: 0.1,
+  /** Fraction of a group's sessions, requests, or streams of one name that may fail. */
+  failedFractionMax: 0.1,
+  /** Fewer failed requests can be chance, whatever their fraction. */
+  failedRequestsMin: 5,
+  /** A stream that was delivered for less of its expected time gets a note. */
+  deliveredRatioMin: 0.95,
+  /** Fraction of a group's endpoints that may leave while still waiting for a response. */
+  unansweredFractionMax: 0.5,
+  /** Fraction of the surviving nodes' windows that may be missing. Normally none is. */
+  missingFractionMax: 0.001,
+} as const;
+
+export const limitText = (fraction: number): string => `${fraction * 100} %`;

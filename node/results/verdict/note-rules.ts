@@ -1,0 +1,124 @@
+// The rows of the verdict table that add a note and never change the verdict.
+
+import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/units.ts';
+import { OUTAGE_MS_MIN } from '../aggregate/outages.ts';
+import { degradedStreamsText } from './delivery.ts';
+import { limitText, VERDICT_LIMITS } from './limits.ts';
+import { causeSuffix, lossOutcome, missingGroups, missingText, originText, startedText, toleratedShortGroups } from './load-reasons.ts';
+import { describeGroups, faultRow, textRow, type VerdictRule } from './rule.ts';
+import { allowedStreamsText, interruptedGroups, interruptedText, streamsToExplain } from './target-reasons.ts';
+
+export const NOTE_RULES: readonly VerdictRule[] = [
+  faultRow('fault-forced-kill', 'pass', 'A fault killed a service that did not shut down in time.'),
+  faultRow('fault-ended-early', 'pass', 'A host healed a scheduled fault before its time was up.'),
+  textRow('proxy-errors', 'pass', 'A fault proxy could not forward some connections.', ({ proxyErrors }) => proxyErrors ?? ''),
+  textRow('meetings-left', 'pass', 'Some meetings were not torn down.', ({ meetingsLeft }) => meetingsLeft ?? ''),
+  {
+    code: 'one-node',
+    description: 'The report was built from the data of single nodes, without a coordinator.',
+    when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => `no report of the whole run was written; this one is built from ${originText(facts)}`,
+  },
+  faultRow('scouts-lost', 'pass', 'A scout was lost, or left before the end.'),
+  faultRow('fault-search', 'pass', 'A fault search has a finding.'),
+  faultRow('fault-not-recovered', 'pass', 'The target had not fully recovered from a fault when the load ended.'),
+  faultRow('fault-refused', 'pass', 'A host refused a fault that was optional or that other hosts applied.'),
+  faultRow('fault-missed', 'pass', 'A manual fault or a later round of a search hit nothing.'),
+  faultRow('lost-on-purpose', 'pass', 'A fault removed a load node as planned.'),
+  {
+    code: 'interrupted',
+    description: `A group had an outage of at least ${formatElapsed(OUTAGE_MS_MIN)}, and recovered.`,
+    when: (facts) => interruptedGroups(facts).length > 0,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => `temporary outage: ${describeGroups(interruptedGroups(facts), interruptedText)}`,
+  },
+  textRow(
+    'loss-allowed',
+    'pass',
+    'A group lost more streams than the built-in limit allows, but a threshold allows that.',
+    allowedStreamsText,
+  ),
+  textRow(
+    'threshold-warning',
+    'pass',
+    'A stop condition selected no samples in the whole run, or the scale of a limit had to be inferred from the data.',
+    ({ thresholdWarnings = [] }) => thresholdWarnings.join('; '),
+  ),
+  textRow(
+    'stream-degraded',
+    'pass',
+    `Up to ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were lost, or less than ${limitText(VERDICT_LIMITS.deliveredRatioMin)} of their time was delivered.`,
+    (facts) => degradedStreamsText(streamsToExplain(facts)),
+  ),
+  {
+    code: 'no-thresholds',
+    description: 'The run completed without thresholds or a steady state.',
+    when: (facts) => facts.thresholds.length === 0 && facts.hasSteady !== true && facts.end === 'completed',
+    level: 'note',
+    exit: 'pass',
+    message: () => 'no thresholds defined, so performance was not evaluated',
+  },
+  {
+    code: 'ordered',
+    description: 'The operator scaled or paused the load.',
+    when: (facts) => facts.orders !== '',
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => `the operator changed the planned load: ${facts.orders}`,
+  },
+  {
+    code: 'remarks',
+    description: 'An endpoint type or the summary found something that may affect how the results are read.',
+    when: (facts) => facts.remarks.length > 0,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => facts.remarks.join('; '),
+  },
+  {
+    code: 'some-load-missing',
+    description: `Up to ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of a group's planned load did not run, beyond what the loss policy tolerates.`,
+    when: (facts) => missingGroups(facts, false).length > 0,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => missingText(facts, false),
+  },
+  {
+    code: 'some-load-short',
+    description: `More than ${limitText(VERDICT_LIMITS.shortfallFractionMax)} of a group's sessions never started, but the loss policy tolerates that.`,
+    when: (facts) => facts.end === 'completed' && toleratedShortGroups(facts).length > 0,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => `only ${startedText(toleratedShortGroups(facts))} were started, which the loss policy tolerates`,
+  },
+  {
+    code: 'nodes-lost',
+    description: 'Nodes were lost, and the run continued.',
+    when: (facts) => facts.nodesLost > 0 && facts.end !== 'node-lost',
+    level: 'note',
+    exit: 'pass',
+    message: (facts) =>
+      `${formatCount(facts.nodesLost)} of ${plural(facts.nodesLoad, 'node')} ${facts.nodesLost === 1 ? 'was' : 'were'} lost${lossOutcome(facts)}`,
+  },
+  {
+    code: 'seconds-lost',
+    description: 'The last measurements of lost nodes or workers are missing.',
+    when: (facts) => facts.lostSeconds === null || facts.lostSeconds > 0,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) =>
+      facts.lostSeconds === null
+        ? 'an unknown number of seconds of measurements from lost nodes and workers is missing'
+        : `at most ${plural(facts.lostSeconds, 'second')} of measurements from lost nodes and workers ${facts.lostSeconds === 1 ? 'is' : 'are'} missing`,
+  },
+  {
+    code: 'some-tainted',
+    description: `The generator fell behind in up to ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load.`,
+    when: (facts) => facts.taintedShare > 0 && facts.taintedShare <= VERDICT_LIMITS.taintedFractionMax,
+    level: 'note',
+    exit: 'pass',
+    message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${causeSuffix(facts.taintCause)}`,
+  },
+];

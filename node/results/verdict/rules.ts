@@ -1,0 +1,232 @@
+// The verdict table. Precedence follows k6 where it applies: an abort outranks failed thresholds, and Ctrl-C exits with
+// 105 even if thresholds failed. An invalid measurement (tainted windows, missing windows of surviving nodes, undelivered
+// load) also outranks thresholds, because a threshold on such data proves nothing.
+
+import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
+import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/units.ts';
+import { OUTAGE_MS_MIN } from '../aggregate/outages.ts';
+import { stopBreachText } from './breaches.ts';
+import { lostStreamsText } from './delivery.ts';
+import { limitText, VERDICT_LIMITS } from './limits.ts';
+import {
+  causeSuffix,
+  missingGroups,
+  missingText,
+  missingWindowFraction,
+  shortfallCause,
+  shortGroups,
+  startedText,
+} from './load-reasons.ts';
+import { NOTE_RULES } from './note-rules.ts';
+import { describeGroups, endedBy, endRow, faultRow, textRow, type VerdictRule, withEndMessage } from './rule.ts';
+import {
+  failedThresholdsText,
+  failingGroupsText,
+  rejectedGroups,
+  rejectedText,
+  stalledGroups,
+  stalledText,
+  unallowedStreams,
+  unexplainedRequestsText,
+  unmetThresholds,
+} from './target-reasons.ts';
+
+export const STORAGE_FAILED = 'the results could not be written to disk';
+
+/** Ordered by precedence: the first matching row determines the verdict and exit code. */
+export const VERDICT_TABLE: readonly VerdictRule[] = [
+  // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
+  faultRow('fault-stuck', 'faultNotReverted', 'A host reported that it could not heal a fault.'),
+  faultRow('fault-unconfirmed', 'faultNotReverted', 'A host never confirmed that it had healed a fault.'),
+  endRow('internal-fault', 'internalFault', 'An error in quilt-swarm itself ended the run.', 'quilt-swarm itself failed'),
+  {
+    code: 'fault-not-reverted',
+    description: 'A fault could not be reverted, and the run does not record on which host.',
+    when: (facts) => facts.faultsNotReverted > 0 && !facts.faults?.['fault-stuck'],
+    level: 'fail',
+    exit: 'faultNotReverted',
+    message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
+  },
+  endRow('storage-failed', 'storageFailed', 'The results could not be written to disk.', STORAGE_FAILED),
+  {
+    code: 'setup-failed',
+    description: 'The setup of the scenario, a group or the meetings failed.',
+    when: endedBy('setup-failed'),
+    level: 'fail',
+    exit: 'setupFailed',
+    message: (facts) => (facts.endMessage.startsWith('the setup ') ? facts.endMessage : withEndMessage('setup failed')(facts)),
+  },
+  endRow(
+    'unplaceable',
+    'capacityNeverReached',
+    'The nodes lacked the capacity, endpoint types or labels that the load needs.',
+    'the load could not be assigned to the available nodes',
+  ),
+  endRow('capacity-never-reached', 'capacityNeverReached', 'The expected nodes did not join in time.', 'the expected nodes did not join'),
+  {
+    code: 'contract-broken',
+    description: 'An endpoint program violated its contract.',
+    when: (facts) => facts.end === 'contract-broken' || facts.contractBreaks > 0,
+    level: 'fail',
+    exit: 'simulatorBrokeContract',
+    message: (facts) =>
+      facts.contractBreaks > 0
+        ? `endpoint programs violated their contract ${facts.contractBreaks === 1 ? 'once' : `${formatCount(facts.contractBreaks)} times`}`
+        : withEndMessage('an endpoint program violated its contract')(facts),
+  },
+  textRow(
+    'script-error',
+    'simulatorBrokeContract',
+    'A script or plug-in threw an exception of its own, or a script measured nothing.',
+    ({ scriptErrors }) => scriptErrors ?? '',
+  ),
+  endRow(
+    'quorum-lost',
+    'quorumLost',
+    'A majority of the voters became unreachable.',
+    'quorum was lost: a majority of the nodes became unreachable',
+  ),
+  endRow('coordinator-lost', 'quorumLost', 'The coordinator was lost and was not replaced.', 'the coordinator was lost'),
+  endRow('node-lost', 'abortedBySwarm', 'More nodes were lost than the loss policy allows.', 'more nodes were lost than the policy allows'),
+  {
+    code: 'aborted-by-scenario',
+    description: 'A script aborted the run.',
+    when: (facts) => facts.end === 'aborted-by-scenario' || facts.abortReason !== undefined,
+    level: 'fail',
+    exit: 'abortedByScenario',
+    message: (facts) => withEndMessage('the scenario aborted the run')({ ...facts, endMessage: facts.abortReason ?? facts.endMessage }),
+  },
+  textRow('stop-condition', 'thresholdFailed', 'A stop condition was breached.', ({ stopCondition }) =>
+    stopCondition === undefined ? '' : stopBreachText(stopCondition),
+  ),
+  {
+    code: 'aborted-by-threshold',
+    description: 'A threshold with abortOnFail failed during the run.',
+    when: (facts) => facts.end === 'aborted-by-threshold' && facts.stopCondition === undefined,
+    level: 'fail',
+    exit: 'thresholdFailed',
+    message: withEndMessage('a threshold with abortOnFail failed'),
+  },
+  endRow('wall-limit', 'budgetReached', 'The run reached its time limit.', 'the time limit of the run was reached'),
+  endRow('cost-limit', 'budgetReached', 'The run reached its cost limit.', 'the cost limit of the run was reached'),
+  endRow('stopped', 'stoppedByOperator', 'The operator stopped the run.', 'the run was stopped early'),
+  {
+    code: 'not-in',
+    description: `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's users failed to join, were disconnected or had no successful request.`,
+    when: (facts) => facts.end === 'completed' && rejectedGroups(facts).length > 0,
+    level: 'fail',
+    exit: 'thresholdFailed',
+    message: (facts) => describeGroups(rejectedGroups(facts), rejectedText, '; '),
+  },
+  {
+    code: 'stopped-answering',
+    description: `All requests of a group failed for the last ${formatElapsed(OUTAGE_MS_MIN)} of its load or longer, or more than ${limitText(VERDICT_LIMITS.unansweredFractionMax)} of its users left while waiting for a response.`,
+    when: (facts) => stalledGroups(facts).length > 0,
+    level: 'fail',
+    exit: 'thresholdFailed',
+    message: (facts) => `the target stopped serving ${describeGroups(stalledGroups(facts), stalledText)}`,
+  },
+  {
+    code: 'tainted',
+    description: `The generator fell behind in more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of the seconds with load.`,
+    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) =>
+      `the generator fell behind in ${formatPercent(facts.taintedShare)} of the seconds with load${causeSuffix(facts.taintCause)}`,
+    cause: ({ taintCause }) => taintCause,
+  },
+  {
+    code: 'windows-missing',
+    description: `More than ${limitText(VERDICT_LIMITS.missingFractionMax)} of the windows of the surviving nodes never arrived.`,
+    when: (facts) => missingWindowFraction(facts) > VERDICT_LIMITS.missingFractionMax,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) => `${plural(facts.windowsMissing, 'window')} from surviving nodes never arrived, so the results are incomplete`,
+  },
+  {
+    code: 'merged-claim-lost',
+    description: 'Two nodes claimed the same shard after its samples had been merged with others.',
+    when: (facts) => facts.hasInseparableClaims === true,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: () => 'two nodes claimed the same shard after its samples had been merged with others, so the totals may be wrong',
+  },
+  {
+    code: 'load-short',
+    description: `More than ${limitText(VERDICT_LIMITS.shortfallFractionMax)} of a group's sessions never started, beyond what the loss policy tolerates.`,
+    when: (facts) => facts.end === 'completed' && shortGroups(facts).length > 0,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) => `only ${startedText(shortGroups(facts))} were started${causeSuffix(shortfallCause(facts))}`,
+    cause: shortfallCause,
+  },
+  {
+    code: 'load-missing',
+    description: `More than ${limitText(VERDICT_LIMITS.missingLoadFractionMax)} of a group's planned load did not run, beyond what the loss policy tolerates.`,
+    when: (facts) => missingGroups(facts, true).length > 0,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) => `${missingText(facts, true)}${facts.isLoadUnknown ? '' : causeSuffix(shortfallCause(facts))}`,
+    cause: (facts) => (facts.isLoadUnknown ? undefined : shortfallCause(facts)),
+  },
+  {
+    code: 'generator-errors',
+    description: 'The load generator had at least one error of its own.',
+    when: (facts) => facts.generatorErrors > 0,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) =>
+      `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorErrorSummary}`,
+  },
+  textRow(
+    'request-lost',
+    'thresholdFailed',
+    `A request was made at least ${DELIVERY_LIMITS.stoppedAfterFailures} times, and always failed or always had the wrong content.`,
+    unexplainedRequestsText,
+  ),
+  textRow(
+    'transport-lost',
+    'thresholdFailed',
+    `A WebRTC group tried at least ${DELIVERY_LIMITS.stoppedAfterFailures} times to join over one transport, and always failed.`,
+    (facts) => {
+      const explained = new Set(rejectedGroups(facts).map(({ group }) => group));
+      const lost = facts.end === 'completed' ? (facts.lostTransports ?? []) : [];
+      return lost.flatMap(({ group, text }) => (explained.has(group) ? [] : text)).join('; ');
+    },
+  ),
+  textRow(
+    'stream-lost',
+    'thresholdFailed',
+    `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were never usable or were unusable for their last ${formatElapsed(DELIVERY_LIMITS.stoppedAfterMs)}, or none of them began.`,
+    (facts) => lostStreamsText(unallowedStreams(facts)),
+  ),
+  textRow(
+    'requests-failed',
+    'thresholdFailed',
+    `Without faults, impairment or a threshold on their failure rate, more than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's requests, and at least ${VERDICT_LIMITS.failedRequestsMin}, failed or timed out outside of outages.`,
+    failingGroupsText,
+  ),
+  faultRow('steady-not-back', 'thresholdFailed', 'The target did not return to its steady state after a scheduled fault.'),
+  faultRow('not-steady', 'thresholdFailed', 'A scheduled fault was skipped because the target was not in its steady state.'),
+  faultRow('fault-not-applied', 'thresholdFailed', 'A scheduled fault was not applied, or hit nothing.'),
+  faultRow('fault-uncounted', 'thresholdFailed', 'A host never reported what a scheduled fault hit.'),
+  {
+    code: 'threshold-failed',
+    description: 'A threshold was not met, or had no samples in a completed run.',
+    when: (facts) => unmetThresholds(facts).length > 0,
+    level: 'fail',
+    exit: 'thresholdFailed',
+    message: failedThresholdsText,
+  },
+  {
+    code: 'teardown-failed',
+    description: 'A teardown failed or did not finish.',
+    when: (facts) => facts.teardownFailures > 0 || facts.teardownProblem !== undefined,
+    level: 'fail',
+    exit: 'teardownFailed',
+    message: ({ teardownFailures, teardownProblem }) =>
+      [teardownFailures > 0 && `${plural(teardownFailures, 'meeting')} could not be torn down`, teardownProblem].filter(Boolean).join('; '),
+  },
+  ...NOTE_RULES,
+];

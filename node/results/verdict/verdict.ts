@@ -1,0 +1,40 @@
+// Computes a run's verdict with one table (rules.ts), in which the first matching row decides and every matching row is
+// listed as a reason.
+
+import { EXIT } from '../../base/errors.ts';
+import type { Verdict, VerdictReason } from '../schemas/summary-types.ts';
+import type { VerdictFacts } from './facts.ts';
+import { STORAGE_FAILED, VERDICT_TABLE } from './rules.ts';
+
+/** The built-in rules that a scenario can outrank. */
+const DECLARABLE_CODES: readonly string[] = [
+  'not-in',
+  'stopped-answering',
+  'request-lost',
+  'transport-lost',
+  'stream-lost',
+  'requests-failed',
+];
+
+/** Amends a verdict whose files could not be written. A fault that was not reverted still outranks that. */
+export function withStorageFailure(verdict: Verdict, message: string): Verdict {
+  if (verdict.reasons.some(({ code }) => code === 'storage-failed')) return verdict;
+  const reason = { code: 'storage-failed', level: 'fail', message: `${STORAGE_FAILED}: ${message}` } as const;
+  if (verdict.exit === 'faultNotReverted') return { ...verdict, reasons: verdict.reasons.toSpliced(1, 0, reason) };
+  return { verdict: 'fail', exit: 'storageFailed', exitCode: EXIT.storageFailed, reasons: [reason, ...verdict.reasons] };
+}
+
+export function computeVerdict(facts: VerdictFacts): Verdict {
+  const rows = VERDICT_TABLE.filter((row) => row.when(facts));
+  const decisive = rows.find(({ level }) => level !== 'note');
+  // Reasons are in table order. The first row that is not a note decides, and notes come last in the table.
+  const reasons = rows.map((row): VerdictReason => {
+    const cause = row.code === facts.end ? facts.endCause : row.cause?.(facts);
+    return { code: row.code, message: row.message(facts), level: row.level, ...(cause && { cause }) };
+  });
+  const verdict = decisive === undefined ? 'pass' : decisive.level === 'taint' ? 'tainted' : 'fail';
+  const exit = decisive?.exit ?? 'pass';
+  const { declarations = [] } = facts;
+  const isDeclarable = declarations.length > 0 && rows.some(({ code }) => DECLARABLE_CODES.includes(code));
+  return { verdict, exit, exitCode: EXIT[exit], reasons, ...(isDeclarable && { declarations }) };
+}
