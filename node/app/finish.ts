@@ -53,6 +53,7 @@ const OTHER_TOOL_FLAGS: Readonly<Record<string, string>> = {
   '--rps': '--rate',
   '--arrival-rate': '--rate',
   '-r': '--rate',
+  '--http-debug': '--once',
 };
 
 /** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
@@ -70,7 +71,7 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
   command.configureOutput({
     writeErr(text) {
       // A malformed variable may be a secret.
-      write(text.replace(/(?<=^error: option '-e, [^']*' argument ).*(?=is invalid\.)/s, ''));
+      write(text.replace(/(?<=^error: option '(?:-e,|--env) [^']*' argument ).*(?=is invalid\.)/s, ''));
       const suggested = suggestFlag(
         text,
         command.options.map(({ long }) => long),

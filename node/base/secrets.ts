@@ -158,3 +158,11 @@ export function credentialsOfHeader(name: string, value: string): string[] {
   const login = Buffer.from(value.slice('basic '.length), 'base64').toString();
   return [...values, login.slice(login.indexOf(':') + 1)];
 }
+
+/** Returns the strings and numbers in JSON data that are secret by their keys, or all of them if `isSecret` is set. */
+export function secretsIn(data: unknown, name: string, isSecret: boolean): string[] {
+  if (Array.isArray(data)) return data.flatMap((item) => secretsIn(item, name, isSecret));
+  if (typeof data === 'object' && data !== null) return Object.entries(data).flatMap(([key, item]) => secretsIn(item, key, isSecret));
+  if (typeof data !== 'string' && typeof data !== 'number') return [];
+  return isSecret ? [String(data)] : secretValuesOf({ [name]: String(data) });
+}

@@ -8,7 +8,7 @@ import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
 import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned-shards.ts';
-import { provisionedMeetings } from './provisioning.ts';
+import { isTeardownDue, isTeardownMeasured, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
 
 const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>
@@ -43,6 +43,7 @@ export function drain(state: NodeState, effects: Effects): void {
     effects.start.push({ what: 'teardown', claim: shard.claim, meetings });
   }
   if (isAwaitingTeardown || owner.lastWindowAfter > 0) return;
+  if (chain.teardownNode === state.config.self && isTeardownMeasured(state) && isTeardownDue(state)) return setupTick(state, effects, true);
   owner.lastWindowAfter = owner.windowLast + 1;
   // A scout's last window keeps its full length, because thresholds read its rates, which are too coarse over a
   // fraction of a second.

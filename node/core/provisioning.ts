@@ -91,15 +91,23 @@ export function teardownWaitMs({ plan, config: { timing } }: NodeState): number 
   return teardownMsMax === 0 ? 0 : teardownMsMax + timing.ownerLeaseMs + timing.stopMs + timing.downMarginMs;
 }
 
+/** The samples of a k6 script's teardown count, so its node appends `done` only after it. */
+export const isTeardownMeasured = ({ plan }: NodeState): boolean =>
+  plan?.setup !== undefined && plan.shards.some(({ isSegment }) => isSegment);
+
 /** A node appends `done` after it has stopped its load and torn down its meetings. */
-function isDrained(state: NodeState): boolean {
-  const { chain, facts, nowMs, drainingSinceMs } = state;
+function isDrained(state: NodeState, isSelfDrained: boolean): boolean {
+  const { chain, config, facts, nowMs, drainingSinceMs } = state;
   if (nowMs - drainingSinceMs > drainMsMax(state)) return true;
-  return [...chain.roster.values()].every(({ node, role }) => role !== 'load' || chain.down.has(node) || facts.done.has(node));
+  const isDone = (node: NodeId): boolean => facts.done.has(node) || (isSelfDrained && node === config.self);
+  return [...chain.roster.values()].every(({ node, role }) => role !== 'load' || chain.down.has(node) || isDone(node));
 }
 
-/** Starts and stops this node's part in the setup and teardown, and gives the result to its workers. */
-export function setupTick(state: NodeState, effects: Effects): void {
+/**
+ * Starts and stops this node's part in the setup and teardown, and gives the result to its workers. `isSelfDrained` says
+ * that only the teardown keeps this node from appending `done`.
+ */
+export function setupTick(state: NodeState, effects: Effects, isSelfDrained = false): void {
   const { owner, chain, config, plan, nowMs } = state;
   if (plan?.setup === undefined || config.role !== 'load' || !state.chainComplete) return;
   if (owner.setup === 'running' && chain.phase === 'draining') {
@@ -120,7 +128,7 @@ export function setupTick(state: NodeState, effects: Effects): void {
       effects.start.push({ what: 'run-hook', hook: 'setup' });
     }
   } else if (chain.phase === 'draining' && chain.teardownNode === config.self && !owner.isTearingDown) {
-    owner.isTearingDown = isTeardownDue(state) && isDrained(state);
+    owner.isTearingDown = isTeardownDue(state) && isDrained(state, isSelfDrained);
     if (owner.isTearingDown) effects.start.push({ what: 'run-hook', hook: 'teardown' });
   }
 }

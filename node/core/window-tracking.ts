@@ -5,7 +5,7 @@ import { contiguousUpTo, createNumberSet, highestNumber, holesUpTo } from '../ba
 import type { HeldWindows, MissingWindows } from './events.ts';
 import { departedNodes } from './leader.ts';
 import type { NodeId } from './messages.ts';
-import { drainMsMax } from './provisioning.ts';
+import { drainMsMax, isTeardownMeasured, teardownWaitMs } from './provisioning.ts';
 import type { LeaderState, NodeState, WindowsState } from './state.ts';
 
 const WINDOW_MS = 1000;
@@ -60,7 +60,7 @@ export function noteDepartures(state: NodeState, leader: LeaderState): void {
 export function finalMissingWindows(state: NodeState, leader: LeaderState): MissingWindows[] | null {
   const { flushMs } = state.config.timing;
   // The drain deadline spans terms. A new coordinator, and a node that finishes late, still get half of the flush time.
-  const deadlineMs = state.drainingSinceMs + drainMsMax(state);
+  const deadlineMs = state.drainingSinceMs + drainMsMax(state) + (isTeardownMeasured(state) ? teardownWaitMs(state) : 0);
   const isPastDeadline = state.nowMs > Math.max(deadlineMs, Math.max(leader.sinceMs, Math.min(leader.doneMs, deadlineMs)) + flushMs / 2);
   const isGathered =
     state.windows.isCaughtUp && state.nowMs - leader.lastDepartureMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;

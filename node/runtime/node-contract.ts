@@ -86,4 +86,6 @@ export interface NodeProcess {
   startSearch(plan: SearchPlan): (swarm: SearchedSwarm) => Promise<SearchProgress | null>;
   status(): StatusView;
   report(): RunReport | null;
+  /** Returns the result of the run's setup as JSON, or an empty text. It may hold secrets. */
+  setupResult(): string;
 }

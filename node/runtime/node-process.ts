@@ -10,6 +10,7 @@ import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
 import type { Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
+import { setupProgress } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
@@ -223,6 +224,7 @@ class RunningNode {
       startSearch: (plan) => this.#statistics.startSearch(plan),
       status: () => this.#status(),
       report: () => this.#statistics.report(),
+      setupResult: () => this.#cipher.decryptText(setupProgress(this.#state).result?.data ?? '') ?? '',
     };
   }
 
@@ -359,7 +361,8 @@ class RunningNode {
       connectionsMax: connectionsPerWorker(openFilesMax),
       emit: (event) => {
         // Only stop and teardown events race with the closing of a window; see runtime/telemetry/window-closer.ts.
-        if (event.type === 'load-stopped' || event.type === 'torn-down') this.#windows.emitBetweenWindows(event);
+        const isTeardown = event.type === 'torn-down' || (event.type === 'hook-finished' && event.hook === 'teardown');
+        if (event.type === 'load-stopped' || isTeardown) this.#windows.emitBetweenWindows(event);
         else this.#push(encryptedEvent(event, this.#cipher));
       },
       onDelta: (worker, delta) => {

@@ -66,6 +66,35 @@ describe('setup and teardown', () => {
   });
 });
 
+describe('a measured teardown', () => {
+  const spec = withSetup();
+  const plan = {
+    ...spec.plan,
+    shards: spec.plan.shards.map((shard) => (shard.kind === 'endpoints' ? { ...shard, isSegment: true as const } : shard)),
+  };
+
+  it('ends before the last window of its node', () => {
+    const wasDone: boolean[] = [];
+    const { failure } = runSeed(spec.seed, {
+      spec: { ...spec, plan },
+      watch: () => ({
+        afterStep({ state }, event) {
+          if (event.type === 'hook-finished' && event.hook === 'teardown') wasDone.push(state!.owner.doneWritten);
+        },
+      }),
+    });
+    expect([failure, wasDone]).toEqual([null, [false]]);
+  });
+
+  it('moves to another node', () => {
+    const { index, atMs } = observe({ ...spec, plan }).hooks[1]!;
+    const faults = [fault('crash-for-good', atMs + 2000, index, 1000)];
+    const event: Sabotage['event'] = (each, node) =>
+      each.type === 'hook-finished' && each.hook === 'teardown' && node.index === index ? null : each;
+    expect(observe({ ...spec, plan, faults, healMs: atMs + 4000 }, { event }).order).toEqual(['setup', 'teardown', 'teardown']);
+  });
+});
+
 describe('the checker of setup and teardown', () => {
   const changing = (change: (start: StartEffect) => StartEffect[]): Sabotage => ({
     effects: (effects) => ({ ...effects, start: effects.start.flatMap(change) }),

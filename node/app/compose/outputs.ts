@@ -46,7 +46,7 @@ const OUTPUT_DESCRIPTIONS = Object.entries(OUTPUTS)
   .join(', ');
 
 export const outputOptions = (): readonly Option[] => [
-  new Option('--out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}, or a plug-in; repeatable`)
+  new Option('-o, --out <name=argument>', `export metrics or results to an output: ${OUTPUT_DESCRIPTIONS}, or a plug-in; repeatable`)
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], ''),
   new Option(

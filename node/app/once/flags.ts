@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import type { Problem } from '../../base/errors.ts';
 import { isOlderFlag } from '../options/flag-aliases.ts';
+import { K6_HEADING } from '../options/k6-flags.ts';
 
 export interface OnceFlags {
   readonly once?: true;
@@ -30,6 +31,8 @@ const SUPPORTED_FLAGS = [
   '--no-color',
 ];
 
+const K6_LOAD_AND_REPORT_FLAG = /^--(vus|duration|iterations|stage|summary-.*)$/;
+
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */
 export function onceFlagProblems(command: Command): Problem[] {
   const { once, showSecrets, for: stayMs } = command.opts<OnceFlags & { for?: number }>();
@@ -38,7 +41,9 @@ export function onceFlagProblems(command: Command): Problem[] {
   const passedOptions = command.options.filter(
     (option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli',
   );
-  const unsupported = passedOptions.filter(({ long = '' }) => !SUPPORTED_FLAGS.includes(long));
+  const unsupported = passedOptions.filter(({ long = '', helpGroupHeading }) =>
+    helpGroupHeading === K6_HEADING ? K6_LOAD_AND_REPORT_FLAG.test(long) : !SUPPORTED_FLAGS.includes(long),
+  );
   // An alias such as --viewers shares its value with the flag that it stands for.
   const names = [...Map.groupBy(unsupported, (option) => option.attributeName()).values()].map((aliases) =>
     aliases.map(({ long }) => long).join('/'),

@@ -37,8 +37,7 @@ const STAY_MS_DEFAULT = 3000;
 const LIMIT_MS_DEFAULT = 120_000;
 
 export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {
-  const { variable, variableFile, envFile, target, only } = flags;
-  const prepared = await prepareRun(file, { variable, variableFile, envFile, target, only, tag: {} }, extras);
+  const prepared = await prepareRun(file, { ...flags, for: undefined }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const bundle = decodeBundle(prepared.value.takeBundle());
   if (!bundle.ok) return finishWithProblems(bundle.problems);

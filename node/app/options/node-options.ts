@@ -11,6 +11,7 @@ import { RUNS_FOLDER } from '../control/control-client.ts';
 import { nameValue, wholeNumber } from '../finish.ts';
 
 export const NODES_MAX = 200;
+export const USERS_MAX = 10_000_000;
 
 export function durationArgument(text: string): number {
   const ms = parseDuration(text);
@@ -42,7 +43,7 @@ export const labelOption = (): Option =>
   new Option('--label <name=value>', 'label this node, for load placement and report breakdowns; repeatable').argParser(nameValue);
 
 /** Also accepts scenario notation, such as 1k. */
-const usersArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(parseLenientNumber(text) ?? text));
+const usersArgument = (text: string): number => wholeNumber(1, USERS_MAX)(String(parseLenientNumber(text) ?? text));
 
 export const usersOption = (): Option =>
   new Option('--users <count>', 'number of concurrent virtual users across all groups (default: from the scenario)').argParser(

@@ -12,6 +12,7 @@ import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
 import { aliased } from './flag-aliases.ts';
+import { addK6Flags, type K6Flags } from './k6-flags.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
 import { targetOption } from './scenario-argument.ts';
 import { envFileOption, variableFileOption, variableOption } from './variable-sources.ts';
@@ -37,7 +38,11 @@ export const runFlags = () => ({
   only: flag<'audio' | 'video' | undefined>(
     new Option('--only <media>', 'with a WHEP URL, subscribe to only one kind of media').choices(['audio', 'video']),
   ),
-  tag: flag<StringRecord>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
+  tag: flag<StringRecord>(
+    new Option('--tag <name=value>', 'add a tag to the run summary, and to the exported samples of a k6 script; repeatable')
+      .argParser(nameValue)
+      .default({}),
+  ),
   onNodeLoss: flag<NodeLossPolicy | undefined>(
     new Option('--on-node-loss <policy>', 'action when a node is lost: reassign, tolerate:P% or fail (default: from the scenario)')
       .argParser(nodeLossArgument)
@@ -54,7 +59,7 @@ export const runFlags = () => ({
       .env('QUILT_MAX_RUN_TIME'),
   ),
   with: flag<readonly string[]>(withOption()),
-  quiet: flag<true | undefined>(new Option('--quiet', 'hide the live view and print only the summary')),
+  quiet: flag<true | undefined>(new Option('-q, --quiet', 'hide the live view and print only the summary')),
   summaryMode: flag<SummaryMode>(summaryModeOption()),
   json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
   color: flag<boolean>(new Option('--no-color', 'disable colored output')),
@@ -62,7 +67,7 @@ export const runFlags = () => ({
 
 type FlagTable = ReturnType<typeof runFlags>;
 type RunFlagValues = { readonly [Name in keyof FlagTable]: FlagTable[Name] extends Flag<infer Value> ? Value : never };
-export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags {}
+export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags, K6Flags {}
 
 /** `descriptions` overrides the descriptions of individual flags for this command. */
 export function addRunFlags(command: Command, descriptions: { readonly [Name in keyof FlagTable]?: string } = {}): Command {
@@ -76,7 +81,7 @@ export function addRunFlags(command: Command, descriptions: { readonly [Name in 
     ...underHeading('Web console options:', consoleOptions()),
   ];
   for (const option of shared) command.addOption(option);
-  return command;
+  return addK6Flags(command);
 }
 
 function nodeLossArgument(text: string): NodeLossPolicy {

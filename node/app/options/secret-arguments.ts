@@ -9,7 +9,7 @@ import { isAddress } from '../../scenario/quick.ts';
 
 export type KnownSecrets = Pick<ValidScenario['secrets'], 'values' | 'variables'>;
 
-const VARIABLE_FLAG = /^(-e|--variable)$/;
+const VARIABLE_FLAG = /^(-e|--variable|--env)$/;
 
 /** Splits the arguments into single words and -e flags with their values. `name` is that of the variable. */
 function groupArguments(words: readonly string[]): { readonly words: readonly string[]; readonly name?: string }[] {
@@ -17,7 +17,7 @@ function groupArguments(words: readonly string[]): { readonly words: readonly st
   for (let index = 0; index < words.length; index++) {
     const word = words[index] ?? '';
     const isSeparate = VARIABLE_FLAG.test(word) && index + 1 < words.length;
-    const assignment = isSeparate ? words[++index] : /^(?:-e|--variable=)(.+)$/s.exec(word)?.[1];
+    const assignment = isSeparate ? words[++index] : /^(?:-e|--variable=|--env=)(.+)$/s.exec(word)?.[1];
     if (assignment === undefined) groups.push({ words: [word] });
     else groups.push({ words: isSeparate ? [word, assignment] : [word], name: assignment.replace(/=.*/s, '') });
   }
@@ -33,7 +33,7 @@ export function maskArguments(words: readonly string[], secrets: KnownSecrets): 
   const [byValue, bySyntax] = [createRedactor(secrets.values), createRedactor()];
   const masked = groupArguments(words).flatMap(({ words: group, name }) =>
     name !== undefined && secrets.variables.includes(name)
-      ? group.map((word) => word.replace(/^((?:--variable=|(?!--variable=))[^=]*=).+/s, `$1${MASK}`))
+      ? group.map((word) => word.replace(/^((?:--(?:variable|env)=|(?!--(?:variable|env)=))[^=]*=).+/s, `$1${MASK}`))
       : group,
   );
   return masked.map((word, index) =>

@@ -39,6 +39,11 @@ export const variableOption = (): Option =>
   new Option('-e, --variable <name[=value]>', 'set a scenario variable, without a value from the environment; repeatable')
     .argParser(variableArgument)
     .default({});
+/** k6's name for --variable. */
+export const envOption = (): Option =>
+  Object.assign(new Option('--env <name[=value]>', 'alias for --variable').argParser(variableArgument), {
+    attributeName: () => 'variable',
+  });
 export const variableFileOption = (): Option =>
   new Option('--variable-file <name=file>', 'set a scenario variable to the content of a file; repeatable').argParser(nameValue);
 export const envFileOption = (): Option =>

@@ -33,12 +33,13 @@ import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts'
 import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
 import { importClip } from '../media/import-clip.ts';
+import { type K6Flags, totalWithK6Flags } from '../options/k6-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
 import {
   atOptionsKey,
+  type GeneratedScenario,
   isScriptPath,
-  k6Scenario,
   type ScriptRun,
   TARGET_WITHOUT_SCRIPT,
   withoutGeneratedPosition,
@@ -143,10 +144,18 @@ function addressProblems(address: string, problems: readonly Problem[]): Problem
   return redactStrings([...problems], createRedactor().name);
 }
 
-async function scenarioOfScript(run: ScriptRun, isK6: boolean, extrasFolder: string | null, total: LoadTotal): Promise<Result<string>> {
-  if (isK6) return k6Scenario(run);
+/** Returns the scenario of a YAML file or of a script of ours, with the load of the flags. */
+async function scenarioWithTotal(
+  run: ScriptRun,
+  fileText: string,
+  extrasFolder: string | null,
+  total: Result<LoadTotal>,
+): Promise<Result<GeneratedScenario>> {
+  if (!total.ok) return total;
+  if (!isScriptPath(run.path)) return ok({ text: writeTotal(fileText, total.value) });
   const { scriptScenario } = await import('./script-options.ts');
-  return scriptScenario(run, derivedFilesOf(NO_FILES, builderIn(dirname(run.path), extrasFolder)), total);
+  const text = scriptScenario(run, derivedFilesOf(NO_FILES, builderIn(dirname(run.path), extrasFolder)), total.value);
+  return text.ok ? ok({ text: writeTotal(text.value, total.value) }) : text;
 }
 
 /**
@@ -155,7 +164,7 @@ async function scenarioOfScript(run: ScriptRun, isK6: boolean, extrasFolder: str
  */
 export async function readScenarioFile(
   path: string,
-  flags: VariableFlags & { readonly target?: readonly string[] | undefined },
+  flags: VariableFlags & K6Flags & { readonly target?: readonly string[] | undefined },
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
@@ -164,8 +173,10 @@ export async function readScenarioFile(
     return fail({ code: 'QUILT_SCENARIO_FILE', message: '--only applies only to a whep:// or wheps:// URL', hint });
   }
   if (flags.target !== undefined && (isAddress(path) || !isScriptPath(path))) return fail(TARGET_WITHOUT_SCRIPT);
+  const load = totalWithK6Flags(total, flags);
   if (isAddress(path)) {
-    const { text, variables: additional } = quickRun(path, total);
+    if (!load.ok) return load;
+    const { text, variables: additional } = quickRun(path, load.value);
     const given = await readVariables(flags, text);
     if (!given.ok) return given;
     const allVariables = { ...additional, ...given.value };
@@ -186,24 +197,27 @@ export async function readScenarioFile(
   const { guess } = decoded.value;
   const isScript = isScriptPath(path);
   const isK6 = isScript && isK6Script(decoded.value.text);
-  const written = isScript
-    ? await scenarioOfScript({ path, targets: flags.target ?? [], variables: await givenVariableNames(flags) }, isK6, extrasFolder, total)
-    : ok(decoded.value.text);
+  const run = { path, targets: flags.target ?? [], variables: await givenVariableNames(flags) };
+  const written = isK6
+    ? await (await import('./script-k6.ts')).scenarioOfK6Script(run, flags, extrasFolder, total)
+    : await scenarioWithTotal(run, decoded.value.text, extrasFolder, load);
   if (!written.ok) return written;
   const located = (problems: readonly Problem[]): readonly Problem[] =>
     isScript ? problems.map(isK6 ? withoutGeneratedPosition : atOptionsKey) : problems;
-  const text = writeTotal(written.value, total);
+  const { text } = written.value;
   const given = await readVariables(flags, text);
   if (!given.ok) return given;
-  const variables = given.value;
+  const variables = { ...written.value.variables, ...given.value };
   const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
   if (!read.ok) {
     const formatProblem = isScript ? null : await otherToolProblem(path, decoded.value.text);
     return formatProblem === null ? fail(...located(read.problems)) : fail(formatProblem);
   }
   const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
-  for (const note of located(notes)) err(renderNote(note));
   const { scenario } = read.value;
+  const hasK6Group = !isScript && scenario.groups.some(({ type }) => type === 'k6');
+  const environmentNotes = hasK6Group ? (await import('./script-k6.ts')).withheldVariableNotes(scenario) : (written.value.notes ?? []);
+  for (const note of [...located(notes), ...environmentNotes]) err(renderNote(note));
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
   return problems.length > 0
     ? fail(...redactProblems(located(problems), scenario.secrets.values))

@@ -14,7 +14,7 @@ import { QUICK_MS, QUICK_USERS, quickStages } from '../../scenario/quick.ts';
 import { groupSchema, scenarioSchema } from '../../scenario/schema.ts';
 import type { LoadTotal } from '../../scenario/total.ts';
 import { isMapping, type Mapping, mappingOf } from '../../scenario/validate/schema.ts';
-import { SCRIPT_GROUP, SCRIPT_TABLE, type ScriptRun, targetProblems } from './script-scenario.ts';
+import { literal, SCRIPT_GROUP, SCRIPT_TABLE, type ScriptRun, targetProblems } from './script-scenario.ts';
 
 /** A key of several levels belongs to the first. */
 const LEVELS = { scenario: scenarioSchema.shape, group: groupSchema.shape, behavior: optionsSchema.shape };
@@ -40,8 +40,6 @@ function unknownKeyProblem(file: string, key: string): Problem {
       : `did you mean ${closest}?`;
   return { code: 'QUILT_SCRIPT_OPTIONS', file, key: `options.${key}`, message: 'is not known', hint };
 }
-
-const literal = (text: string): string => text.replaceAll('${', () => '$${');
 
 /** Each --target replaces a declared target, in order, or adds one. */
 function targetsWith(declared: unknown, given: readonly string[]): unknown {

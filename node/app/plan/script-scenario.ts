@@ -16,6 +16,16 @@ export interface ScriptRun {
   readonly variables: readonly string[];
 }
 
+export interface GeneratedScenario {
+  readonly text: string;
+  /** Values from the operator's environment. */
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly notes?: readonly Problem[];
+}
+
+/** Escapes what a scenario would read as a reference. */
+export const literal = (text: string): string => text.replaceAll('${', () => '$${');
+
 export const TARGET_WITHOUT_SCRIPT: Problem = {
   code: 'QUILT_SCENARIO_FILE',
   message: '--target applies only to a script',
@@ -31,19 +41,21 @@ export function targetProblems({ path, targets }: ScriptRun): Problem[] {
   );
 }
 
-export function k6Scenario(run: ScriptRun): Result<string> {
+export function k6Scenario(run: ScriptRun, flags: readonly string[] = [], setupTimeoutMs?: number): Result<string> {
   const problems = targetProblems(run);
   if (problems.length > 0) return fail(...problems);
   const { path, targets, variables } = run;
   const byVariable = (entryOf: (name: string) => unknown): object | undefined =>
     variables.length === 0 ? undefined : Object.fromEntries(variables.map((name) => [name, entryOf(name)]));
   const behavior = {
-    script: `./${basename(path).replaceAll('${', () => '$${')}`,
+    script: `./${literal(basename(path))}`,
     targets: targets.map(targetPatternOf),
     environment: byVariable((name) => `\${vars.${name}}`),
+    flags: flags.length === 0 ? undefined : flags.map(literal),
   };
   const name = slugify(basename(path).replace(/\.\w+$/, '')) || 'k6';
-  return ok(stringify({ name, variables: byVariable(() => ({ required: true })), groups: { k6: { type: 'k6', behavior } } }));
+  const setupTimeout = setupTimeoutMs && `${setupTimeoutMs}ms`;
+  return ok(stringify({ name, setupTimeout, variables: byVariable(() => ({ required: true })), groups: { k6: { type: 'k6', behavior } } }));
 }
 
 /** A position in the generated text would be mistaken for one in the script. */

@@ -111,7 +111,7 @@ export function readStartRecord(folder: string): StartRecord | null {
 }
 
 /** Flags that affect only presentation or prompts. */
-const PRESENTATION_FLAGS = new Set(['--quiet', '--json', '--no-color', '--console', '--yes']);
+const PRESENTATION_FLAGS = new Set(['-q', '--quiet', '--json', '--no-color', '--console', '--yes']);
 
 /** Returns the arguments that repeat the run, starting with the command. The cost must be confirmed again. */
 export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[] {
@@ -121,7 +121,7 @@ export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[
 }
 
 const FORM_FLAGS =
-  /^(-e|--variable|-n|--nodes|--users|--viewers|--rate|--for|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
+  /^(-e|--variable|--env|-n|--nodes|--users|--viewers|--rate|--for|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
 const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */

@@ -144,6 +144,7 @@ export async function driveRun(
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
     if (summary !== null) writeSummaryOutputs(summary, flags);
+    await prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
     await finishPluginOutputs(summary);
   };
   // Start terminating billed instances first, and print the result without waiting for that.

@@ -14,9 +14,11 @@ import { encodeBundle, packBundle } from '../../runtime/scenario-bundle.ts';
 import { isAddress, type QuickInit } from '../../scenario/quick.ts';
 import { redactProblems } from '../../scenario/secrets.ts';
 import type { Extras } from '../options/extras.ts';
+import type { K6Flags } from '../options/k6-flags.ts';
 import { hideSecretArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';
+import type { WriteK6Summaries } from './k6-summaries.ts';
 
 export interface PreparedRun {
   readonly scenario: ValidScenario;
@@ -29,12 +31,13 @@ export interface PreparedRun {
    * because it may contain all of the scenario's data.
    */
   readonly takeBundle: () => Uint8Array;
+  readonly writeK6Summaries?: WriteK6Summaries | undefined;
 }
 
 type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
-export interface ScenarioFlags extends VariableFlags {
+export interface ScenarioFlags extends VariableFlags, K6Flags {
   readonly tag: StringRecord;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
@@ -83,6 +86,9 @@ export async function prepareParsedRun(
   });
   if (!bundle.ok) problems.push(...bundle.problems);
   if (problems.length > 0 || !bundle.ok) return fail(...redactProblems(problems, scenario.secrets.values));
+  const hasK6Group = scenario.groups.some(({ type }) => type === 'k6');
+  const summaries = hasK6Group ? (await import('./k6-summaries.ts')).openK6Summaries(parsed, extras?.folder ?? null) : ok(undefined);
+  if (!summaries.ok) return summaries;
   let bytes: Uint8Array | null = encodeBundle(bundle.value);
   const takeBundle = (): Uint8Array => {
     assert(bytes !== null, 'a bundle can be taken only once');
@@ -90,5 +96,12 @@ export async function prepareParsedRun(
     bytes = null;
     return taken;
   };
-  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), givenVariables: Object.keys(variables), takeBundle });
+  return ok({
+    scenario: withoutRows(scenario),
+    text,
+    plan: makePlan(scenario),
+    givenVariables: Object.keys(variables),
+    takeBundle,
+    writeK6Summaries: summaries.value,
+  });
 }

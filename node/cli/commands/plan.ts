@@ -11,6 +11,7 @@ import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/la
 import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
+import { addK6Flags } from '../../app/options/k6-flags.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
@@ -123,7 +124,7 @@ export function command(): Command {
     .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
     .action(plan);
   for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
-  return cli.addHelpText(
+  return addK6Flags(cli).addHelpText(
     'after',
     '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
   );

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { err, out, write } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
+import { addK6Flags } from '../../app/options/k6-flags.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { targetOption } from '../../app/options/scenario-argument.ts';
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
@@ -53,7 +54,7 @@ async function validate(files: readonly string[], flags: Flags, command: Command
 }
 
 export function command(): Command {
-  return new Command('validate')
+  const cli = new Command('validate')
     .description('check scenario files and list every problem with its line number and a hint')
     .addArgument(new PathArgument('[file...]', 'scenario files'))
     .addOption(variableOption())
@@ -65,6 +66,7 @@ export function command(): Command {
     .option('--json', 'print the problems as JSON')
     .option('--schema', 'print the JSON Schema for scenario files')
     .action(validate);
+  return addK6Flags(cli);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

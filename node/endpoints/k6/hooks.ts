@@ -1,35 +1,60 @@
 // Runs the script's `setup()` or `teardown()` through the REST API of a k6 process that is never resumed. Their samples
-// are not part of the results, so a hook fails if they alone break one of the script's thresholds.
+// count like those of the load, as in k6.
 
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
-import type { Threshold } from '../../stats/threshold-syntax.ts';
+import { secretsIn } from '../../base/secrets.ts';
+import { HOOK_DURATION } from '../../stats/metrics/builtin-metrics.ts';
+import type { Series } from '../../stats/stats-types.ts';
 import { TARGET_REFUSED } from './causes.ts';
 import type { K6Options } from './options.ts';
 import { K6Process } from './process.ts';
+import type { RecordSample, SampleHandlers } from './sample-lines.ts';
 import { SampleRecorder } from './samples.ts';
-import { isBrokenBy } from './thresholds.ts';
 
-/** Time for k6 to write its last samples, which show where the hook's requests went. */
-const STOP_MS_MAX = 2000;
+/** Time for k6 to write its last samples. */
+const STOP_MS_MAX = 4000;
+/** About 50,000 requests. Beyond that, samples are recorded before the hook has ended. */
+const HELD_SAMPLES_MAX = 500_000;
 
-/** Resolves to the data that `setup()` returned. */
-export async function runHook(hook: 'setup' | 'teardown', group: GroupContext<K6Options>, context: EndpointContext): Promise<unknown> {
+/** Holds samples back, because their URLs may contain secrets that only the result of `setup()` reveals. */
+function holdSamples({ onMetric, onUnreadable, resolve }: SampleHandlers): SampleHandlers & { readonly release: () => void } {
+  const held: (() => void)[] = [];
+  const release = (): void => {
+    for (const record of held.splice(0)) record();
+  };
+  const resolveLater: SampleHandlers['resolve'] = (metric, tags) => {
+    // The virtual users of this process never run.
+    if (metric === 'vus' || metric === 'vus_max') return () => {};
+    let record: RecordSample | undefined;
+    return (value, time) => {
+      held.push(() => {
+        record ??= resolve(metric, tags);
+        record(value, time);
+      });
+      if (held.length >= HELD_SAMPLES_MAX) release();
+    };
+  };
+  return { onMetric, onUnreadable, resolve: resolveLater, release };
+}
+
+/** Resolves to the data that `setup()` returned. The gauges that the hook sets are added to `gauges`. */
+export async function runHook(
+  hook: 'setup' | 'teardown',
+  group: GroupContext<K6Options>,
+  context: EndpointContext,
+  gauges: Series[],
+): Promise<unknown> {
   const { signal } = context;
   let refusal: string | null = null;
-  let broken: string | null = null;
-  const sums = new Map<Threshold, number>();
-  const samples = new SampleRecorder(group, 0, {
-    onError({ cause }, example) {
+  const recorder = new SampleRecorder(group, 0, {
+    onError({ side, cause }, example, fields) {
       if (cause === TARGET_REFUSED) refusal ??= example;
+      else if (side === 'target') context.fail(cause, example, fields);
+      else context.reportGeneratorError(cause, example);
     },
     onResponse: () => {},
-    watch: (threshold, kind) => (value) => {
-      sums.set(threshold, kind === 'counter' ? (sums.get(threshold) ?? 0) + value : value);
-      // `run --once` evaluates no thresholds.
-      if (group.trace === undefined && isBrokenBy(threshold, kind, sums.get(threshold)!))
-        broken ??= `its samples break the threshold ${threshold.selectorText} ${threshold.expressionText}`;
-    },
   });
+  const samples = holdSamples(recorder);
   // The smallest segment, because k6 initializes all of its virtual users before it pauses.
   const end = `1/${group.options.test?.vusMax ?? 1}`;
   const k6 = new K6Process({ group, name: hook, flags: [`--execution-segment=0:${end}`], samples, onException: () => {} });
@@ -38,7 +63,11 @@ export async function runHook(hook: 'setup' | 'teardown', group: GroupContext<K6
   const call = async (): Promise<unknown> => {
     await k6.paused;
     if (hook === 'teardown') await k6.sendSetupData();
-    return (await k6.call('POST', hook)).data ?? undefined;
+    const startMs = group.clock.nowMs();
+    const { data } = await k6.call('POST', hook);
+    group.recorder.counter(HOOK_DURATION).add(group.clock.nowMs() - startMs);
+    for (const secret of secretsIn(data, '', false)) group.redactor?.add(secret);
+    return data ?? undefined;
   };
   const [outcome] = await Promise.allSettled([call()]);
   const timer = group.clock.at(group.clock.nowMs() + STOP_MS_MAX, kill);
@@ -46,11 +75,9 @@ export async function runHook(hook: 'setup' | 'teardown', group: GroupContext<K6
   await k6.ended;
   group.clock.cancel(timer);
   signal.removeEventListener('abort', kill);
+  samples.release();
+  gauges.push(...recorder.takeGauges(context.tags));
   if (refusal !== null) throw new Error(refusal);
   if (outcome.status === 'rejected') throw outcome.reason;
-  if (broken === null) return outcome.value;
-  // A failed setup gets no teardown from the run, but this one has completed its work.
-  if (hook === 'setup' && group.options.test?.hasTeardown)
-    await runHook('teardown', { ...group, setupData: () => outcome.value }, context).catch(() => {});
-  throw new Error(broken);
+  return outcome.value;
 }

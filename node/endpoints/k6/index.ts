@@ -13,6 +13,7 @@ import type {
 } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { targetPatternOf } from '../../base/host-port.ts';
+import type { Series } from '../../stats/stats-types.ts';
 import { SENT_K6 } from './command.ts';
 import { runHook } from './hooks.ts';
 import { MISSING_K6, resolveTest } from './inspect.ts';
@@ -33,20 +34,12 @@ function check({ targets }: K6Options, environment: ValidationEnvironment): Prob
   return environment.commandExists(SENT_K6) || environment.commandExists('k6') ? problems : [...problems, MISSING_K6];
 }
 
-function warnings({ test }: K6Options): Problem[] {
-  const unmeasured = (test?.thresholds ?? []).filter(({ tags }) => /^::(setup|teardown)(::|$)/.test(tags.k6_group ?? ''));
-  const problems = [...new Set(unmeasured.map(({ selectorText }) => selectorText))].map(
-    (selector): Problem => ({
-      code: 'QUILT_K6_THRESHOLD',
-      message: `${selector} will have no samples, because setup() and teardown() are not measured`,
-      hint: 'throw an exception in the function instead',
-      key: 'script',
-    }),
+function warnings({ details, environment }: K6Options): Problem[] {
+  const outputs = ['K6_OUT', 'K6_WEB_DASHBOARD'].filter((name) => name in environment);
+  const unused = outputs.map(
+    (name) => `${name} has no effect, because no k6 process has the results of the whole run: use --out or --console`,
   );
-  if (test?.hasHandleSummary !== true) return problems;
-  const message = 'handleSummary() is not called, because no k6 process has the results of the whole run';
-  const hint = 'use summary.json in the run folder, quilt-swarm report, or --out';
-  return [...problems, { code: 'QUILT_K6_SUMMARY', message, hint, key: 'script' }];
+  return [...(details?.warnings ?? []), ...unused].map((message) => ({ code: 'QUILT_K6_OPTION', message, key: 'script' }));
 }
 
 /** k6 cannot begin in the middle of a segment, and starting over would repeat load that was already sent. */
@@ -60,6 +53,7 @@ async function prepare(group: GroupContext<K6Options>): Promise<EndpointFactory>
   const { targets, test } = group.options;
   for (const target of targets) if (!target.endsWith('*')) group.admitTarget(target);
   const segments = new Map<number, Segment>();
+  const hookGauges: Series[] = [];
   const segmentOf = (partition: EndpointPartition): Segment => {
     const segment = segments.get(partition.stripe) ?? new Segment(group, partition);
     segments.set(partition.stripe, segment);
@@ -75,10 +69,10 @@ async function prepare(group: GroupContext<K6Options>): Promise<EndpointFactory>
       const segment = segmentOf(context.partition);
       return { run: () => segment.attend(context), leave: () => segment.leave(context) };
     },
-    ...(test?.hasSetup && { setup: (context) => runHook('setup', group, context) }),
-    ...(test?.hasTeardown && { teardown: async (context) => void (await runHook('teardown', group, context)) }),
+    ...(test?.hasSetup && { setup: (context) => runHook('setup', group, context, hookGauges) }),
+    ...(test?.hasTeardown && { teardown: async (context) => void (await runHook('teardown', group, context, hookGauges)) }),
     activeUsers: () => [...segments.values()].reduce((sum, { activeVus }) => sum + activeVus, 0),
-    takeSeries: () => [...segments.values()].flatMap((segment) => segment.takeSeries()),
+    takeSeries: () => [...hookGauges.splice(0), ...segments.values().flatMap((segment) => segment.takeSeries())],
     close: async () => void (await Promise.all([...segments.values()].map((segment) => segment.close()))),
   };
 }

@@ -9,25 +9,29 @@ import type { DeriveContext, DerivedFiles, SourcePosition } from '../../api/user
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { inheritedVariables } from '../../base/programs/program.ts';
-import type { MetricDeclaration, MetricKind } from '../../stats/stats-types.ts';
-import { type ArchiveOptions, hashOfSources, sourcesOf, withOptions, withoutValues, withValues } from './archive.ts';
-import { INHERITED_VARIABLES, k6Environment, k6Program, LOG_FLAGS, SENT_K6 } from './command.ts';
-import { parseLogLine, positionOf, summaryOf } from './log.ts';
+import type { MetricKind } from '../../stats/stats-types.ts';
+import {
+  type ArchiveOptions,
+  hashOfSources,
+  metadataOf,
+  sourceTextsOf,
+  withEntry,
+  withOptions,
+  withoutValues,
+  withValues,
+  withVariables,
+} from './archive.ts';
+import { CALL_LIMITS, EMPTY_RUN, k6Program, LOG_FLAGS, operatorEnvironment, processVariables, SENT_K6 } from './command.ts';
+import { busyVusOf, endMsOf, type K6Scenario, msOf } from './executors.ts';
+import { isSwitchedOn } from './flags.ts';
+import { parseLogLines, positionOf, summaryOf } from './log.ts';
 import { customMetric, isK6Metric } from './metrics.ts';
-import type { K6Options, K6Test } from './options.ts';
+import type { K6Details, K6Options, K6Test } from './options.ts';
+import { checkedStatusesIn, metricsIn, variablesIn } from './source-scan.ts';
 import { convertThresholds, type K6Thresholds } from './thresholds.ts';
 
-interface InspectedScenario {
-  readonly executor: string;
-  readonly startTime: string | null;
-  readonly duration?: string | null;
-  readonly maxDuration?: string | null;
-  readonly stages?: readonly { readonly duration: string }[];
-}
-
 interface InspectedOptions {
-  readonly scenarios: Readonly<Record<string, InspectedScenario>>;
+  readonly scenarios: Readonly<Record<string, K6Scenario>>;
   readonly thresholds: K6Thresholds | null;
   readonly executionSegment: string | null;
   readonly noSetup: boolean | null;
@@ -41,15 +45,8 @@ interface Probed {
   readonly metrics: Readonly<Record<string, { readonly type: MetricKind; readonly contains: string }>>;
 }
 
-type RunK6 = (args: readonly string[], input?: Buffer | string) => Result<Buffer>;
-
-/** Init code may parse large files, but a script that never finishes it must not block `validate`. */
-const INIT_MS_MAX = 60_000;
-const OUTPUT_BYTES_MAX = 256 * 1024 * 1024;
-/** k6's default for the executors with a fixed number of iterations. */
-const MAX_DURATION_DEFAULT = '10m';
-/** `k6 archive` downloads the modules that the script imports by URL. */
-const PROXY_VARIABLES = /^(https?|no)_proxy$/i;
+type RunK6 = (args: readonly string[], archive?: Buffer) => Result<Buffer>;
+type Description = Required<Pick<K6Options, 'test' | 'details'>>;
 
 export const MISSING_K6: Problem = {
   code: 'QUILT_K6_MISSING',
@@ -64,9 +61,9 @@ const scriptProblem = (message: string, hint?: string): Problem => ({
   ...(hint !== undefined && { hint }),
 });
 
-/** Options may depend on the environment, so each combination has its own archive. */
-export function archiveName({ script, environment }: K6Options): string {
-  return `k6-${createHash('sha256').update(canonicalJson({ script, environment })).digest('hex').slice(0, 12)}.tar`;
+/** Options may depend on the environment and the flags, so each combination has its own archive. */
+export function archiveName({ script, environment, flags }: K6Options): string {
+  return `k6-${createHash('sha256').update(canonicalJson({ script, environment, flags })).digest('hex').slice(0, 12)}.tar`;
 }
 
 /** k6 names a module that it cannot find, but not the line that imports it. */
@@ -81,50 +78,58 @@ function importPosition(message: string, file: string): SourcePosition | null {
 function runnerOf(options: K6Options, { pathOf }: DeriveContext): RunK6 {
   const program = k6Program(resolve(pathOf(SENT_K6)));
   const cwd = dirname(pathOf(options.script));
-  const env = { ...inheritedVariables(INHERITED_VARIABLES), ...inheritedVariables(PROXY_VARIABLES), ...k6Environment(options) };
-  return (args, input = '') => {
-    const limits = { timeout: INIT_MS_MAX, killSignal: 'SIGKILL', maxBuffer: OUTPUT_BYTES_MAX } as const;
+  const { environment } = options;
+  return (args, archive) => {
+    const env = operatorEnvironment(archive === undefined ? environment : processVariables(environment));
+    const input = archive === undefined ? '' : withVariables(archive, environment);
     const { error, status, stdout, stderr } = spawnSync(program, [...args, '--include-system-env-vars', ...LOG_FLAGS], {
       cwd,
       env,
       input,
-      ...limits,
+      ...CALL_LIMITS,
     });
     if (status === 0) return ok(stdout);
     const code = (error as NodeJS.ErrnoException | undefined)?.code;
     if (code === 'ENOENT') return fail(MISSING_K6);
-    if (code === 'ETIMEDOUT') return fail(scriptProblem(`the init code of ${options.script} did not end within ${INIT_MS_MAX / 1000} s`));
-    const entries = String(stderr ?? '')
-      .split('\n')
-      .filter(Boolean)
-      .map(parseLogLine);
-    const message = entries.findLast(({ level }) => level === 'error')?.msg ?? error?.message ?? `k6 ${args[0]} failed`;
+    if (code === 'ETIMEDOUT')
+      return fail(scriptProblem(`the init code of ${options.script} did not end within ${CALL_LIMITS.timeout / 1000} s`));
+    const message = parseLogLines(stderr).findLast(({ level }) => level === 'error')?.msg ?? error?.message ?? `k6 ${args[0]} failed`;
     const position = positionOf(message) ?? importPosition(message, pathOf(options.script));
     const located = position && { ...position, file: relative('.', position.file) };
     return fail({ ...scriptProblem(`k6: ${summaryOf(message).replace(/ Make sure that you.*/, '')}`), ...located });
   };
 }
 
-/** k6 summarizes every metric that has a threshold, even without samples. */
-const probeSource = (script: string, thresholds: K6Thresholds): string => `
-import * as script from ${JSON.stringify(`./${basename(script)}`)};
-export const options = { thresholds: ${JSON.stringify(Object.fromEntries(Object.keys(thresholds).map((selector) => [selector, []])))} };
+const PROBE_SOURCE = `
 export default function () {}
 export const handleSummary = ({ metrics }) => ({ stdout: JSON.stringify({ exports: Object.keys(script), metrics }) });`;
 
-/** Finds the metrics with a literal name. Any other is recorded too, but reports do not know its unit. */
-function metricsInSources(archive: Buffer): MetricDeclaration[] {
-  const pattern = /\bnew\s+(?:\w+\.)?(Trend|Counter|Rate|Gauge)\(\s*['"`](\w+)['"`]\s*(,\s*(?:true|!0))?\s*[,)]/g;
-  return sourcesOf(archive)
-    .flatMap((source) => [...source.toString('latin1').matchAll(pattern)])
-    .map(([, type = '', name = '', isTime]) => customMetric(name, type.toLowerCase() as MetricKind, isTime ? 'time' : 'default'));
+/** k6 summarizes every metric that has a threshold, even without samples. */
+function probeOf(archive: Buffer, selectors: readonly string[]): Buffer {
+  const thresholds = Object.fromEntries(selectors.map((selector) => [selector, []]));
+  return withOptions(withEntry(archive, PROBE_SOURCE), () => ({ thresholds }));
 }
 
-const msOf = (duration: string | null): number => parseDuration(duration ?? '') ?? 0;
+function warningsOf({ vus, duration, iterations, stages }: ArchiveOptions, sources: readonly string[]): string[] {
+  const warnings: string[] = [];
+  if (Number(vus) > 1 && (duration ?? iterations ?? stages) == null)
+    warnings.push(`k6 ignores vus=${vus} without a duration, iterations or stages`);
+  if (sources.some((source) => /\b(vu\.idInInstance|scenario\.iterationInInstance|instance\.(vus|iterations)[A-Z]\w+)\b/.test(source)))
+    warnings.push('each node is a k6 instance, so the counters and IDs of an instance in k6/execution cover only one node');
+  return warnings;
+}
 
-function endMsOf({ startTime, duration, stages, maxDuration }: InspectedScenario): number {
-  const lengthMs = stages?.reduce((sum, stage) => sum + msOf(stage.duration), 0) ?? msOf(duration ?? maxDuration ?? MAX_DURATION_DEFAULT);
-  return msOf(startTime) + lengthMs;
+function detailsOf(archive: Buffer, sources: readonly string[], { scenarios }: InspectedOptions, selectors: readonly string[]): K6Details {
+  const { options } = metadataOf(archive);
+  return {
+    selectors,
+    trendStats: options.summaryTrendStats ?? [],
+    timeUnit: options.summaryTimeUnit ?? '',
+    variables: variablesIn(sources).names,
+    checkedStatuses: checkedStatusesIn(sources),
+    busyVus: busyVusOf(Object.values(scenarios)),
+    warnings: warningsOf(options, sources),
+  };
 }
 
 function unsupportedOption({ scenarios, executionSegment, maxVUs, totalDuration }: InspectedOptions): Problem | null {
@@ -139,24 +144,24 @@ function unsupportedOption({ scenarios, executionSegment, maxVUs, totalDuration 
 const withDefaultVus = (options: ArchiveOptions): ArchiveOptions =>
   (options.duration ?? options.iterations) == null ? options : { ...options, vus: options.vus ?? 1 };
 
-function describe(options: K6Options, archive: Buffer, run: RunK6): Result<K6Test> {
+function describe(options: K6Options, archive: Buffer, run: RunK6): Result<Description> {
   const output = run(['inspect', '--execution-requirements', '-'], withOptions(archive, withDefaultVus));
   if (!output.ok) return output;
   const inspected: InspectedOptions = JSON.parse(output.value.toString());
   const problem = unsupportedOption(inspected);
   if (problem !== null) return fail(problem);
-  const thresholds = convertThresholds(inspected.thresholds ?? {});
+  const written = isSwitchedOn(options, '--no-thresholds') ? {} : (inspected.thresholds ?? {});
+  const thresholds = convertThresholds(written);
   if (!thresholds.ok) return thresholds;
-  const probe = run(
-    ['run', '--vus=1', '--iterations=1', '--address=127.0.0.1:0', '-'],
-    probeSource(options.script, inspected.thresholds ?? {}),
-  );
+  const selectors = Object.keys(written);
+  const probe = run(EMPTY_RUN, probeOf(archive, selectors));
   if (!probe.ok) return probe;
   const { exports, metrics }: Probed = JSON.parse(probe.value.toString());
   const probed = Object.entries(metrics).map(([name, { type, contains }]) => customMetric(name.replace(/\{.*/s, ''), type, contains));
-  const byName = new Map([...metricsInSources(archive), ...probed].map((metric) => [metric.name, metric]));
+  const sources = sourceTextsOf(archive);
+  const byName = new Map([...metricsIn(sources), ...probed].map((metric) => [metric.name, metric]));
   const durationMs = Math.max(...Object.values(inspected.scenarios).map(endMsOf));
-  return ok({
+  const test: K6Test = {
     hash: hashOfSources(archive),
     vusMax: inspected.maxVUs,
     durationMs,
@@ -166,7 +171,8 @@ function describe(options: K6Options, archive: Buffer, run: RunK6): Result<K6Tes
     hasHandleSummary: exports.includes('handleSummary'),
     metrics: [...byName.values()].filter(({ name }) => !isK6Metric(name)).sort((a, b) => (a.name < b.name ? -1 : 1)),
     thresholds: thresholds.value,
-  });
+  };
+  return ok({ test, details: detailsOf(archive, sources, inspected, selectors) });
 }
 
 export function resolveTest(options: K6Options, { derive }: Pick<DerivedFiles, 'derive'>): Result<K6Options> {
@@ -175,11 +181,13 @@ export function resolveTest(options: K6Options, { derive }: Pick<DerivedFiles, '
     if (!existsSync(context.pathOf(options.script)))
       return fail(scriptProblem(`file ${options.script} does not exist`, 'paths are relative to the scenario'));
     const run = runnerOf(options, context);
-    const archive = run(['archive', '--exclude-env-vars', '--archive-out=-', `./${basename(options.script)}`]);
+    const archive = run(['archive', '--exclude-env-vars', '--archive-out=-', ...(options.flags ?? []), `./${basename(options.script)}`]);
     if (!archive.ok) return archive;
     derive(name, () => ok(withOptions(archive.value, (evaluated) => withoutValues(evaluated, options.environment))));
     const test = describe(options, archive.value, run);
     return test.ok ? ok(Buffer.from(JSON.stringify(withoutValues(test.value, options.environment)))) : test;
   });
-  return json.ok ? ok({ ...options, test: withValues<K6Test>(JSON.parse(Buffer.from(json.value).toString()), options.environment) }) : json;
+  return json.ok
+    ? ok({ ...options, ...withValues<Description>(JSON.parse(Buffer.from(json.value).toString()), options.environment) })
+    : json;
 }

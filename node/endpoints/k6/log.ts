@@ -24,6 +24,12 @@ export function parseLogLine(line: string): LogEntry {
   return { level: 'error', msg: line };
 }
 
+export const parseLogLines = (output: Buffer | null): LogEntry[] =>
+  String(output ?? '')
+    .split('\n')
+    .filter(Boolean)
+    .map(parseLogLine);
+
 /** Returns the innermost position in a local file. `file` is its absolute path on the operator's machine. */
 export function positionOf(message: string): SourcePosition | null {
   const match = /(file:\/\/\/[^\s()]+?)(?::|: Line )(\d+):(\d+)/.exec(message);

@@ -1,9 +1,10 @@
 // The metrics of k6, under k6's names, and the tags that each keeps. k6 gives every sample all of its tags, which would
 // multiply the series of each request by nine.
 
-import { BUILTIN_METRICS, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
+import { BUILTIN_METRICS, HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import { SOURCE_TAG } from '../../stats/series.ts';
 import type { MetricDeclaration, MetricKind, MetricUnit } from '../../stats/stats-types.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { K6Options } from './options.ts';
 
 /** The tag `group` names the scenario's group here. */
@@ -14,6 +15,24 @@ const SHARED_NAMES: readonly string[] = [METRIC.checks, METRIC.dataSent, METRIC.
 /** A script's metric gets a prefix if every run has a metric of that name, such as `errors`. */
 export const metricNameOf = (name: string): string =>
   !SHARED_NAMES.includes(name) && BUILTIN_METRICS.some((metric) => metric.name === name) ? `k6_${name}` : name;
+
+/** The inverse of `metricNameOf`. */
+export function k6NameOf(name: string): string {
+  const unprefixed = name.replace(/^k6_/, '');
+  return metricNameOf(unprefixed) === name ? unprefixed : name;
+}
+
+const unquoted = (text: string): string => text.trim().replace(/^['"]+|['"]+$/g, '');
+
+/** k6's selectors differ from a scenario's: a value ends only at a comma, and may contain braces. */
+export function selectorOf(text: string): Pick<Threshold, 'metric' | 'tags'> {
+  const [, name = '', inner] = /^([^{]*)(?:\{(.*)\})?/s.exec(text) ?? [];
+  const tags = (inner?.split(',') ?? []).map((pair) => {
+    const [tag = '', ...value] = pair.split(':');
+    return [tagNameOf(unquoted(tag)), unquoted(value.join(':'))];
+  });
+  return { metric: metricNameOf(name.trim()), tags: Object.fromEntries(tags) };
+}
 
 const SCOPE_TAGS = ['scenario', 'k6_group'];
 const REQUEST_TAGS = ['name', 'method', 'status', ...SCOPE_TAGS];
@@ -26,13 +45,21 @@ const metric = (name: string, kind: MetricKind, unit: MetricUnit, help: string, 
   tags,
 });
 
+export const INTENDED_REQUESTS = 'http_reqs_intended';
+/** Plain k6 does not have these. */
+export const ADDED_METRICS: readonly string[] = [INTENDED_REQUESTS, SEGMENT_DURATION, HOOK_DURATION];
+
 const K6_METRICS: readonly MetricDeclaration[] = [
   metric('http_reqs', 'counter', 'count', 'requests made', REQUEST_TAGS),
   {
-    ...metric('http_req_duration', 'trend', 'ms', 'time from sending a request to the end of its response', REQUEST_TAGS),
+    ...metric('http_req_duration', 'trend', 'ms', 'time from sending a request to the end of its response', [
+      ...REQUEST_TAGS,
+      'expected_response',
+    ]),
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed' },
   },
   metric('http_req_failed', 'rate', 'percent', 'fraction of requests with no response or an unexpected status', REQUEST_TAGS),
+  metric(INTENDED_REQUESTS, 'counter', 'count', 'requests that k6 counts as failed, but whose status a check expects', ['name']),
   metric('http_req_blocked', 'trend', 'ms', 'time spent waiting for a connection'),
   metric('http_req_connecting', 'trend', 'ms', 'time to establish a TCP connection'),
   metric('http_req_tls_handshaking', 'trend', 'ms', 'time of the TLS handshake'),
@@ -45,6 +72,7 @@ const K6_METRICS: readonly MetricDeclaration[] = [
   metric('dropped_iterations', 'counter', 'count', 'iterations that k6 could not start'),
   metric('group_duration', 'trend', 'ms', 'time of one call of group()', SCOPE_TAGS),
   metric(SEGMENT_DURATION, 'trend', 'ms', 'time from the start of an execution segment to its end', []),
+  metric(HOOK_DURATION, 'counter', 'ms', 'time spent in setup() and teardown()', []),
   metric('vus', 'gauge', 'count', 'active virtual users', []),
   metric('vus_max', 'gauge', 'count', 'allocated virtual users', []),
   metric(METRIC.dataSent, 'counter', 'bytes', 'bytes sent'),
@@ -67,9 +95,10 @@ export function customMetric(name: string, kind: MetricKind, contains: string): 
 }
 
 /** Each metric also keeps the tags that the script's thresholds select. */
-export function metricsOf({ test }: Pick<K6Options, 'test'>): MetricDeclaration[] {
+export function metricsOf({ test, details }: Pick<K6Options, 'test' | 'details'>): MetricDeclaration[] {
+  const selectors = details?.selectors.map(selectorOf) ?? [];
   return [...K6_METRICS, ...(test?.metrics ?? [])].map((declared) => {
-    const selected = (test?.thresholds ?? []).flatMap(({ metric: name, tags }) => (name === declared.name ? Object.keys(tags) : []));
+    const selected = selectors.flatMap(({ metric: name, tags }) => (name === declared.name ? Object.keys(tags) : []));
     return { ...declared, tags: [...new Set([...(declared.tags ?? []), ...selected])] };
   });
 }

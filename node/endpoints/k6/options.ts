@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
+import { isK6Flag } from './flags.ts';
 
 export const optionsSchema = z.strictObject({
   script: z.string().min(1).describe('The k6 script, relative to the scenario.'),
@@ -12,6 +13,12 @@ export const optionsSchema = z.strictObject({
     .record(z.string().regex(/^[A-Za-z_]\w*$/), z.string())
     .default({})
     .describe('The variables that the script reads from __ENV. It sees no others.'),
+  flags: z
+    .array(z.string().refine(isK6Flag, 'must be a flag of k6 from quilt-swarm run --help, written as --name or --name=value'))
+    .optional()
+    .describe(
+      'Flags of k6 run, such as --vus=10, which override the options of the script. The path of --config is relative to the script.',
+    ),
   preinstalled: z.boolean().default(false).describe('The instances of a launch have k6 on their PATH, so --with need not send it.'),
   costMillicores: z.number().positive().max(64_000).default(0.5).describe('CPU that one virtual user needs, in millicores.'),
 });
@@ -33,7 +40,23 @@ export interface K6Test {
   readonly thresholds: readonly Threshold[];
 }
 
+/** What else is known about the script. It follows from the sources and the flags, so it is not part of the plan hash. */
+export interface K6Details {
+  /** The keys of `options.thresholds`. One without expressions only adds a metric to k6's summary. */
+  readonly selectors: readonly string[];
+  readonly trendStats: readonly string[];
+  readonly timeUnit: string;
+  /** The names that the script reads from `__ENV`. */
+  readonly variables: readonly string[];
+  /** The error statuses that the script's checks expect. */
+  readonly checkedStatuses: readonly number[];
+  readonly busyVus: number;
+  /** Options that have no effect, or another one than in plain k6. */
+  readonly warnings: readonly string[];
+}
+
 export interface K6Options extends z.output<typeof optionsSchema> {
   /** Set by `resolve`. */
   readonly test?: K6Test;
+  readonly details?: K6Details;
 }

@@ -10,7 +10,7 @@ import type { GroupContext } from '../../api/endpoint.ts';
 import { derivedPath } from '../../api/user-code.ts';
 import { findFreePort } from '../../base/programs/free-port.ts';
 import { type Program, type ProgramEnd, startProgram } from '../../base/programs/program.ts';
-import { metadataOf, withOneIteration, withOptions, withValues } from './archive.ts';
+import { metadataOf, withOneIteration, withOptions, withValues, withVariables } from './archive.ts';
 import { rangesOutside } from './blacklist.ts';
 import {
   INHERITED_VARIABLES,
@@ -19,13 +19,16 @@ import {
   LOG_FLAGS,
   noSummaryFlag,
   overridingFlags,
+  processVariables,
   SENT_K6,
   type Share,
 } from './command.ts';
+import { withVuInEachSegment } from './executors.ts';
 import { archiveName } from './inspect.ts';
 import { describeException, type LogEntry, parseLogLine, traceEventOf } from './log.ts';
 import type { K6Options } from './options.ts';
 import { createSampleParser, type SampleHandlers } from './sample-lines.ts';
+import { withUniqueVuNumbers } from './vu-numbers.ts';
 
 export interface K6ProcessInit {
   readonly group: GroupContext<K6Options>;
@@ -44,12 +47,18 @@ const POLL_MS = 25;
 /** The `status` of a k6 that has initialized its virtual users and waits to be resumed. */
 const STATUS_PAUSED_BEFORE_RUN = 4;
 
-function archiveOf({ options, scenarioFolder, trace }: GroupContext<K6Options>): Buffer {
-  return withOptions(readFileSync(join(scenarioFolder, derivedPath(archiveName(options)))), (stored) => {
+function archiveOf({ options, scenarioFolder, trace }: GroupContext<K6Options>, share: Share): Buffer {
+  const archive = withOptions(readFileSync(join(scenarioFolder, derivedPath(archiveName(options)))), (stored) => {
     const evaluated = withValues(stored, options.environment);
     const blacklistIPs = [...(evaluated.blacklistIPs ?? []), ...rangesOutside(options.targets)];
-    return { ...(trace === undefined ? evaluated : withOneIteration(evaluated)), blacklistIPs };
+    if (trace !== undefined) return { ...withOneIteration(evaluated), blacklistIPs };
+    const scenarios = Object.entries(evaluated.scenarios ?? {}).map(([name, scenario]) => [
+      name,
+      withVuInEachSegment(scenario, share.stripes),
+    ]);
+    return { ...evaluated, ...(evaluated.scenarios && { scenarios: Object.fromEntries(scenarios) }), blacklistIPs };
   });
+  return withVariables(withUniqueVuNumbers(archive, share), options.environment);
 }
 
 export class K6Process {
@@ -118,7 +127,7 @@ export class K6Process {
 
   async #run(): Promise<ProgramEnd> {
     const { group, name, flags, samples, share = { stripe: 0, stripes: 1 } } = this.#init;
-    const archive = archiveOf(group);
+    const archive = archiveOf(group, share);
     const { options, k6version } = metadataOf(archive);
     this.#port = await findFreePort('tcp', API_HOST);
     if (this.#isKilled) throw new Error('a request to stop');
@@ -126,7 +135,7 @@ export class K6Process {
     const output = ['--out=json=-', '--no-thresholds', noSummaryFlag(k6version), ...LOG_FLAGS, ...overridingFlags(options, share)];
     const program = startProgram({
       command: [k6Program(resolve(group.scenarioFolder, SENT_K6)), 'run', ...control, ...output, ...flags, '-'],
-      environment: k6Environment(group.options),
+      environment: k6Environment(processVariables(group.options.environment)),
       inherited: INHERITED_VARIABLES,
       folder: group.workFolder,
       logPath: join(group.workFolder, `k6-${group.group}-${name}.log`),

@@ -7,10 +7,11 @@ import { hostPortOf } from '../../base/host-port.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { matchesTags, OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
-import type { MetricDeclaration, MetricKind, Series, Tags } from '../../stats/stats-types.ts';
+import type { MetricDeclaration, Series, Tags } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
+import type { IterationTotals } from './attribution.ts';
 import { causeOfRequest, TARGET_REFUSED } from './causes.ts';
-import { customMetric, isK6Metric, metricNameOf, metricsOf, tagNameOf } from './metrics.ts';
+import { customMetric, INTENDED_REQUESTS, isK6Metric, metricNameOf, metricsOf, selectorOf, tagNameOf } from './metrics.ts';
 import type { K6Options } from './options.ts';
 import type { RecordSample, SampleHandlers } from './sample-lines.ts';
 import { needsNegativeValues } from './thresholds.ts';
@@ -18,17 +19,17 @@ import { needsNegativeValues } from './thresholds.ts';
 export interface SampleEvents {
   readonly onError: (cause: NetworkCause, example: string, fields?: ErrorFields) => void;
   readonly onResponse: (isExpected: boolean) => void;
-  /** Returns what observes the samples that count for one of the script's thresholds. */
-  readonly watch?: (threshold: Threshold, kind: MetricKind) => RecordSample;
 }
 
-export type SampleGroup = Pick<GroupContext<Pick<K6Options, 'test'>>, 'options' | 'recorder' | 'admitTarget' | 'selectors' | 'trace'>;
+export type SampleGroup = Pick<
+  GroupContext<Pick<K6Options, 'test' | 'details'>>,
+  'options' | 'recorder' | 'admitTarget' | 'selectors' | 'trace'
+>;
 
 /** Per tag and segment. A request name makes three series, and a worker holds 2,000. */
 export const TAG_VALUES_MAX = 100;
 const TAG_LENGTH_MAX = 200;
-/** One sample can stand for all remaining iterations. The metric has their exact number. */
-const DROPPED_ERRORS_MAX = 10_000;
+const WAITING_METRICS = ['http_req_duration', 'http_req_blocked', 'grpc_req_duration', 'ws_connecting'];
 const SWITCHING_PROTOCOLS = '101';
 const WEB_URL = /^(https?|wss?):\/\//i;
 
@@ -42,7 +43,10 @@ export class SampleRecorder implements SampleHandlers {
   silentIterations = 0;
   /** The time of the sample that causes the current event. */
   time = '';
+  /** By the script's scenario. */
+  readonly iterations = new Map<string, IterationTotals>();
   #hasSent = false;
+  readonly #selectors: readonly Pick<Threshold, 'tags'>[];
   readonly #group: SampleGroup;
   readonly #events: SampleEvents;
   readonly #source: string;
@@ -56,6 +60,7 @@ export class SampleRecorder implements SampleHandlers {
   constructor(group: SampleGroup, segment: number, events: SampleEvents) {
     this.#group = group;
     this.#events = events;
+    this.#selectors = [...(group.selectors ?? []), ...(group.options.details?.selectors.map(selectorOf) ?? [])];
     this.#source = String(segment);
     this.#metrics = new Map(metricsOf(group.options).map((metric) => [metric.name, metric]));
   }
@@ -107,13 +112,13 @@ export class SampleRecorder implements SampleHandlers {
     for (const [k6Tag, raw] of Object.entries(k6Tags)) {
       const tag = tagNameOf(k6Tag);
       if (!metric.tags?.includes(tag)) continue;
-      const isSelected = this.#group.selectors?.some(({ tags }) => tags[tag] === raw) === true;
+      const isSelected = this.#selectors.some(({ tags }) => tags[tag] === raw);
       const value = isSelected ? raw : withoutQuery(raw).slice(0, TAG_LENGTH_MAX);
       if (value === '' && !isSelected) continue;
       const values = this.#values.get(tag) ?? new Set();
       if (isSelected || values.size < TAG_VALUES_MAX) this.#values.set(tag, values.add(value));
       // A shortened value must not match a threshold that the original does not.
-      const isMistaken = value !== raw && this.#group.selectors?.some(({ tags }) => tags[tag] === value) === true;
+      const isMistaken = value !== raw && this.#selectors.some(({ tags }) => tags[tag] === value);
       Object.assign(kept, values.has(value) ? { [tag]: isMistaken ? `${value}?...` : value } : OVERFLOW_TAGS);
     }
     return kept;
@@ -158,8 +163,7 @@ export class SampleRecorder implements SampleHandlers {
   }
 
   #watcherOf(threshold: Threshold, { name, kind }: MetricDeclaration): RecordSample | null {
-    const { watch, onError } = this.#events;
-    if (watch !== undefined) return watch(threshold, kind);
+    const { onError } = this.#events;
     if (kind !== 'trend' || isK6Metric(name) || !needsNegativeValues(threshold)) return null;
     const example = `a negative value of ${name} counts as 0, so ${threshold.expressionText} cannot be evaluated; add an offset to the values`;
     return (value) => (value < 0 ? onError(generatorCause('negative-value'), example) : undefined);
@@ -174,17 +178,22 @@ export class SampleRecorder implements SampleHandlers {
     if (name === METRIC.dataSent) return (bytes) => (this.#hasSent = bytes > 0);
     if (name === METRIC.dataReceived) return (bytes) => (this.silentIterations += Number(this.#hasSent && bytes === 0));
     if (name === 'iterations') return () => (this.silentIterations = 0);
-    if (name === 'dropped_iterations') {
-      const example = `scenario ${k6Tags.scenario} had no free virtual user, or reached its maxDuration`;
-      return (count) => {
-        for (let dropped = 0; dropped < Math.min(count, DROPPED_ERRORS_MAX); dropped++)
-          onError(generatorCause('dropped-iterations'), example);
-      };
-    }
-    if (name !== METRIC.checks) return null;
+    if (name !== METRIC.checks) return this.#iterationObserver(name, k6Tags);
     return (value) => {
       this.#group.trace?.({ kind: 'check', name: k6Tags.check ?? '', passed: value !== 0, source: 'result', found: String(value !== 0) });
       if (value === 0) onError({ side: 'target', cause: `check-failed:${tags.check ?? 'other'}` }, `check failed: ${k6Tags.check}`);
+    };
+  }
+
+  #iterationObserver(name: string, { scenario = '' }: Tags): RecordSample | null {
+    const totals = this.iterations.get(scenario) ?? { completed: 0, dropped: 0, durationMs: 0, waitingMs: 0 };
+    this.iterations.set(scenario, totals);
+    if (WAITING_METRICS.includes(name)) return (ms) => (totals.waitingMs += ms);
+    if (name === 'dropped_iterations') return (count) => (totals.dropped += count);
+    if (name !== 'iteration_duration') return null;
+    return (ms) => {
+      totals.completed += 1;
+      totals.durationMs += ms;
     };
   }
 
@@ -192,8 +201,13 @@ export class SampleRecorder implements SampleHandlers {
   #observeHandshake({ url = '', status = '0' }: Tags): void {
     const { onError, onResponse } = this.#events;
     const [cause, outcome] = status === '0' ? ['connect-failed', 'could not be opened'] : [`status-${status}`, `answered ${status}`];
-    if (status !== SWITCHING_PROTOCOLS) onError({ side: 'target', cause }, `${withoutQuery(url)} ${outcome}`);
-    onResponse(status === SWITCHING_PROTOCOLS);
+    const isExpected = status === SWITCHING_PROTOCOLS || this.#isChecked(status);
+    if (!isExpected) onError({ side: 'target', cause }, `${withoutQuery(url)} ${outcome}`);
+    onResponse(isExpected);
+  }
+
+  #isChecked(status: string | undefined): boolean {
+    return this.#group.options.details?.checkedStatuses.includes(Number(status)) === true;
   }
 
   #responseObserver(k6Tags: Tags, { name }: Tags): RecordSample {
@@ -201,6 +215,10 @@ export class SampleRecorder implements SampleHandlers {
     return (failed) => {
       if (failed === 0) return onResponse(true);
       const { url = '', error, status } = k6Tags;
+      if (error === undefined && this.#isChecked(status)) {
+        this.#group.recorder.counter(INTENDED_REQUESTS, name === undefined ? {} : { name }).add(1);
+        return onResponse(true);
+      }
       const cause = causeOfRequest(k6Tags);
       const request = name ?? withoutQuery(url);
       const address = WEB_URL.test(url) ? hostPortOf(url) : null;

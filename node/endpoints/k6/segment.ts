@@ -8,7 +8,9 @@ import type { NetworkCause } from '../../base/network-cause.ts';
 import type { ProgramEnd } from '../../base/programs/program.ts';
 import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
 import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { matchesTags } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
+import { ExceptionAttribution, reportDrops } from './attribution.ts';
 import { causeOfMessage, TARGET_REFUSED } from './causes.ts';
 import { segmentFlags } from './command.ts';
 import { describeException, summaryOf } from './log.ts';
@@ -20,8 +22,10 @@ import { SampleRecorder } from './samples.ts';
 const ABORT_CODES: readonly (number | null)[] = [108, 110];
 /** The drain at the planned end can arrive before the endpoint's own timer, because the nodes' clocks differ. */
 const PLANNED_END_MS = 1000;
-/** Fraction of the grace period after which k6 is killed. */
-const GRACE_FRACTION = 0.9;
+/** k6 is killed this long before the grace period ends, which is after its own graceful stop. */
+const KILL_LEAD_MS = 500;
+/** Concurrent virtual users write their samples slightly out of order. */
+const SAMPLE_DISORDER_MS = 1000;
 /** How often k6 is asked for its active virtual users. It starts them just after it is resumed. */
 const POLL_MS = { first: 20, later: 500 } as const;
 /** How often a segment without responses is asked for its pending requests. */
@@ -34,6 +38,7 @@ export class Segment {
   readonly #samples: SampleRecorder;
   readonly #k6: K6Process;
   readonly #resumed = Promise.withResolvers<void>();
+  readonly #exceptions = new ExceptionAttribution((cause, example) => this.#onError(cause, example));
   #first: EndpointContext | null = null;
   #finished: Promise<void> = Promise.resolve();
   #responses: Expectation | null = null;
@@ -46,6 +51,8 @@ export class Segment {
   #pending = { count: 0, wallMs: 0 };
   #stuck = { count: 0, wallMs: 0 };
   #hadVus = false;
+  /** Whether requests have waited for a time that k6 does not measure. */
+  #hasUnanswered = false;
   #isStopping = false;
   #hasEnded = false;
 
@@ -53,7 +60,7 @@ export class Segment {
     const { stripe, stripes } = partition;
     this.#group = group;
     this.#partition = partition;
-    this.#samples = new SampleRecorder(group, stripe, { onError: this.#onError, onResponse: this.#onResponse });
+    this.#samples = new SampleRecorder(group, stripe, { onError: this.#onSampleError, onResponse: this.#onResponse });
     const flags = segmentFlags(stripe, stripes);
     this.#k6 = new K6Process({
       group,
@@ -87,7 +94,7 @@ export class Segment {
   leave({ leaving, stopAtMs, graceMs }: EndpointContext): void {
     const { clock } = this.#group;
     if (this.#hasEnded || this.#killTimer !== null) return;
-    this.#killTimer = clock.at(clock.nowMs() + (leaving === 'now' ? 0 : graceMs * GRACE_FRACTION), () => {
+    this.#killTimer = clock.at(clock.nowMs() + (leaving === 'now' ? 0 : Math.max(0, graceMs - KILL_LEAD_MS)), () => {
       if (!this.#isStopping) this.#first?.reportGeneratorError('overstayed', 'k6 was still running after its graceful stop');
       this.#isStopping = true;
       this.#k6.kill();
@@ -123,7 +130,9 @@ export class Segment {
     this.#hasEnded = true;
     this.activeVus = 0;
     for (const timer of [this.#pollTimer, this.#killTimer]) if (timer !== null) clock.cancel(timer);
+    this.#exceptions.settle(Number.POSITIVE_INFINITY);
     this.#reportEnd(context, end);
+    this.#reportDrops();
     this.#responses?.close();
   }
 
@@ -142,9 +151,20 @@ export class Segment {
     const isEmpty = this.#hadVus && !hasSamples;
     const isSilent = this.#group.wallNowMs() - this.#responseWallMs() >= DELIVERY_LIMITS.stoppedAfterMs;
     const count = Math.max(isSilent ? Math.max(silentIterations, this.#countStuck()) : 0, Number(isEmpty));
+    this.#hasUnanswered ||= this.#countStuck() > 0;
     for (let user = 0; user < count; user++) {
       context.fail(UNANSWERED, `${name} ended while its iterations were waiting for a response`);
       this.#onResponse(false);
+    }
+  }
+
+  /** A threshold on the dropped iterations decides how many are acceptable. */
+  #reportDrops(): void {
+    const limits = this.#group.selectors?.filter(({ metric }) => metric === 'dropped_iterations') ?? [];
+    const hasUnanswered = this.#hasUnanswered || this.#samples.silentIterations > 0;
+    for (const [scenario, totals] of this.#samples.iterations) {
+      const isDeclared = limits.some(({ tags }) => matchesTags({ ...this.#first?.tags, scenario }, tags));
+      if (!isDeclared) reportDrops(scenario, totals, hasUnanswered, this.#onError);
     }
   }
 
@@ -161,6 +181,7 @@ export class Segment {
       if (this.#hasEnded) return;
       this.activeVus = Number(vus);
       this.#hadVus ||= this.activeVus > 0;
+      this.#exceptions.settle(Date.parse(this.#samples.time) - SAMPLE_DISORDER_MS);
       this.#poll(POLL_MS.later);
       await this.#pollPending();
     });
@@ -191,6 +212,12 @@ export class Segment {
     if (cause === TARGET_REFUSED) this.#stop();
   };
 
+  readonly #onSampleError = (error: NetworkCause, example: string, fields?: ErrorFields): void => {
+    if (error.side === 'target') this.#exceptions.addTargetFailure();
+    this.#hasUnanswered ||= error.cause.endsWith('timeout');
+    this.#onError(error, example, fields);
+  };
+
   /** Samples do not say which virtual user they belong to, so the segment has one stream of responses. */
   readonly #onResponse = (isExpected: boolean): void => {
     this.#respondedMs = this.#group.clock.nowMs();
@@ -201,12 +228,12 @@ export class Segment {
     this.#responses?.attempt(isExpected);
   };
 
-  /** `fail()` is the script's judgment of a response, and k6's socket clients throw network errors. */
+  /** `fail()` is the script's judgment of a response, `json()` rejects an error page, and k6's socket clients throw network errors. */
   readonly #onException = (message: string): void => {
     const network = /^(Uncaught \(in promise\) )?GoError: /.test(message) ? causeOfMessage(summaryOf(message)) : null;
-    const isJudgment = message.includes('(*K6).Fail');
-    const cause = network ?? (isJudgment ? { side: 'target', cause: 'script-failed' } : { side: 'generator', cause: 'script-error' });
-    this.#onError(cause, describeException(message));
+    const isBadResponse = message.includes('(*K6).Fail') || message.includes('cannot parse json due to an error');
+    if (network === null && !isBadResponse) return this.#exceptions.addException(describeException(message), this.#group.wallNowMs());
+    this.#onError(network ?? { side: 'target', cause: 'script-failed' }, describeException(message));
     if (network?.side === 'target') this.#onResponse(false);
   };
 }

@@ -8,7 +8,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
 import { type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import { METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
+import { HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { effectiveLimit } from '../../stats/percent-limit.ts';
@@ -91,12 +91,13 @@ function interpolatedPercentile(histogram: Histogram, percentile: number): numbe
   return below + (sampleAt(histogram, Math.ceil(position)) - below) * (position % 1);
 }
 
-/** Returns how long k6 ran, with its graceful stop and without any idle time after it. Undefined until all segments have ended. */
-function k6DurationMs(aggregate: Aggregate, { tags: { group } }: Threshold): number | undefined {
+/** Returns how long k6 ran, with its setup, graceful stop and teardown, but no idle time. Undefined until all segments have ended. */
+export function k6DurationMs(aggregate: Aggregate, { tags: { group } }: Pick<Threshold, 'tags'>): number | undefined {
   const select = (metric: string): SelectedValues | null => selectMetric(aggregate, metric, group === undefined ? {} : { group });
   const countOf = (metric: string): number => observedValue(select(metric), { name: 'count' }, 0) ?? 0;
   if (countOf(METRIC.finished) + countOf(METRIC.failed) < countOf(METRIC.started)) return undefined;
-  return observedValue(select(SEGMENT_DURATION), { name: 'max' }, 0) ?? undefined;
+  const loadMs = observedValue(select(SEGMENT_DURATION), { name: 'max' }, 0);
+  return loadMs === null ? undefined : loadMs + countOf(HOOK_DURATION);
 }
 
 /** k6 reads every limit as written. Without samples, it skips a rate and takes anything else as 0. */

@@ -11,7 +11,7 @@ import { createRowWriter, type RowFile, type RowWriter } from '../../results/out
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
-import { declarationsOf, sourceOf } from '../telemetry/output-labels.ts';
+import { declarationsOf, sourceOf, withRunTags } from '../telemetry/output-labels.ts';
 
 export interface OutputFilesInit {
   readonly files: readonly RowFile[];
@@ -55,7 +55,7 @@ export class OutputFiles {
     const outputWindow = {
       source: sourceOf(state, node, state.facts.hellos.get(node)?.body.capabilities.labels ?? {}),
       run: run?.manifest.runId ?? '',
-      window,
+      window: withRunTags(window, run),
       startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };

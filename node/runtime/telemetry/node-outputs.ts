@@ -15,7 +15,7 @@ import type { StatusView } from '../control-handler.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import type { EventNote } from '../event-notes.ts';
 import type { LoadedRun } from '../load-run.ts';
-import { declarationsOf, sourceOf } from './output-labels.ts';
+import { declarationsOf, sourceOf, withRunTags } from './output-labels.ts';
 import { statusFamilies } from './status-families.ts';
 
 /** The outputs selected by command-line flags. */
@@ -139,7 +139,7 @@ class MetricsExporter implements NodeOutputs {
   addWindow(window: Window): void {
     if (this.#isFinished) return;
     if (this.#isScout()) addHostWindow(this.#families, window);
-    else addWindowToFamilies(this.#families, window);
+    else addWindowToFamilies(this.#families, withRunTags(window, this.#components.run()));
   }
 
   async finish(): Promise<void> {

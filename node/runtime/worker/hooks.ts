@@ -1,6 +1,7 @@
 // Runs the setup or the teardown of a run in this process: the scenario's `setup:` calls and then the `setup` of each
 // group, or their teardowns in the reverse order. Each part runs as one session of a group that is prepared for it
 // alone, so that its measurements stay out of the run's statistics. The scenario's calls are a journey of the type `http`.
+// The hooks of a k6 script are measured, as in k6.
 
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../api/endpoint.ts';
 import { formatDuration } from '../../base/duration.ts';
@@ -11,7 +12,7 @@ import type { HookCalls, ValidGroup } from '../../plan/scenario-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
 import { type RunningSession, type SessionScope, startSession } from './endpoint-session.ts';
-import { closeParts } from './group.ts';
+import { closeParts, type WorkerGroup } from './group.ts';
 import type { WorkerSetup } from './setup.ts';
 import { emptySetupResult } from './setup-data.ts';
 import type { Timers } from './timers.ts';
@@ -130,11 +131,17 @@ export class HookRun {
 
   #partOfGroup(group: ValidGroup): Part {
     const run: Part['run'] = async (factory, context) => {
-      if (this.#hook === 'teardown') return factory.teardown?.(context);
-      const data = await factory.setup?.(context);
+      const hooks = this.#measuredGroupOf(group)?.parts[0]?.factory ?? factory;
+      if (this.#hook === 'teardown') return hooks.teardown?.(context);
+      const data = await hooks.setup?.(context);
       this.#result.groups[group.name] = JSON.parse(JSON.stringify({ data }));
     };
     return { group, run };
+  }
+
+  /** Returns the worker's own group if the hook's measurements count. `run --once` only traces them. */
+  #measuredGroupOf({ isSegmented, index }: ValidGroup): WorkerGroup | undefined {
+    return isSegmented && this.#init.trace === undefined ? this.#init.worker.groups[index] : undefined;
   }
 
   async #runPart({ group, run, onError = () => {}, onCapture }: Part): Promise<void> {
@@ -152,8 +159,9 @@ export class HookRun {
     const session = { groupIndex: group.index, endpointIndex: 0, sessionIndex: 0, meetingIndex: -1, dataRow: -1, startMs: 0, stopMs };
     const values = Object.assign(valuesFor(session, scenario, null), setupData.values);
     const partition = { stripe: 0, stripes: 1, endpointsMax: 1 };
+    const { reportTargetError = onError, reportGeneratorError = onError } = this.#measuredGroupOf(group) ?? {};
     const scope: SessionScope = {
-      group: { ...prepared, reportTargetError: onError, reportGeneratorError: onError },
+      group: { ...prepared, reportTargetError, reportGeneratorError },
       timers,
       partition,
       iterations: prepared.iterations.startShard(partition, 0),

@@ -234,6 +234,8 @@ class WorkerHostImpl implements WorkerHost {
     this.#hookRun = new HookRun(hook, { worker: this.#ready, types: this.#ready.types, timers: this.#timers });
     const { data, message } = await this.#hookRun.run();
     this.#hookRun = null;
+    // The node's last window must hold the samples of a measured teardown.
+    if (this.#ready.scenario.groups.some(({ isSegmented }) => isSegmented)) this.#deltas.flush();
     this.#init.send({ type: 'hook-finished', data, ...(message !== null && { message }) });
   }
 

@@ -2,7 +2,7 @@
 
 import { parseJson } from '../../base/json-path.ts';
 import type { Redactor } from '../../base/redactor.ts';
-import { secretValuesOf } from '../../base/secrets.ts';
+import { secretsIn } from '../../base/secrets.ts';
 
 /** Travels between the nodes as JSON. */
 export interface SetupResult {
@@ -17,14 +17,6 @@ export const emptySetupResult = (): SetupResult => ({ captures: {}, groups: {}, 
 
 /** Returns the object or list that a captured text holds as JSON, or else the text. */
 const contentOf = (text: string): unknown => (/^[[{]/.test(text) ? (parseJson(text) ?? text) : text);
-
-/** Returns the strings and numbers in JSON data that are secret by their keys, or all of them if `isSecret` is set. */
-function secretsIn(data: unknown, name: string, isSecret: boolean): string[] {
-  if (Array.isArray(data)) return data.flatMap((item) => secretsIn(item, name, isSecret));
-  if (typeof data === 'object' && data !== null) return Object.entries(data).flatMap(([key, item]) => secretsIn(item, key, isSecret));
-  if (typeof data !== 'string' && typeof data !== 'number') return [];
-  return isSecret ? [String(data)] : secretValuesOf({ [name]: String(data) });
-}
 
 export class SetupData {
   result = emptySetupResult();

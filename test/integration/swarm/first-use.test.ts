@@ -57,7 +57,8 @@ it.concurrent.each<[string[], string]>([
   [['run', '\u201cmine.yaml\u201d'], 'the quotes became part of the file name: use mine.yaml'],
   [['run', 'htp://127.0.0.1/'], 'an address begins with http'],
   [['http://127.0.0.1/ --users 5'], 'Put only the URL in quotes'],
-  [['run', 'mine.yaml', '--vus', '5'], 'Did you mean --users?'],
+  [['run', 'mine.yaml', '--concurrency', '5'], 'Did you mean --users?'],
+  [['http://127.0.0.1/', '--rps', '5'], 'use --rate'],
   [['run', 'mine.yaml', '-for', '5s'], 'Did you mean --for?'],
   [['run', 'mine.yaml', '--for', '5'], 'Expected a duration such as'],
 ])('%j', { timeout: SWARM_TIMEOUT_MS }, async (args, expectedText) => {

@@ -67,6 +67,22 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     expect(errorsOf(summary)).toContain('dropped-iterations');
   });
 
+  it('charges exceptions on error pages to the target', async () => {
+    const { summary } = await run(`export const options = { iterations: 4, thresholds: { http_req_failed: ['rate==0'] } };
+      export default () => (__ITER % 2 ? get('/unavailable').json() : get('/unavailable').headers.Location.length);`);
+    expect(summary.errors).toMatchObject({ generatorTotal: 0, targetTotal: 8 });
+    expect(summary.thresholds).toMatchObject([{ state: 'fail' }]);
+  });
+
+  it('counts timeouts during the graceful stop, and charges the iterations that they drop to the target', async () => {
+    const scenario = "{ executor: 'constant-arrival-rate', rate: 10, duration: '1s', preAllocatedVUs: 2 }";
+    const source = `export const options = { scenarios: { a: ${scenario} } }; export default () => get('/hang', { timeout: '3s' });`;
+    const { summary } = await run(source, '2');
+    expect(summary.requests?.rows).toMatchObject([{ count: 2, failed: 2 }]);
+    expect(summary.errors.generatorTotal).toBe(0);
+    expect(errorsOf(summary)).toContain('dropped-iterations');
+  });
+
   it('aborts on a threshold with abortOnFail', async () => {
     const thresholds = "{ http_req_failed: [{ threshold: 'rate<0.1', abortOnFail: true }] }";
     const source = `export const options = { vus: 2, duration: '10m', thresholds: ${thresholds} };
@@ -97,17 +113,15 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     expect(errorsOf(summary)).toContain('unanswered');
   });
 
-  it.each([
-    ['setup', 100, ['/teardown/7']],
-    ['teardown', 101, ['/', '/teardown/7']],
-  ])('fails when a check in %s() breaks a threshold, and still tears down', async (hook, exitCode, paths) => {
-    const { code, summary } = await run(`export const options = { thresholds: { checks: ['rate==1'] } };
+  it.each(['setup', 'teardown'])('fails when a check in %s() breaks a threshold, and still tears down', async (hook) => {
+    const { summary } = await run(`export const options = { thresholds: { checks: ['rate==1'] } };
       const verify = (hook) => check(hook, { consistent: () => hook !== '${hook}' });
       export const setup = () => (verify('setup'), 7);
       export const teardown = (data) => (verify('teardown'), get('/teardown/' + data));
       export default () => get('/');`);
-    expect([code, harness.server.paths]).toEqual([exitCode, paths]);
-    expect(reasonsOf(summary)).toContain('its samples break the threshold checks rate==1');
+    expect(harness.server.paths).toEqual(['/', '/teardown/7']);
+    expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: 0.5 }]);
+    expect(reasonsOf(summary)).toContain('not met: checks rate==1');
   });
 
   it('has no error in a segment without work', async () => {

@@ -82,7 +82,8 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     const example = fileURLToPath(new URL('../../../scenarios/k6/meetings.js', import.meta.url));
     const { summary } = await harness.run('run', example, '--nodes', '2', '--target', target.url, '-e', `BASE_URL=${target.url}`);
     expect(summary.thresholds.map(({ state }) => state)).toEqual(['pass', 'pass', 'pass', 'pass']);
-    expect(summary.requests?.rows.map(({ name, count }) => `${name} ${count}`).sort()).toEqual(['list 60', 'meeting 60']);
+    const counts = summary.requests?.rows.map(({ name, count }) => `${name.replace(/^http:.*/, 'hook')} ${count}`);
+    expect(counts?.sort()).toEqual(['hook 1', 'hook 1', 'list 60', 'meeting 60']);
     expect(target.stats().requests.total).toBe(122);
     expect(await (await fetch(`${target.url}/api/meetings`)).json()).toMatchObject({ total: 0 });
   });

@@ -80,7 +80,7 @@ async function compare(harness: SwarmHarness, installed: string, iterations: num
   mkdirSync(join(folder, 'sent'));
   const wrapper = `#!/bin/bash\nset -o pipefail\n[[ "$*" == *--paused* ]] || exec ${k6} "$@"\n${k6} "$@" | tee ${folder}/raw-$$\n`;
   writeFileSync(join(folder, 'sent/k6'), wrapper, { mode: 0o755 });
-  const env = k6Environment({ environment: {} });
+  const env = k6Environment({});
   const plain = await measure(harness, iterations, (path) => once(spawn(k6, ['run', '--quiet', path], { env, stdio: 'ignore' }), 'exit'));
   const runWith = (sent: string) => (path: string) =>
     harness.start(['run', path, '--nodes', '3', '--target', '127.0.0.1:*', '--with', `k6=${sent}`, '--quiet']).ended;

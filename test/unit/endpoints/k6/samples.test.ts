@@ -2,12 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { reportDrops } from '../../../../node/endpoints/k6/attribution.ts';
 import { overridingFlags } from '../../../../node/endpoints/k6/command.ts';
 import { customMetric, metricsOf } from '../../../../node/endpoints/k6/metrics.ts';
-import type { K6Test } from '../../../../node/endpoints/k6/options.ts';
+import type { K6Details, K6Test } from '../../../../node/endpoints/k6/options.ts';
 import { createSampleParser } from '../../../../node/endpoints/k6/sample-lines.ts';
 import { SampleRecorder, TAG_VALUES_MAX } from '../../../../node/endpoints/k6/samples.ts';
-import { convertThresholds, isBrokenBy, type K6Thresholds } from '../../../../node/endpoints/k6/thresholds.ts';
+import { convertThresholds, type K6Thresholds } from '../../../../node/endpoints/k6/thresholds.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { createAdmission } from '../../../../node/runtime/worker/target-allowlist.ts';
@@ -24,7 +25,8 @@ const point = (metric: string, value: number, tags: object | null = {}): string 
 function convert(text: string, { given = {} as K6Thresholds, segment = 0, chunkBytes = 65_536 } = {}) {
   const converted = convertThresholds(given);
   const thresholds = converted.ok ? converted.value : [];
-  const options = { test: { metrics: CUSTOM, thresholds } as Partial<K6Test> as K6Test };
+  const details = { selectors: Object.keys(given), checkedStatuses: [410] } as Partial<K6Details> as K6Details;
+  const options = { details, test: { metrics: CUSTOM, thresholds } as Partial<K6Test> as K6Test };
   const statistics = createStatistics();
   const [errors, responses]: [string[], boolean[]] = [[], []];
   const group = { options, recorder: statistics, admitTarget: createAdmission(['127.0.0.1:18766']), selectors: thresholds };
@@ -35,6 +37,8 @@ function convert(text: string, { given = {} as K6Thresholds, segment = 0, chunkB
   const push = createSampleParser(recorder);
   const bytes = Buffer.from(text);
   for (let at = 0; at < bytes.length; at += chunkBytes) push(bytes.toString('latin1', at, at + chunkBytes));
+  for (const [scenario, totals] of recorder.iterations)
+    reportDrops(scenario, totals, false, ({ side, cause }) => errors.push(`${side} ${cause}`));
   const series = [...statistics.snapshot().series, ...recorder.takeGauges({})];
   const byLabel = Object.fromEntries(series.map(({ metric, tags, data }) => [seriesLabel(metric, tags), data]));
   return { series, byLabel, errors, responses, thresholds, metrics: metricsOf(options) };
@@ -159,22 +163,25 @@ it.each([
 });
 
 it.each([
-  ['rate', 'rate==1', 0, true],
-  ['rate', 'rate==1', 1, false],
-  ['rate', 'rate>0.99', 0, false],
-  ['rate', 'rate==0', 1, true],
-  ['rate', 'rate<0.01', 1, false],
-  ['counter', 'count==0', 1, true],
-  ['counter', 'count==5', 1, false],
-  ['counter', 'count<5', 5, true],
-  ['counter', 'rate<5', 9, false],
-  ['trend', 'max<100', 150, true],
-  ['trend', 'p(95)<100', 150, false],
-  ['trend', 'min>10', 5, true],
-  ['trend', 'min<10', 50, false],
-] as const)('knows whether a %s with %s is broken by %d alone', (kind, expression, value, isBroken) => {
-  const [threshold] = convert('', { given: { any: [expression] } }).thresholds;
-  expect(isBrokenBy(threshold!, kind, value)).toBe(isBroken);
+  [900, 'target'],
+  [10, 'generator'],
+])('charges a drop after waiting for %d ms of an iteration of 1 s to the %s', (waitingMs, side) => {
+  const text = point('http_req_duration', waitingMs) + point('iteration_duration', 1000) + point('dropped_iterations', 1);
+  expect(convert(text).errors).toEqual([`${side} dropped-iterations`]);
+});
+
+it('counts a status that a check expects as failed, like k6, but not as an error', () => {
+  const { byLabel, errors, responses } = convert(
+    ['410', '404'].map((status) => point('http_req_failed', 1, { name: 'a', status })).join(''),
+  );
+  expect(byLabel).toMatchObject({ 'http_req_failed{name:a,status:410}': { pass: 1 }, 'http_reqs_intended{name:a}': { sum: 1 } });
+  expect(errors).toEqual(['target status-404']);
+  expect(responses).toEqual([true, false]);
+});
+
+it('keeps the tags of a selector without thresholds, for the summary', () => {
+  const { byLabel } = convert(point('myTrend', 1, { step: 'a' }), { given: { 'myTrend{step:a}': [] } });
+  expect(Object.keys(byLabel)).toEqual(['myTrend{step:a}']);
 });
 
 it('divides the option rps among the segments, and restores the tags that it needs', () => {

@@ -16,8 +16,12 @@ import { parseScenario } from '../../../../node/scenario/parse.ts';
 const described = { vusMax: 100, durationMs: 60_000, gracefulStopMs: 30_000, metrics: [], thresholds: [] };
 
 /** Parses as a node does, from the description that the operator's k6 gave. */
-function parse(text: string, hasK6 = true) {
-  const files = { read: () => ok(Buffer.from(JSON.stringify(described))), fileExists: () => false, commandExists: () => hasK6 };
+function parse(text: string, hasK6 = true, details?: object) {
+  const files = {
+    read: () => ok(Buffer.from(JSON.stringify({ test: described, details }))),
+    fileExists: () => false,
+    commandExists: () => hasK6,
+  };
   return parseScenario(text, 'a.yaml', { endpointTypes: [endpointType], files });
 }
 const scenarioText = (group = '', behavior = ''): string =>
@@ -80,4 +84,18 @@ it('restores the values that it removed from the options', () => {
   const stored = withoutValues(options, variables);
   expect(stored).toEqual({ tags: { one: 'x\0LONG\0y', two: '\0SHORT\0ax' }, vus: 1 });
   expect(withValues(stored, variables)).toEqual(options);
+});
+
+it('has the same plan hash whatever the details of the script are', () => {
+  const detailed = parse(scenarioText(), true, { selectors: [], warnings: [], busyVus: 5 });
+  expect(detailed.ok && makePlan(detailed.value).hash).toBe(makePlan(scenarioOf(scenarioText())).hash);
+});
+
+it.each([
+  ['--vus=2', true],
+  ['--no-thresholds', true],
+  ['--vus', false],
+  ['--archive-out=a.tar', false],
+])('accepts %s in flags: %s', (flag, isAccepted) => {
+  expect(parse(scenarioText('', `flags: ['${flag}']`)).ok).toBe(isAccepted);
 });
