@@ -19,6 +19,8 @@ interface FaultTypeBase<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */
   readonly type: string;
   readonly summary: string;
+  /** Requirements, limits and side effects in full sentences, for editors and the reference. */
+  readonly details?: string;
   /** Schema of the value under that key. */
   readonly options: z.ZodType<Options>;
   /** A valid value, for help texts and the compliance suite. */

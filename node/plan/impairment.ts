@@ -55,29 +55,39 @@ const waitSchema = durationSchema.refine((ms) => ms <= WAIT_MS_MAX, { message: `
 
 const conditionsSchema = z
   .strictObject({
-    loss: percentageSchema.meta({ description: 'Random, independent packet loss, such as 2%.' }),
+    loss: percentageSchema.describe(
+      'Drops each packet independently with this probability. Over TCP, a lost segment is retransmitted after a ' +
+        'round trip and 20 ms, and the data behind it waits. Repeated losses wait 200 ms to 3.2 s.',
+    ),
     bursts: z
-      .strictObject({ every: durationSchema, length: durationSchema, loss: percentageSchema.optional() })
+      .strictObject({
+        every: durationSchema.describe('Mean interval between bursts.'),
+        length: durationSchema.describe('Mean duration of a burst.'),
+        loss: percentageSchema.optional().describe('Percentage of the packets that a burst drops, by default all.'),
+      })
       .refine(({ every, length }) => length >= 1 && length < every, { message: '`length` must be at least 1ms, and less than `every`' })
-      .meta({ description: 'Bursts in which all packets, or the percentage `loss`, are lost. Both durations are means.' }),
-    delay: waitSchema.meta({ description: 'One-way delay, such as 40ms.' }),
-    jitter: waitSchema.meta({ description: 'Maximum variation of the delay in either direction. Packets keep their order.' }),
+      .describe('Adds burst loss (Gilbert-Elliott model).'),
+    delay: waitSchema.describe('One-way delay, up to 5s. The default equals `jitter`.'),
+    jitter: waitSchema.describe(
+      'Varies the delay uniformly by up to this amount in either direction. RFC 3550 jitter measures about two thirds of it. ' +
+        'Packets keep their order, so above 10ms they bunch up, which lowers the jitter and raises the delay.',
+    ),
     reorder: percentageSchema.meta({ description: 'Percentage of packets that arrive 30 ms late, after later packets.' }),
-    duplicate: percentageSchema.meta({ description: 'Percentage of packets that are duplicated.' }),
-    bandwidth: bitrateSchema.meta({
-      description: 'Bandwidth limit for all streams of a caller, including IP and UDP headers, such as 800kbit.',
-    }),
+    duplicate: percentageSchema.describe('Percentage of packets that are duplicated. SRTP counts the second copy as rejected.'),
+    bandwidth: bitrateSchema.describe(
+      "Limits the total rate of an endpoint's streams, including headers. Over TCP, the sender waits and nothing is dropped.",
+    ),
     queue: waitSchema.meta({ description: 'How long a packet may queue for bandwidth before it is dropped. Default: 200ms.' }),
   })
   .partial();
 
 const linkSchema = conditionsSchema.extend({
-  up: conditionsSchema.optional().meta({ description: 'Applies only to packets that the caller sends.' }),
-  down: conditionsSchema.optional().meta({ description: 'Applies only to packets that the caller receives.' }),
+  up: conditionsSchema.optional().describe('Conditions that apply only to what the endpoint sends.'),
+  down: conditionsSchema.optional().describe('Conditions that apply only to what the endpoint receives.'),
 });
 
 /** Round numbers, not measurements. They are part of the hashed plan of any scenario that uses them, so they must not change. */
-const PRESETS = {
+export const IMPAIRMENT_PRESETS = {
   wifi: { loss: '0.2%', delay: '5ms', jitter: '3ms' },
   'bad-wifi': { loss: '2%', bursts: { every: '5s', length: '150ms' }, delay: '40ms', jitter: '30ms' },
   '4g': { loss: '0.3%', delay: '35ms', jitter: '10ms', up: { bandwidth: '5Mbit' }, down: { bandwidth: '20Mbit' } },
@@ -86,7 +96,7 @@ const PRESETS = {
   offline: { loss: '100%' },
 } as const satisfies Record<string, z.input<typeof linkSchema>>;
 
-export const presetSchema = z.enum(Object.keys(PRESETS) as (keyof typeof PRESETS)[]);
+export const presetSchema = z.enum(Object.keys(IMPAIRMENT_PRESETS) as (keyof typeof IMPAIRMENT_PRESETS)[]);
 
 /**
  * The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`.
@@ -94,12 +104,16 @@ export const presetSchema = z.enum(Object.keys(PRESETS) as (keyof typeof PRESETS
  */
 export const impairmentSchema = linkSchema.extend({
   preset: presetSchema.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
-  share: percentageSchema.optional().meta({ description: 'Percentage of the callers that are affected. Default: 100%.' }),
+  share: percentageSchema
+    .optional()
+    .describe(
+      "Percentage of the endpoints that are affected, by default all. The selection depends only on the seed and the endpoint's index.",
+    ),
 });
 type ImpairmentInput = z.output<typeof impairmentSchema>;
 
 function conditionsOf(input: ImpairmentInput, direction: keyof Impairment): LinkConditions | null {
-  const preset = linkSchema.parse(input.preset === undefined ? {} : PRESETS[input.preset]);
+  const preset = linkSchema.parse(input.preset === undefined ? {} : IMPAIRMENT_PRESETS[input.preset]);
   const all = { ...preset, ...preset[direction], ...input, ...input[direction] };
   const { loss = 0, bursts, jitter = 0, delay = jitter, reorder = 0, duplicate = 0, bandwidth = null, queue = QUEUE_MS } = all;
   if (loss + delay + jitter + reorder + duplicate === 0 && bursts === undefined && bandwidth === null) return null;
@@ -133,7 +147,10 @@ const partSchema = impairmentSchema
   .extend({
     name: nameSchema
       .optional()
-      .meta({ description: 'Value of the `network` tag for these callers. Default: the name of the preset, or impaired.' }),
+      .describe(
+        'Value of the `network` tag for these endpoints. The default is the preset, or ' +
+          'else `impaired`. Unimpaired endpoints have the value `clean`.',
+      ),
   })
   .superRefine(checkImpairment);
 
@@ -150,9 +167,10 @@ export const impairmentMixSchema = z
     if (duplicateName !== undefined) context.addIssue(`the name '${duplicateName}' is already in use: give each part a unique \`name\``);
     return parts;
   })
-  .meta({
-    description:
-      'Network conditions of the callers: a preset, explicit values, or a list of these with a `percentage` each. For calls, http, websocket, hls, viewer and script.',
-  });
+  .describe(
+    'Simulated network conditions of the group: a preset, explicit values, or a list of these ' +
+      'with a `percentage` each. They apply to both directions, and to the media of calls but not ' +
+      "their signaling. TCP's congestion control is not modeled.",
+  );
 
 export const percentText = (share: number): string => `${Number((share * 100).toFixed(4))}%`;

@@ -16,20 +16,29 @@ const CURVES: Readonly<Record<string, readonly [string, string]>> = {
 const EXPIRES_IN_MS_DEFAULT = 300_000;
 
 const keyFields = {
-  key: z.string().min(1).describe('The secret or the private key (PEM), such as ${vars.signingKey}, or ./file that contains it.'),
+  key: z
+    .string()
+    .min(1)
+    .describe(
+      'The shared secret or, for a JWT with `RS` or `ES`, an unencrypted private key in PEM format. It may ' +
+        'differ between endpoints, as in `${data.key}`. The last line break of a file is ignored.',
+    ),
   keyEncoding: z.enum(['utf8', 'base64', 'hex']).default('utf8').describe('How `key` is encoded.'),
 };
 
 const jwtSchema = z.strictObject({
-  algorithm: z.enum(JWT_ALGORITHMS).default('HS256'),
+  algorithm: z.enum(JWT_ALGORITHMS).default('HS256').describe('The signature algorithm.'),
   ...keyFields,
-  claims: z.record(z.string(), jsonSchema).default({}).describe('The payload. Strings may contain ${...}.'),
-  header: z.record(z.string(), jsonSchema).default({}).describe('Additional header parameters, such as kid.'),
-  expiresIn: durationSchema.optional().describe('Sets the claim exp, unless `claims` has it. Default: 5m.'),
+  claims: z
+    .record(z.string(), jsonSchema)
+    .default({})
+    .describe('The payload. `iat` and `exp` are added unless you set them. Set a claim to `null` to omit it.'),
+  header: z.record(z.string(), jsonSchema).default({}).describe('Header parameters besides `alg` and `typ`, such as `kid`.'),
+  expiresIn: durationSchema.optional().describe('Time from now to `exp`. The default is five minutes.'),
 });
 
 const hmacSchema = z.strictObject({
-  algorithm: z.enum(['sha1', 'sha256', 'sha384', 'sha512']).default('sha256'),
+  algorithm: z.enum(['sha1', 'sha256', 'sha384', 'sha512']).default('sha256').describe('The hash function.'),
   ...keyFields,
   message: z.string().describe('The text to sign. In a header, it may contain ${request.method}, ${request.path} and ${request.body}.'),
   encoding: z.enum(['hex', 'base64', 'base64url']).default('hex').describe('Encoding of the result.'),
@@ -39,13 +48,16 @@ const KINDS = ['value', 'jwt', 'hmac'] as const;
 
 const definitionSchema = z
   .strictObject({
-    value: z.string().optional().describe('A template, such as ${uuid}.'),
+    value: z.string().optional().describe('A template. Use exactly one of `value`, `jwt` and `hmac`.'),
     jwt: jwtSchema.optional().describe('A signed JSON Web Token.'),
     hmac: hmacSchema.optional().describe('A keyed hash of a message.'),
     per: z
       .enum(['request', 'iteration', 'session'])
       .optional()
-      .describe('How long the value is kept. Default: iteration for a template, and request for jwt and hmac.'),
+      .describe(
+        'How long the result is kept. The default is `iteration` for `value`, and `request` for `jwt` and ' +
+          '`hmac`. Outside an HTTP request, `request` means a new result for each use.',
+      ),
     secret: secretSchema,
   })
   .refine((definition) => KINDS.filter((kind) => kind in definition).length === 1, {

@@ -11,7 +11,7 @@ export const durationSchema = z
   .string()
   .refine((text) => parseDuration(text) !== null, { error: ({ input }) => durationErrorMessage(String(input)) })
   .transform((text) => parseDuration(text) as number)
-  .meta({ description: 'A duration: 500ms, 2s, 1m30s.' });
+  .describe('A number with a unit, such as `500ms`, `10s`, `1m30s` or `1.5h`. The maximum is 7 days.');
 
 const BITS_BY_PREFIX = { k: 1e3, m: 1e6, g: 1e9 } as const;
 
@@ -23,7 +23,7 @@ export const bitrateSchema = z
     (text) => Number.parseFloat(text) * BITS_BY_PREFIX[(/[kmg]/i.exec(text)?.[0] ?? 'k').toLowerCase() as keyof typeof BITS_BY_PREFIX],
   )
   .refine((bps) => bps >= 1000, { message: 'at least 1kbit' })
-  .meta({ description: 'Bits per second: 800kbit, 1.5Mbit.' });
+  .describe('Bits per second, such as `800kbit` or `1.5Mbit`.');
 
 /** '25%' -> a fraction from 0 to 1. */
 export const percentageSchema = z
@@ -31,12 +31,12 @@ export const percentageSchema = z
   .regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a percentage such as 10%')
   .transform((text) => Number.parseFloat(text) / 100)
   .refine((ratio) => ratio <= 1, { message: 'at most 100%' })
-  .meta({ description: 'A percentage: 25%.' });
+  .describe('A number from 0 to 100 with a percent sign, such as `25%`.');
 
 export const jsonPathSchema = z
   .string()
   .refine((text) => parseJsonPath(text) !== undefined, { message: 'expected a path such as $.items[0].id (members and indexes only)' })
-  .meta({ description: 'A path into a JSON value: $.items[0].id. Members and indexes only.' });
+  .describe('Members and array indexes, such as `$.items[0].id`. Negative indexes are allowed, and wildcards are not.');
 
 export const regexSchema = z
   .string()
@@ -99,7 +99,11 @@ export const thinkSchema = z
     const { mean, max } = input.exponential;
     return { distribution: 'exponential', meanMs: mean, minMs: 0, maxMs: max ?? mean * TAIL_FACTOR };
   })
-  .meta({ description: 'A fixed duration, or {uniform: [1s, 3s]}, {normal: {mean, deviation}}, {exponential: {mean}}.' });
+  .describe(
+    'A duration, or a distribution from which one is drawn for each use: `{ uniform: [1s, 3s] }`, `{ ' +
+      'normal: { mean, deviation, max } }` or `{ exponential: { mean, max } }`. The default `max` is ' +
+      'the mean plus 10 deviations, or 10 times the exponential mean.',
+  );
 
 /** Draws one think time. `uniform01` returns uniform floats in [0, 1). */
 export function drawThinkMs(think: ThinkTime, uniform01: () => number): number {
@@ -134,22 +138,23 @@ export const statusSchema = z
   .meta({ description: 'An HTTP status: 200, 2xx or 200-204.' });
 
 /** One status, or several as a list or a comma-separated string. */
-export const statusesSchema = z.union([
-  statusSchema.transform((first) => [first]),
-  z.array(statusSchema).min(1),
-  z
-    .string()
-    .regex(/,/)
-    .transform((text): (string | number)[] => text.split(','))
-    .pipe(z.array(statusSchema)),
-]);
+export const statusesSchema = z
+  .union([
+    statusSchema.transform((first) => [first]),
+    z.array(statusSchema).min(1),
+    z
+      .string()
+      .regex(/,/)
+      .transform((text): (string | number)[] => text.split(','))
+      .pipe(z.array(statusSchema)),
+  ])
+  .describe('An HTTP status such as `200`, `2xx` or `200-204`, or a list of these.');
 export type StatusRange = readonly [number, number];
 
 export const isStatusIn = (status: number, ranges: readonly StatusRange[]): boolean =>
   ranges.some(([from, to]) => status >= from && status <= to);
 
-/** Any JSON value, as parsed from YAML. */
-export const jsonSchema: z.ZodType<unknown> = z.json();
+export const jsonSchema: z.ZodType<unknown> = z.json().describe('Any JSON value, written as YAML.');
 export const headerNameSchema = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a valid header name');
 export const headersSchema = z.record(headerNameSchema, z.string());
 export const nameSchema = z
@@ -166,7 +171,7 @@ export const sizeSchema = z
     const [, amount, prefix = ' ', binary] = SIZE.exec(text) ?? [];
     return Math.round(Number(amount) * (binary ? 1024 : 1000) ** ' kmgt'.indexOf(prefix.toLowerCase()));
   })
-  .meta({ description: 'Bytes: 500MB, 2GiB.' });
+  .describe('Bytes with a decimal or binary unit, such as `500MB` or `2GiB`.');
 
 export const absolutePathSchema = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');
 

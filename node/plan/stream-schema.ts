@@ -11,14 +11,14 @@ const expectedText = z
   .refine((text) => !NEW_EACH_TIME.test(text), 'would be a new value that no message has: name it in `values`, or use ${message.id}');
 
 const conditionFields = {
-  json: jsonPathSchema.optional(),
+  json: jsonPathSchema.optional().describe('A value exists at this JSON path.'),
   equals: z
     .union([expectedText, z.number(), z.boolean()])
     .optional()
-    .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
-  not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
-  contains: expectedText.optional().describe('Text that the message contains.'),
-  startsWith: expectedText.optional().describe('Text that the message begins with.'),
+    .describe('The value at `json` equals this one. Without `json`, the whole message is compared.'),
+  not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('The value differs from this one.'),
+  contains: expectedText.optional().describe('The message contains this string.'),
+  startsWith: expectedText.optional().describe('The message starts with this string.'),
 };
 
 const hasKeys = (condition: object): boolean => Object.keys(condition).length > 0;
@@ -36,18 +36,38 @@ export const streamSchema = z.strictObject({
   format: z
     .enum(['sse', 'lines', 'chunks'])
     .optional()
-    .describe('What an event is. sse (default): a server-sent event; lines: a line, as in NDJSON; chunks: the bytes that arrive together.'),
+    .describe(
+      'What an event is. The default, `sse`, sends `Accept: text/event-stream` and ' +
+        'requires that content type. A chunk is what arrives together.',
+    ),
   when: eventConditionSchema.optional().describe('Only matching events are counted, timed and checked.'),
-  until: eventConditionSchema.optional().describe('The stream is complete at the first matching event.'),
-  failWhen: eventConditionSchema.optional().describe('A matching event fails the request. Default: { event: error }.'),
-  count: z.int().min(1).optional().describe('The stream is complete after this many events.'),
-  duration: durationSchema.optional().describe('Reads a feed for this long, or until the endpoint leaves.'),
+  until: eventConditionSchema
+    .optional()
+    .describe('The stream is complete at the first matching event. The checks do not apply to that event.'),
+  failWhen: eventConditionSchema
+    .optional()
+    .describe(
+      'A matching event fails the request, whether or not `when` selects it. The default is ' +
+        '`{ event: error }`, unless `when` or `until` names that type.',
+    ),
+  count: z.int().min(1).optional().describe('The stream is complete after this many counted events.'),
+  duration: durationSchema
+    .optional()
+    .describe(
+      'Reads a feed for this long, or until the endpoint leaves. A feed may be quiet, so comments and uncounted events also end a wait.',
+    ),
   checks: z
     .array(checkSchema.refine((check) => !('status' in check || 'durationBelow' in check), 'belongs to the checks of the request'))
     .max(50)
     .optional()
-    .describe('Checks that every event must pass.'),
-  captures: z.record(nameSchema, captureSchema).optional().describe('Values to capture, each from the last event that has it.'),
+    .describe(
+      'Checks that every counted event must pass. Each has one result per stream. The body ' +
+        "is the event's data, and `header` reads its `event` or `id`.",
+    ),
+  captures: z
+    .record(nameSchema, captureSchema)
+    .optional()
+    .describe('Captures, each from the last event that has the value, whether or not it is counted.'),
 });
 
 /** Refuses checks and captures on the body of a streamed response, which is not kept. */

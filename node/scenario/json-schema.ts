@@ -4,7 +4,7 @@
 
 import { z } from 'zod';
 import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
-import type { FaultRegistry } from '../faults/fault.ts';
+import type { FaultRegistry, FaultType } from '../faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
 import { faultsSchemaOf, scenarioSchema } from './schema.ts';
 
@@ -12,9 +12,12 @@ type Json = { [key: string]: unknown };
 
 const isJson = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
 
+export const faultDescription = ({ summary, details = '' }: FaultType): string =>
+  `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${details}`.trimEnd();
+
 /** Draft 2020-12. The output is deterministic, because a test compares it with the committed file. */
 export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
-  const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
+  const typeFields = [...faultTypes.values()].map((fault) => [fault.type, fault.options.optional().describe(faultDescription(fault))]);
   const jsonSchema = generate(scenarioSchema.extend({ faults: faultsSchemaOf(Object.fromEntries(typeFields)) }), 'scenario');
   const definitions = { ...(jsonSchema.$defs as Json) };
   const groups = objectAt(jsonSchema, 'properties', 'groups', 'additionalProperties');
@@ -50,8 +53,28 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const text = JSON.stringify(allowVariables(addStandardKeys(jsonSchema))).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
+  const text = JSON.stringify(allowVariables(addStandardKeys(inlineSingleUses(jsonSchema)))).replaceAll(
+    /(?<=["/])__schema(\d+)(?=")/g,
+    `${name}$1`,
+  );
   return JSON.parse(text) as Json;
+}
+
+/** Inlines the definitions that have one reference. `describe` copies a schema, so zod takes the parts of both for reused. */
+function inlineSingleUses({ $defs = {}, ...root }: Json): Json {
+  const definitions = $defs as Record<string, Json>;
+  const references = Map.groupBy(JSON.stringify([root, definitions]).match(/(?<="#\/\$defs\/)\w+/g) ?? [], (name) => name);
+  const usesOf = (name: string): number => references.get(name)?.length ?? 0;
+  const inline = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(inline);
+    if (!isJson(value)) return value;
+    const { $ref, ...siblings } = value;
+    const name = String($ref).replace('#/$defs/', '');
+    if (usesOf(name) === 1) return inline({ ...definitions[name], ...siblings });
+    return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, inline(inner)]));
+  };
+  const shared = Object.entries(definitions).filter(([name]) => usesOf(name) > 1);
+  return inline({ ...root, $defs: Object.fromEntries(shared) }) as Json;
 }
 
 /** Adds the standard name of each key that has one, and marks the older name as deprecated. Either name satisfies `required`. */

@@ -18,6 +18,8 @@ export interface MetricDeclaration {
   readonly kind: MetricKind;
   readonly unit: MetricUnit;
   readonly help: string;
+  /** How the metric is measured and how to read it, in full sentences. Only the reference shows it. */
+  readonly details?: string;
   /** Tags that this metric may carry in addition to `group`. */
   readonly tags?: readonly string[];
   /** All values of the tags that have a fixed set, so that validation can reject a selector that never matches. */

@@ -9,13 +9,13 @@ const text = z.string().min(1);
 
 const stepSchema = z
   .strictObject({
-    name: nameSchema.optional().describe('Name of the step in the report. Defaults to its action and number.'),
-    goto: text.optional().describe('Opens this URL.'),
-    fill: text.optional().describe('Types `with` into the field with this selector.'),
-    with: z.string().optional(),
-    click: text.optional().describe('Clicks the element with this selector.'),
-    wait: text.optional().describe('Waits until the element with this selector is visible.'),
-    pause: durationSchema.optional(),
+    name: nameSchema.optional().describe('Name of the step in the report. The default is the action and its position, such as `click-2`.'),
+    goto: text.optional().describe('Navigates to this URL.'),
+    fill: text.optional().describe('Types the value of `with` into the field that matches this selector.'),
+    with: z.string().optional().describe('Text for `fill`.'),
+    click: text.optional().describe('Clicks the element that matches this selector.'),
+    wait: text.optional().describe('Waits until an element that matches this selector is visible.'),
+    pause: durationSchema.optional().describe('Waits for this duration.'),
   })
   .refine(
     (step) => ACTIONS.filter((action) => step[action] !== undefined).length === 1,
@@ -27,28 +27,52 @@ const stepSchema = z
   );
 
 export const optionsSchema = z.strictObject({
-  url: text.describe('URL of the first page to open.'),
-  steps: z.array(stepSchema).max(100).default([]).describe('Steps to perform on the page. A failed step ends the session.'),
+  url: text.describe('URL of the page to open first. The report shows it as the step `open`.'),
+  steps: z
+    .array(stepSchema)
+    .max(100)
+    .default([])
+    .describe(
+      'Actions to perform on the page, one in each step. Selectors are those of Playwright, ' +
+        'and select the first visible match. A failed step ends the session.',
+    ),
   script: text
     .regex(/\.m[jt]s$/, 'expected a module: ./name.mjs or ./name.mts')
     .optional()
-    .describe('A module whose default export is called with the page after the steps.'),
+    .describe(
+      'A module (`.mjs` or `.mts`) whose default export is called with the page after the steps. It runs inside ' +
+        'the worker process. The modules that it imports are not distributed to the nodes.',
+    ),
   camera: text
     .regex(/\.(y4m|mjpeg)$/, 'expected a .mjpeg or .y4m file: ffmpeg -i clip.mp4 -t 5 camera.mjpeg')
     .optional()
-    .describe('Video file for the camera, played in a loop. Defaults to a moving test pattern.'),
+    .describe(
+      'An `.mjpeg` or `.y4m` file that is looped as the camera. Create one with `ffmpeg -i ' +
+        'clip.mp4 -t 5 camera.mjpeg`. The default is a moving test pattern.',
+    ),
   microphone: text
     .regex(/\.wav$/, 'expected a .wav file')
     .optional()
-    .describe('Audio file for the microphone, played in a loop. Defaults to beeps.'),
+    .describe('A `.wav` file that is looped as the microphone. The default is a series of beeps.'),
   timeout: durationSchema
     .refine((ms) => ms > 0, 'must be more than 0s')
     .default(30_000)
-    .describe('Timeout for each step, and for a peer connection to connect.'),
-  insecureTls: z.boolean().default(false).describe('Skips TLS certificate verification.'),
-  chromium: text.optional().describe('Name or absolute path of the Chromium executable. By default it is searched for on PATH.'),
-  flags: z.array(z.string().startsWith('--')).max(50).default([]).describe('Additional Chromium command-line flags.'),
-  costMillicores: z.number().positive().max(64_000).default(300).describe('CPU that one page needs, in millicores.'),
+    .describe('Time limit for each step and for establishing a peer connection.'),
+  insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
+  chromium: text
+    .optional()
+    .describe('Name or absolute path of the browser executable. By default, Chromium or Chrome is located on `PATH`.'),
+  flags: z
+    .array(z.string().startsWith('--'))
+    .max(50)
+    .default([])
+    .describe('Additional command-line flags for Chromium. Add `--no-sandbox` in a container that does not permit the sandbox.'),
+  costMillicores: z
+    .number()
+    .positive()
+    .max(64_000)
+    .default(300)
+    .describe('CPU cost of one page, in thousandths of a core. Increase it for pages that show many videos.'),
 });
 
 export type BrowserOptions = z.output<typeof optionsSchema>;

@@ -5,13 +5,17 @@ import { z } from 'zod';
 import { durationSchema, jsonSchema } from '../../plan/option-schemas.ts';
 
 const metricSchema = z.strictObject({
-  kind: z.enum(['trend', 'counter', 'rate', 'gauge']),
-  unit: z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos']).default('count'),
-  help: z.string().max(200).default(''),
+  kind: z.enum(['trend', 'counter', 'rate', 'gauge']).describe('Metric kind, which determines the available aggregations.'),
+  unit: z
+    .enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos'])
+    .default('count')
+    .describe('Unit of the values. With `percent`, send a fraction: 0.75 means 75%.'),
+  help: z.string().max(200).default('').describe('Description of the metric.'),
   tags: z
     .array(z.string().regex(/^[a-z_]\w{0,31}$/i, 'expected a name of at most 32 letters, digits and _'))
     .max(8)
-    .default([]),
+    .default([])
+    .describe('Names of the tags that samples may have.'),
 });
 
 export const optionsSchema = z.strictObject({
@@ -19,15 +23,27 @@ export const optionsSchema = z.strictObject({
     .array(z.string().min(1))
     .min(1)
     .max(100)
-    .describe('Program and arguments, run without a shell. Paths are relative to the scenario folder.'),
-  environment: z.record(z.string().regex(/^[A-Za-z_]\w*$/), z.string()).default({}),
-  settings: z.record(z.string(), jsonSchema).default({}).describe('Passed to the program unchanged in the `setup` message.'),
-  targets: z.array(z.string().min(1)).min(1).describe('host:port or URLs that the program sends load to.'),
+    .describe(
+      'The program and its arguments. No shell is used. Paths that start with `./` are ' +
+        "distributed with the scenario. The program starts in the scenario's folder.",
+    ),
+  environment: z
+    .record(z.string().regex(/^[A-Za-z_]\w*$/), z.string())
+    .default({})
+    .describe('Additional environment variables. Paths are handled as in `command`.'),
+  settings: z
+    .record(z.string(), jsonSchema)
+    .default({})
+    .describe('Arbitrary values that are passed in the `setup` message. Paths are handled as in `command`.'),
+  targets: z
+    .array(z.string().min(1))
+    .min(1)
+    .describe('The URLs or `host:port` addresses to which the program sends load. The program itself must keep to them.'),
   metrics: z
     .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case of 2 to 64 characters'), metricSchema)
     .default({})
-    .describe('Metrics that the program reports. A sample of any other metric is a protocol violation.'),
-  endpointsPerProcess: z.int().min(1).max(100_000).default(1),
+    .describe('The metrics that the program reports, by name. A sample of any other metric is a protocol violation.'),
+  endpointsPerProcess: z.int().min(1).max(100_000).default(1).describe('Maximum number of endpoints in one process.'),
   startTimeout: durationSchema.default(10_000).describe('Maximum time from process start to `ready`.'),
   heartbeat: durationSchema
     .default(10_000)
@@ -42,14 +58,20 @@ export const optionsSchema = z.strictObject({
     .int()
     .min(256)
     .max(1024 * 1024)
-    .default(16 * 1024),
+    .default(16 * 1024)
+    .describe('Maximum length of a line, in bytes.'),
   logBytesMax: z
     .int()
     .min(0)
     .max(100 * 1024 * 1024)
     .default(1024 * 1024)
     .describe('Maximum stderr bytes logged per process. The rest is dropped.'),
-  costMillicores: z.number().positive().max(64_000).default(50).describe('CPU that one active endpoint needs, in millicores.'),
+  costMillicores: z
+    .number()
+    .positive()
+    .max(64_000)
+    .default(50)
+    .describe('CPU cost of one active endpoint, in thousandths of a core. It determines how many endpoints a node receives.'),
 });
 
 export type ExecOptions = z.output<typeof optionsSchema>;

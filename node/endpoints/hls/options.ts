@@ -11,7 +11,10 @@ export const optionsSchema = z.strictObject({
     .array(hookCallSchema)
     .max(10)
     .default([])
-    .describe('HTTP requests to make before playback, for example to log in or fetch a token. A failed request ends the session.'),
+    .describe(
+      'HTTP requests to send before playback, for example to log in. A failure ends the ' +
+        'session, except when a restart of the player repeats them.',
+    ),
 });
 
 export type HlsOptions = z.output<typeof optionsSchema>;

@@ -9,18 +9,24 @@ import { clientsSchema } from './sessions/options.ts';
 
 export const optionsSchema = z.strictObject({
   file: z.string().min(1).describe('The TypeScript or JavaScript file, relative to the scenario. Its default export is one iteration.'),
-  baseUrl: z.string().optional().describe('Prefix for URLs that start with /. Default: the first HTTP URL under targets.'),
-  headers: headersSchema.default({}).describe('Sent with every request.'),
+  baseUrl: z
+    .string()
+    .optional()
+    .describe(
+      'The prefix of URLs that start with `/`. By default, the first HTTP URL under ' +
+        '`targets`. Other addresses must be listed under `targets`.',
+    ),
+  headers: headersSchema.default({}).describe('Headers sent with every request.'),
   timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request or operation to its end.'),
   ...poolFields,
   cookies: z.boolean().default(true).describe('Stores cookies and sends them back until the user leaves.'),
-  redirects: z.int().min(0).max(20).default(10).describe('Maximum redirects to follow.'),
+  redirects: z.int().min(0).max(20).default(10).describe('The maximum number of redirects to follow.'),
   ...linkFields,
   http2: z
     .union([z.boolean(), z.literal('prior-knowledge')])
     .optional()
     .describe('Offers HTTP/2 to https:// targets through ALPN; prior-knowledge: uses HTTP/2 for all targets without negotiation.'),
-  expect: statusesSchema.default([[200, 399]]),
+  expect: statusesSchema.default([[200, 399]]).describe('The statuses that are not failures.'),
   requestTags: z
     .array(z.string().regex(/^[a-z_]\w{0,31}$/i, 'expected a name of at most 32 letters, digits and _'))
     .max(8)
@@ -30,16 +36,27 @@ export const optionsSchema = z.strictObject({
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
-    .describe('Number of iterations of each user.'),
+    .describe('The number of iterations of each user.'),
   iterations: z
     .int()
     .min(1)
     .optional()
-    .describe('Total number of iterations, which the endpoints of the group share on all nodes. Use it instead of `repeat`.'),
+    .describe(
+      'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
+        'instead of `repeat`. A failed iteration counts too. If a node or worker is lost, its ' +
+        'endpoints start their parts again, so the total is exceeded.',
+    ),
   every: durationSchema
     .optional()
     .describe('Starts iterations at this interval, regardless of response times. By default, each iteration follows the previous one.'),
-  costMillicores: z.number().positive().max(64_000).default(0.5).describe('CPU that one active user needs, in millicores.'),
+  costMillicores: z
+    .number()
+    .positive()
+    .max(64_000)
+    .default(0.5)
+    .describe(
+      'CPU cost of one user in thousandths of a core, for planning nodes. Raise it for a script that computes much or never sleeps.',
+    ),
   retryPause: durationSchema
     .default(1000)
     .describe('Minimum wait after an iteration that an exception ended, so that an unreachable target is not flooded.'),

@@ -20,9 +20,9 @@ import type { SignalingGroup, SignalingHost, SignalingSession, SignalingSessionF
 import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from './visit-error.ts';
 
 export const httpSessionSchema = z.strictObject({
-  url: httpUrlSchema,
-  token: z.string().min(1).optional().describe('Bearer token. May contain ${...}.'),
-  headers: headersSchema.default({}),
+  url: httpUrlSchema.describe("URL of the server's WHIP or WHEP endpoint."),
+  token: z.string().min(1).optional().describe('Bearer token.'),
+  headers: headersSchema.default({}).describe('Headers sent with every request.'),
 });
 export type HttpSessionOptions = z.output<typeof httpSessionSchema>;
 

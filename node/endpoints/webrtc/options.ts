@@ -38,10 +38,17 @@ const iceServerSchema = z
       .refine(
         (url) => url.includes('${') || parseIceServerUrl(url) !== null,
         'expected stun:HOST:PORT, turn:HOST:PORT?transport=tcp or turns:HOST:PORT',
+      )
+      .describe('A `stun:`, `turn:` or `turns:` URL, such as `turn:HOST:3478?transport=tcp`.'),
+    username: z.string().optional().describe('User name for TURN.'),
+    credential: z.string().optional().describe('Password for TURN.'),
+    serverName: z
+      .string()
+      .min(1)
+      .optional()
+      .describe(
+        'For `turns:`, the name to send in SNI and to verify, instead of the host in the URL. `tls.serverName` applies only to signaling.',
       ),
-    username: z.string().optional(),
-    credential: z.string().optional(),
-    serverName: z.string().min(1).optional().describe('For turns: the name to send (SNI) and verify, instead of the host in the URL.'),
   })
   .refine(({ url, username, credential }) => !url.startsWith('turn') || (username !== undefined && credential !== undefined), {
     message: 'a TURN server needs username and credential',
@@ -52,41 +59,81 @@ const commonSchema = z.strictObject({
     .array(hookCallSchema)
     .max(10)
     .default([])
-    .describe('HTTP calls before joining, e.g. to get a token. A failed call ends the session.'),
-  publish: publishSchema.optional().describe('Media to publish: a profile, or a profile with overrides.'),
-  subscribe: subscribeSchema.optional().describe('Number of publishers to receive media from.'),
+    .describe('HTTP requests to send first, for example to obtain a token. A failure ends the session.'),
+  publish: publishSchema
+    .optional()
+    .describe('The media to publish: a profile, or a map that overrides parts of one. The default depends on the signaling protocol.'),
+  subscribe: subscribeSchema
+    .optional()
+    .describe(
+      'Number of publishers to subscribe to, or a map that also selects their media. The default is ' +
+        '4 in a Janus `videoroom` and with LiveKit, and 1 with custom signaling.',
+    ),
   turns: z
     .strictObject({
-      every: periodSchema,
+      every: periodSchema.describe('Length of a turn.'),
       share: percentageSchema
         .default(0.25)
         .describe('Fraction of turns in which the endpoint talks, if the server does not list the other participants.'),
     })
     .optional()
-    .describe('Participants of a meeting take turns talking. By default all talk at the same time.'),
+    .describe('One participant per meeting speaks at a time, across all groups and nodes. Without it, all speak continuously.'),
   data: z
     .strictObject({
       rate: z.number().min(0).max(1_000).describe('Messages per second. Use 0 to only receive.'),
       size: z.int().min(1).max(15_000).default(100).describe('Message size in bytes.'),
-      label: z.string().min(1).max(100).default('data'),
+      label: z.string().min(1).max(100).default('data').describe('Label of the data channel.'),
     })
     .optional()
-    .describe('Messages on a data channel.'),
+    .describe(
+      'Sends messages on a data channel, which costs additional CPU time. An echo is recorded in ' +
+        '`webrtc_data_rtt`, and a message from another participant in `webrtc_data_delivery`.',
+    ),
   ice: z
     .strictObject({
-      servers: z.array(iceServerSchema).max(4).default([]).describe('STUN and TURN servers. Values may contain ${...}.'),
-      relayOnly: z.boolean().default(false),
-      transport: transportSchema.optional(),
-      ports: z.enum(['shared', 'own']).default('shared').describe('own: use a separate UDP port for each connection.'),
-      trickle: z.boolean().default(false).describe('Send local candidates after the description (trickle ICE).'),
-      restartEvery: periodSchema.optional(),
+      servers: z
+        .array(iceServerSchema)
+        .max(4)
+        .default([])
+        .describe(
+          'STUN and TURN servers. If the list is empty, the servers announced in ' +
+            'signaling are used, provided that they are among the `targets`.',
+        ),
+      relayOnly: z.boolean().default(false).describe('Sends all media through TURN.'),
+      transport: transportSchema
+        .optional()
+        .describe(
+          'The only transport that participants may use, or percentages of the group that add up to 100%. ' +
+            'A participant whose transport does not work fails. By default, a participant prefers UDP, then ' +
+            'a TURN relay, then TCP if nothing else has worked for 2 s.',
+        ),
+      ports: z
+        .enum(['shared', 'own'])
+        .default('shared')
+        .describe(
+          'With `shared`, connections to different server ports share one local UDP ' +
+            'port, which is cheaper. With `own`, each has its own port.',
+        ),
+      trickle: z
+        .boolean()
+        .default(false)
+        .describe(
+          'Sends local candidates after the session description (trickle ICE). Trickled candidates from the server are always accepted.',
+        ),
+      restartEvery: periodSchema.optional().describe('Interval between ICE restarts, which simulate a client that changes networks.'),
     })
-    .prefault({}),
-  expectReports: expectReportsSchema,
-  timeout: periodSchema.default(10_000).describe('Timeout for each signaling request, for ICE, and for DTLS.'),
-  joinTimeout: periodSchema.default(30_000).describe('Give up if the endpoint has not joined within this time.'),
-  reconnect: reconnectSchema.optional().describe('Reconnect after a failed join or a disconnect. By default the session ends.'),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP calls after leaving.'),
+    .prefault({})
+    .describe('How the participant finds a network path to the server.'),
+  expectReports: expectReportsSchema.describe(
+    'Set it to `false` for a server that sends neither receiver reports nor congestion feedback. A published track is then ' +
+      'expected only if the server reports on it. Otherwise, it is undelivered after 8 s without a first report.',
+  ),
+  timeout: periodSchema.default(10_000).describe('Time limit for each signaling request, for ICE, for DTLS, and for a track to start.'),
+  joinTimeout: periodSchema.default(30_000).describe('Time limit for the whole join.'),
+  reconnect: reconnectSchema
+    .optional()
+    .describe('Joins again after a failure or a disconnection, with exponential backoff. Without it, the session ends.'),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after leaving.'),
   ...linkFields,
 });
 

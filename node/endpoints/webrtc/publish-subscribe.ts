@@ -16,8 +16,17 @@ export const PUBLISHERS_MAX = 50;
 const profileSchema = z.enum(Object.keys(PUBLISH_PROFILES) as PublishProfileName[]);
 
 const publishAudioSchema = z.strictObject({
-  codec: z.enum(AUDIO_CODECS).optional().describe('By default all codecs are offered, and opus is sent if the server accepts it.'),
-  rate: bitrateSchema.refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' }).optional(),
+  codec: z
+    .enum(AUDIO_CODECS)
+    .optional()
+    .describe(
+      'The only codec to offer. By default, all are offered, and the first that the server ' +
+        'accepts is sent. G.722 and G.711 always send 64 kbit/s, without DTX.',
+    ),
+  rate: bitrateSchema
+    .refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' })
+    .optional()
+    .describe('Bit rate of Opus, from 6kbit to 400kbit. With it, no other codec is offered.'),
   file: audioFileSchema
     .optional()
     .describe('Audio to loop, relative to the scenario: Opus in Ogg, WebM or MP4, or `builtin`; WAV for G.711; raw frames for G722.'),
@@ -25,24 +34,41 @@ const publishAudioSchema = z.strictObject({
 });
 
 const publishVideoSchema = z.strictObject({
-  codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('By default all codecs are offered.'),
+  codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('The only codec to offer. By default, all are offered.'),
   file: z
     .union([videoFileSchema, z.array(videoFileSchema).min(1).max(SIMULCAST_LAYERS.length).describe('One file for each simulcast layer.')])
-    .optional(),
-  rate: bitrateSchema.refine((bps) => bps >= 10_000 && bps <= 20e6, { message: 'must be 10kbit to 20Mbit' }).optional(),
+    .optional()
+    .describe(
+      'Encoded video to loop: `builtin`, an MP4, WebM, IVF or Annex B file relative to the scenario, ' +
+        'or one file of the same codec for each simulcast layer. It cannot be combined with `rate` or ' +
+        '`keyFrameEvery`. Without it, the video is a still picture.',
+    ),
+  rate: bitrateSchema
+    .refine((bps) => bps >= 10_000 && bps <= 20e6, { message: 'must be 10kbit to 20Mbit' })
+    .optional()
+    .describe('Bit rate of the largest layer, from 10kbit to 20Mbit. The other layers scale proportionally.'),
   height: z.literal([180, 360, 720, 1080]).optional().describe('Height of the largest layer.'),
-  frameRate: z.int().min(1).max(60).optional(),
+  frameRate: z.int().min(1).max(60).optional().describe('Frames per second.'),
   adaptive: z.boolean().optional().describe('Lower the bitrate when the link or the server requires it.'),
   temporalLayers: z.boolean().optional().describe('Send three temporal layers (L1T3).'),
-  keyFrameEvery: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).optional(),
+  keyFrameEvery: durationSchema
+    .refine((ms) => ms >= 100, { message: 'at least 100ms' })
+    .optional()
+    .describe('Interval between periodic keyframes, at least 100ms.'),
 });
 
 export const publishSchema = z.union([
   profileSchema,
   z.strictObject({
-    profile: profileSchema.optional(),
-    audio: z.union([z.literal(false), publishAudioSchema]).optional(),
-    video: z.union([z.literal(false), publishVideoSchema]).optional(),
+    profile: profileSchema.optional().describe('The publishing profile that `audio` and `video` modify.'),
+    audio: z
+      .union([z.literal(false), publishAudioSchema])
+      .optional()
+      .describe('Overrides the audio of the profile. `false` publishes none.'),
+    video: z
+      .union([z.literal(false), publishVideoSchema])
+      .optional()
+      .describe('Overrides the video of the profile. `false` publishes none.'),
   }),
 ]);
 
@@ -59,8 +85,8 @@ const publishersSchema = z.int().min(0).max(PUBLISHERS_MAX);
 export const subscribeSchema = z.union([
   publishersSchema,
   z.strictObject({
-    publishers: publishersSchema.optional(),
-    only: z.enum(TRACK_KINDS).optional(),
+    publishers: publishersSchema.optional().describe('Number of publishers to subscribe to.'),
+    only: z.enum(TRACK_KINDS).optional().describe('Subscribes to only this kind of track.'),
     layer: z.enum(SIMULCAST_LAYERS).optional().describe('Simulcast layer to request. By default the server chooses.'),
   }),
 ]);

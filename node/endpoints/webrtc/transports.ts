@@ -10,17 +10,26 @@ import { ICE_TRANSPORTS, type IceTransport } from '../../protocols/webrtc/link/c
 /** Percentages have up to two decimals. */
 const PARTS = 10_000;
 
+const PATHS: Readonly<Record<IceTransport, string>> = {
+  udp: 'directly over UDP',
+  tcp: 'directly over TCP, to a passive candidate of the server (RFC 6544)',
+  'turn-udp': 'through a server with a `turn:` URL',
+  'turn-tcp': 'through a server with a `turn:...?transport=tcp` URL',
+  'turn-tls': 'through a server with a `turns:` URL',
+};
+
+const shareSchemaOf = (transport: IceTransport) =>
+  percentageSchema.optional().describe(`Percentage of the participants that connect ${PATHS[transport]}.`);
+
 const sharesSchema = z
-  .strictObject(Object.fromEntries(ICE_TRANSPORTS.map((transport) => [transport, percentageSchema.optional()])))
+  .strictObject(Object.fromEntries(ICE_TRANSPORTS.map((transport) => [transport, shareSchemaOf(transport)])))
   .superRefine((shares, context) => {
     if (context.issues.length > 0) return;
     const total = Object.values(shares).reduce((sum: number, share = 0) => sum + Math.round(share * PARTS), 0);
     if (total !== PARTS) context.addIssue(`the percentages add up to ${percentText(total / PARTS)}: make them add up to 100%`);
   });
 
-export const transportSchema = z
-  .union([z.enum(ICE_TRANSPORTS), sharesSchema])
-  .describe('The only transport that participants may use, or a percentage of the group for each. By default UDP is preferred.');
+export const transportSchema = z.union([z.enum(ICE_TRANSPORTS), sharesSchema]);
 
 type TransportOption = z.output<typeof transportSchema> | undefined;
 

@@ -38,27 +38,58 @@ const listOrAll = <Shape extends z.ZodType>(schema: Shape) =>
 
 const processSchema = z
   .strictObject({
-    comm: z.string().min(1).optional(),
-    pattern: regexSchema.min(1).optional(),
-    pidFile: path.optional(),
+    comm: z.string().min(1).optional().describe('Selects the processes with this name, as shown by `ps -e`.'),
+    pattern: regexSchema
+      .min(1)
+      .optional()
+      .describe('Selects the processes whose command line matches. Anchor the pattern, because `mixer` also matches `less mixer.log`.'),
+    pidFile: path
+      .optional()
+      .describe(
+        'Selects the process in this PID file, and its descendants that have the same name. The file ' +
+          "must be owned by root or by the process's user, and must not be older than the process. Add " +
+          "`comm` to confirm the name, which a container's PID file requires.",
+      ),
     unit: z
       .string()
       .regex(/^\w[\w:.@\\-]*$/, 'expected the name of one unit, such as nginx.service')
       .transform((unit) => (/\.(service|scope)$/.test(unit) ? unit : `${unit}.service`))
-      .optional(),
+      .optional()
+      .describe('Selects all processes of this systemd unit.'),
     cgroup: path
       .refine(
         (input) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(input),
         'expected a cgroup path as shown in /proc/PID/cgroup, other than the root',
       )
-      .optional(),
-    container: containerSelectorSchema.optional(),
-    pod: podSelectorSchema.optional(),
-    start: program.optional(),
-    instances: z.int().min(1).max(512).optional(),
+      .optional()
+      .describe('Selects all processes in this cgroup and below it. Write the path as in `/proc/PID/cgroup`.'),
+    container: containerSelectorSchema.optional().describe("Selects running containers by name or labels, except the scout's own."),
+    pod: podSelectorSchema
+      .optional()
+      .describe(
+        "Selects Kubernetes pods by name or labels, except the scout's own. Only `delete-pod` and `evict-pod` reach pods on other hosts.",
+      ),
+    start: program
+      .optional()
+      .describe(
+        'The command with which `restart` and `crash-loop` start the service. It runs in `/` as the ' +
+          "scout's user, without a shell, and its output is discarded. For a supervised service, use " +
+          "the supervisor's command. A unit or container needs none.",
+      ),
+    instances: z
+      .int()
+      .min(1)
+      .max(512)
+      .optional()
+      .describe(
+        'Number of unrelated process trees that `start` brings back. A restart is refused if more ' +
+          'match. The default is 1, and a `unit` or `cgroup` always counts as one.',
+      ),
     /** In milliseconds. */
-    stopTimeout: durationSchema.optional(),
-    clockFile: path.optional(),
+    stopTimeout: durationSchema
+      .optional()
+      .describe("Time to shut down after TERM or INT, before SIGKILL. The default is 90s. If the fault's `for` is longer, that applies."),
+    clockFile: path.optional().describe("The process's `FAKETIME_TIMESTAMP_FILE`, to which the fault `clock` writes its offset."),
   })
   .refine(
     (input) => {
@@ -82,7 +113,18 @@ function isPeer(input: string): boolean {
   return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-const labelsSchema = namedMapOf(z.union([text.pipe(z.string().min(1).max(64)), z.strictObject({ command: program })]));
+const labelsSchema = namedMapOf(
+  z.union([
+    text.pipe(z.string().min(1).max(64)),
+    z.strictObject({
+      command: program.describe(
+        "A command that prints the label's value. It runs without a shell, about 3 s before each fault whose " +
+          '`where` names the label. It must exit with 0 within 3 s and print one word of up to 64 letters, digits ' +
+          'and `_.:/-`. Such a label is not a metric tag, and cannot be `host` or `name`.',
+      ),
+    }),
+  ]),
+);
 const peerSchema = z.union([
   z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
   z.record(nameSchema, text),
@@ -95,54 +137,93 @@ const selectorSchema = z.string().transform((input, { issues }) => {
 });
 
 const exporterSchema = z.strictObject({
-  url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
-  series: namedMapOf(selectorSchema).refine(
-    (series) => Object.keys(series).length > 0,
-    'list the series to collect, such as { calls: mixer_calls }',
-  ),
-  every: durationSchema.prefault('1s'),
+  url: z
+    .url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' })
+    .describe("URL of the exporter's metrics. A scrape is limited to 8 MB and 3 s."),
+  series: namedMapOf(selectorSchema)
+    .refine((series) => Object.keys(series).length > 0, 'list the series to collect, such as { calls: mixer_calls }')
+    .describe(
+      'Selectors by name, such as `invites_total{status!="200"}`. The matching series are summed and ' +
+        'reported as `host_exporter_value{metric:NAME}` or, for a counter, ' +
+        '`host_exporter_count{metric:NAME}`. Selectors support `=` and `!=`. Negative values are ignored.',
+    ),
+  every: durationSchema.prefault('1s').describe('Interval between scrapes.'),
 });
 
 const watchSchema = z.strictObject({
-  exporters: namedMapOf(exporterSchema),
-  logs: namedMapOf(z.strictObject({ file: path, match: regexSchema })),
+  exporters: namedMapOf(exporterSchema).describe('Prometheus exporters to scrape.'),
+  logs: namedMapOf(
+    z.strictObject({
+      file: path.describe(
+        'Absolute path of the file, which is followed as by `tail -F`. Data above 4 MiB per second is skipped and counted.',
+      ),
+      match: regexSchema.describe('Pattern of the lines to count. Only the first 4,096 characters of a line are searched.'),
+    }),
+  ).describe('Log files whose matching lines are counted. Their content never leaves the host.'),
 });
 
 const allowSchema = z.strictObject({
-  faults: listOrAll(nameSchema),
-  processes: listOrAll(nameSchema),
-  proxies: listOrAll(nameSchema),
-  ports: listOrAll(portsSchema),
-  peers: listOrAll(peerSchema),
-  paths: z.array(path).default([]),
-  commands: namedMapOf(z.strictObject({ run: program, undo: program, healed: program.optional() })),
-  /** How many containers or pods one fault may hit. */
-  maxContainers: z.int().min(1).max(64).default(1),
-  maxPods: z.int().min(1).max(64).default(1),
+  faults: listOrAll(nameSchema).describe('The fault types that may be injected.'),
+  processes: listOrAll(nameSchema).describe('The entries of `processes` that faults may affect.'),
+  proxies: listOrAll(nameSchema).describe('The entries of `proxies` that faults may affect.'),
+  ports: listOrAll(portsSchema).describe(
+    'The ports and ranges, such as `10000-20000`, that network faults may affect. A fault that names no ports needs `all`.',
+  ),
+  peers: listOrAll(peerSchema).describe(
+    'The addresses, networks, host names and labels that network faults may affect. They are compared as written, ' +
+      'so a network does not allow a host name in it. A fault that names no peers needs `all`.',
+  ),
+  paths: z.array(path).default([]).describe('The folders that disk faults may use, including their subfolders.'),
+  commands: namedMapOf(
+    z.strictObject({
+      run: program.describe('The program and arguments that inject the fault. It must exit with 0 within 30 s.'),
+      undo: program.describe(
+        'The command that heals the fault. It also runs after a failed `run` and after a ' +
+          'reboot, so it must be safe when there is nothing to undo.',
+      ),
+      healed: program
+        .optional()
+        .describe('A command that exits with 0 if the fault is healed. Without it, the exit status of `undo` decides.'),
+    }),
+  ).describe('The commands that the fault `command` may run.'),
+  maxContainers: z.int().min(1).max(64).default(1).describe('Maximum number of containers that one fault may hit.'),
+  maxPods: z.int().min(1).max(64).default(1).describe('Maximum number of pods that one fault may hit.'),
   /** In milliseconds. */
-  longest: durationSchema.prefault('5m'),
+  longest: durationSchema.prefault('5m').describe('Maximum duration of a fault.'),
   atOnce: z
     .preprocess((input) => (typeof input === 'string' ? (parseLenientNumber(input) ?? input) : input), z.int().min(1).max(16))
-    .default(1),
+    .default(1)
+    .describe('Maximum number of concurrent faults.'),
 });
 
-const fileSchema = z.strictObject({
-  labels: labelsSchema,
-  processes: namedMapOf(processSchema),
-  proxies: namedMapOf(proxySchema),
-  containerSocket: path.optional(),
-  kubernetes: z.strictObject({ context: z.string().min(1) }).optional(),
-  watch: orEmpty(watchSchema),
-  /** The paths, relative to this file, or the package names of fault plug-ins. A scout loads no other code. */
+export const scoutFileSchema = z.strictObject({
+  labels: labelsSchema.describe('Labels of this host, such as `{ role: media }`, by which faults and thresholds select it.'),
+  processes: namedMapOf(processSchema).describe(
+    'The services that the scout monitors and that faults can name. Each entry has one selector. The metrics of up to 512 ' +
+      'matching processes are summed. A fault never affects PID 1, the scout, its ancestors or its helpers.',
+  ),
+  proxies: namedMapOf(proxySchema).describe('TCP proxies for the fault `proxy`. They run for as long as the scout does.'),
+  containerSocket: path
+    .optional()
+    .describe('The API socket of Docker or Podman. The default is `DOCKER_HOST`, or else /var/run/docker.sock.'),
+  kubernetes: z
+    .strictObject({ context: z.string().min(1).describe('The kubeconfig context to use.') })
+    .optional()
+    .describe(
+      'Access to Kubernetes. By default, the scout uses the current context of ' +
+        '`KUBECONFIG` or ~/.kube/config, or else the service account of its pod.',
+    ),
+  watch: orEmpty(watchSchema).describe('Further sources of host metrics. They lag by one second.'),
   plugins: z
     .array(z.string().min(1))
     .max(NAMES_MAX)
     .nullish()
-    .transform((input) => input ?? []),
-  allow: orEmpty(allowSchema),
+    .transform((input) => input ?? [])
+    .describe('Fault plug-ins, as package names or as paths relative to this file. A scout loads no other code.'),
+  allow: orEmpty(allowSchema).describe('The faults that this host permits. The scout refuses everything that is not listed.'),
 });
 
-export type ScoutFile = Omit<z.output<typeof fileSchema>, 'labels'> & {
+export type ScoutFile = Omit<z.output<typeof scoutFileSchema>, 'labels'> & {
   /** The labels that never change. Only these are metric tags. */
   readonly labels: Readonly<Record<string, string>>;
   /** The commands that print the values of the other labels. */
@@ -151,9 +232,9 @@ export type ScoutFile = Omit<z.output<typeof fileSchema>, 'labels'> & {
 export type NamedProcess = z.output<typeof processSchema>;
 
 /** The configuration of a scout without a file, which only monitors. */
-export const MONITOR_ONLY: ScoutFile = withLabelCommands(fileSchema.parse({}));
+export const MONITOR_ONLY: ScoutFile = withLabelCommands(scoutFileSchema.parse({}));
 
-function withLabelCommands(file: z.output<typeof fileSchema>): ScoutFile {
+function withLabelCommands(file: z.output<typeof scoutFileSchema>): ScoutFile {
   const entries = Object.entries(file.labels);
   return {
     ...file,
@@ -184,8 +265,8 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
   if (!source.ok) return source;
   const { value: root, problems, positionOf } = source.value;
   const duplicates: ScenarioFinding[] = [];
-  const value = withSchemaKeys(fileSchema, root, [], duplicates);
-  const parsed = fileSchema.safeParse(value ?? {});
+  const value = withSchemaKeys(scoutFileSchema, root, [], duplicates);
+  const parsed = scoutFileSchema.safeParse(value ?? {});
   // The names of plug-ins are known only once they are loaded.
   const knownTypes = parsed.data?.plugins.length ? undefined : types;
   const findings = parsed.success
@@ -194,7 +275,7 @@ export function parseScoutFile(yamlText: string, file: string, types?: readonly 
         ...unknownNames(parsed.data, 'proxies', Object.keys(parsed.data.proxies)),
         ...unknownNames(parsed.data, 'faults', knownTypes),
       ]
-    : findingsOf(parsed.error.issues, fileSchema, value, []);
+    : findingsOf(parsed.error.issues, scoutFileSchema, value, []);
   const located = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
     const writtenPath = pathAsWritten(root, found);
     return { ...finding, file, key: keyText(writtenPath), ...positionOf(writtenPath, part) };

@@ -16,7 +16,9 @@ const options = withShortForm(
   'rate',
   amountSchema,
   z.strictObject({
-    rate: bitrateSchema.refine((bps) => bps <= 100e9, 'at most 100Gbit'),
+    rate: bitrateSchema
+      .refine((bps) => bps <= 100e9, 'at most 100Gbit')
+      .describe('Maximum rate of the outgoing traffic on each interface.'),
     queue: durationSchema.prefault('100ms').meta({ description: 'Maximum queueing delay. Packets that would wait longer are dropped.' }),
     peers: peersSchema.optional(),
     ...trafficFilterFields,
@@ -33,6 +35,9 @@ export const faultType: HostFaultType<BandwidthOptions> = {
   type: 'bandwidth',
   actor: 'scout',
   summary: 'limits the rate at which a host sends',
+  details:
+    "It replaces the interface's default qdisc, so only one `delay` or `bandwidth` can be active on it. An interface with a " +
+    'custom qdisc is refused, and tuning of the default one is lost. It needs the kernel module `sch_htb`.',
   options,
   example: '2Mbit',
   hitUnit: 'packets',

@@ -12,12 +12,21 @@ const sideSchema = z
   .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsSchema])
   .meta({ description: 'A value of the zone label, or labels such as { region: eu }.' });
 
-const options = z.strictObject({ between: z.tuple([sideSchema, sideSchema]), ...trafficFilterFields });
+const options = z.strictObject({
+  between: z
+    .tuple([sideSchema, sideSchema])
+    .describe(
+      'The two sides, each a value of the label `zone` or labels such as `{ region: eu }`. ' +
+        'With `[a, a]`, the hosts of one zone are isolated from each other.',
+    ),
+  ...trafficFilterFields,
+});
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'blip',
   actor: 'scout',
   summary: 'partitions two zones or regions from each other',
+  details: 'Every scout in either zone simultaneously blocks the nodes of the other zone.',
   options,
   example: { between: ['a', 'b'] },
   hitUnit: 'packets',

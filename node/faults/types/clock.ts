@@ -15,17 +15,22 @@ import { readTextOrEmpty } from '../scout/processes.ts';
 const parseOffsetMs = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
 
 const options = z.strictObject({
-  process: nameSchema,
+  process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
   by: z
     .string()
     .refine((text) => Math.abs(parseOffsetMs(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
-    .transform(parseOffsetMs),
+    .transform(parseOffsetMs)
+    .describe('Offset of the wall clock, such as `+1h` or `-30s`.'),
 });
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'clock',
   actor: 'scout',
   summary: 'shifts the clock of a process that runs under libfaketime',
+  details:
+    'Start the process with libfaketime in `LD_PRELOAD`, `FAKETIME_NO_CACHE=1`, ' +
+    '`FAKETIME_DONT_FAKE_MONOTONIC=1`, and a file that contains `+0` as both `FAKETIME_TIMESTAMP_FILE` and ' +
+    'its `clockFile`. Programs that bypass the C library, such as Go programs, are not affected.',
   options,
   example: { process: 'mixer', by: '+1h' },
   hitUnit: 'processes',

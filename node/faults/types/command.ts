@@ -12,6 +12,7 @@ export const faultType: HostFaultType<string> = {
   type: 'command',
   actor: 'scout',
   summary: 'runs a command defined in scout.yaml, and its undo command afterwards',
+  details: 'The value is the name of an entry of `allow.commands`.',
   options: nameSchema,
   example: 'switch-off',
   hitUnit: null,

@@ -18,9 +18,14 @@ const options = withShortForm(
   'cores',
   coresSchema,
   z.strictObject({
-    cores: coresSchema.default('all'),
-    load: percentageSchema.refine((ratio) => ratio >= 0.01, 'at least 1%').prefault('100%'),
-    within: nameSchema.optional(),
+    cores: coresSchema.default('all').describe('Number of cores to keep busy.'),
+    load: percentageSchema
+      .refine((ratio) => ratio >= 0.01, 'at least 1%')
+      .prefault('100%')
+      .describe('Utilization of each of these cores.'),
+    within: nameSchema
+      .optional()
+      .describe('An entry of `processes` in scout.yaml. The helper process joins its cgroup and consumes its limit.'),
   }),
 );
 

@@ -15,7 +15,11 @@ const options = withShortForm(
   'process',
   z.string(),
   z
-    .strictObject({ process: nameSchema, every: durationSchema.prefault('10s'), down: durationSchema.prefault('1s') })
+    .strictObject({
+      process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+      every: durationSchema.prefault('10s').describe('Interval between two kills.'),
+      down: durationSchema.prefault('1s').describe('Time from each kill to the next start.'),
+    })
     .refine(({ every, down }) => every >= down + UP_MS_MIN, { path: ['every'], error: 'must be at least 1s longer than down' }),
 );
 
@@ -23,6 +27,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'crash-loop',
   actor: 'scout',
   summary: 'repeatedly kills and restarts a process or unit',
+  details: 'The process is started as for `restart`, and is running when the fault ends.',
   options,
   example: { process: 'mixer', every: '2s' },
   hitUnit: 'processes',

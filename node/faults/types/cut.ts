@@ -8,7 +8,13 @@ import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { ClientFaultType } from '../fault.ts';
 
 const options = z
-  .union([percentageSchema, z.strictObject({ share: percentageSchema.optional(), groups: groupsSchema.optional() })])
+  .union([
+    percentageSchema,
+    z.strictObject({
+      share: percentageSchema.optional().describe('Percentage of the endpoints that are affected.'),
+      groups: groupsSchema.optional(),
+    }),
+  ])
   .transform((input): ClientFault => {
     const { share = 1, groups = [] } = typeof input === 'number' ? { share: input } : input;
     return { groups, share, what: 'cut' };
@@ -18,6 +24,9 @@ export const faultType: ClientFaultType<ClientFault> = {
   type: 'cut',
   actor: 'callers',
   summary: 'drops the connections of a fraction of the endpoints, which then reconnect as configured',
+  details:
+    'TCP connections close without a protocol-level teardown, and UDP traffic stops. Requests and sockets fail with ' +
+    '`cut`, and calls with `ended-cut`. Sockets and calls recover only with `reconnect` or `redial`.',
   options,
   example: '30%',
   hitUnit: 'endpoints',

@@ -21,8 +21,13 @@ const options = withShortForm(
   amountSchema,
   z
     .strictObject({
-      by: durationSchema.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`),
-      jitter: durationSchema.refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`).prefault('0s'),
+      by: durationSchema
+        .refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`)
+        .describe('Delay of each outgoing packet.'),
+      jitter: durationSchema
+        .refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`)
+        .prefault('0s')
+        .describe('Varies the delay uniformly by up to this amount in either direction, which can reorder packets.'),
       peers: peersSchema.optional(),
       ...trafficFilterFields,
     })
@@ -42,6 +47,10 @@ export const faultType: HostFaultType<Delay> = {
   type: 'delay',
   actor: 'scout',
   summary: 'delays the packets that a host sends, with optional jitter',
+  details:
+    "It replaces the interface's default qdisc, so only one `delay` or `bandwidth` can be active " +
+    'on it. An interface with a custom qdisc is refused, and tuning of the default one is lost. ' +
+    'It needs the kernel modules `sch_htb` and `sch_netem`.',
   options,
   example: { by: '100ms', jitter: '20ms' },
   hitUnit: 'packets',

@@ -42,9 +42,11 @@ const options = withShortForm(
   'name',
   z.string(),
   z.strictObject({
-    name: nameSchema.meta({ description: `${[...KNOWN_PORTS.keys()].join(', ')}; or any name, with ports.` }),
-    ports: portsSchema.optional(),
-    protocol: protocolSchema.default('tcp'),
+    name: nameSchema.describe(`The service. Any name but these requires \`ports\`: ${[...KNOWN_PORTS.keys()].join(', ')}.`),
+    ports: portsSchema
+      .optional()
+      .describe('Ports and ranges of the service. The default is the client ports of `name`, which `plan` shows.'),
+    protocol: protocolSchema.default('tcp').describe('Transport protocol of the service.'),
     peers: peersSchema.prefault('all'),
     mode: modeSchema.default('silent'),
     within: withinSchema,
@@ -61,6 +63,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'dependency',
   actor: 'scout',
   summary: 'makes a named data store or broker time out or refuse connections',
+  details: 'If the service runs on the host, it is unreachable for all clients. Loopback traffic is affected too.',
   options,
   example: 'zookeeper',
   hitUnit: 'packets',

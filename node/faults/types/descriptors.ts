@@ -16,7 +16,10 @@ import { softFileLimitOf } from '../scout/processes.ts';
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameSchema, leave: z.int().min(0).max(100_000).default(0) }),
+  z.strictObject({
+    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+    leave: z.int().min(0).max(100_000).default(0).describe('Number of further files and connections that the process can open.'),
+  }),
 );
 
 /** Returns the limit below which `leave` descriptor numbers are free. */
@@ -31,6 +34,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'descriptors',
   actor: 'scout',
   summary: 'makes a process or unit run out of file descriptors',
+  details: 'It lowers the limit on open files, and requires `prlimit`.',
   options,
   example: 'mixer',
   hitUnit: 'processes',

@@ -12,7 +12,14 @@ import { isWritable } from '../scout/cgroups.ts';
 import { faultRejection, missingUtility, realFolderOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 
-const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathSchema, leave: sizeSchema.prefault('0B') }));
+const options = withShortForm(
+  'path',
+  z.string(),
+  z.strictObject({
+    path: absolutePathSchema.describe('The folder in which the fill file is created.'),
+    leave: sizeSchema.prefault('0B').describe('Space to leave free. The fault is refused if no more than this is free already.'),
+  }),
+);
 
 /** Space that the scout needs for its own store and log. Healing needs none. */
 const SCOUT_BYTES = 50e6;
@@ -29,6 +36,9 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'disk-full',
   actor: 'scout',
   summary: 'fills the file system of a folder',
+  details:
+    "It requires `fallocate`. Blocks that are reserved for root remain free. On a disk with the scout's own files, 50 MB " +
+    'must remain. Healing cannot find the file `quilt_*.fill` if it was moved out of its folder.',
   options,
   example: '/srv/recordings',
   hitUnit: 'bytes',

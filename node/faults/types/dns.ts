@@ -35,6 +35,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'dns',
   actor: 'scout',
   summary: 'makes name servers time out or refuse queries',
+  details: 'Caches and /etc/hosts still work. Loopback traffic is affected too.',
   options,
   example: 'silent',
   hitUnit: 'packets',

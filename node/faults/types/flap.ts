@@ -13,7 +13,13 @@ const PHASE_MS_MIN = 500;
 const phaseSchema = durationSchema.refine((ms) => ms >= PHASE_MS_MIN, `at least ${PHASE_MS_MIN}ms; use loss for shorter gaps`);
 
 const options = z
-  .strictObject({ down: phaseSchema, up: phaseSchema, from: peersSchema.optional(), direction: directionSchema, ...trafficFilterFields })
+  .strictObject({
+    down: phaseSchema.describe('Duration of each partition.'),
+    up: phaseSchema.describe('Time between two partitions.'),
+    from: peersSchema.optional(),
+    direction: directionSchema,
+    ...trafficFilterFields,
+  })
   .transform(({ from, ...rest }) => ({ peers: from, ...rest }));
 
 export const faultType: HostFaultType<z.output<typeof options>> = {

@@ -40,6 +40,9 @@ export const faultType: ClientFaultType<Options> = {
   type: 'impairment',
   actor: 'callers',
   summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
+  details:
+    "It adds to the group's own impairment, and does not set the tag `network`. A worker can hold one million " +
+    'delayed packets and 256 MB. Beyond that, it drops packets and marks the second as tainted.',
   options: z.union([presetSchema, longFormSchema]).transform((input) => (typeof input === 'string' ? { preset: input } : input)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
   hitUnit: 'endpoints',

@@ -13,13 +13,22 @@ import { isShieldedFrom } from '../scout/processes.ts';
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameSchema, signal: z.enum(['KILL', 'TERM', 'INT', 'QUIT', 'ABRT', 'SEGV']).default('KILL') }),
+  z.strictObject({
+    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+    signal: z
+      .enum(['KILL', 'TERM', 'INT', 'QUIT', 'ABRT', 'SEGV'])
+      .default('KILL')
+      .describe('The signal, which is sent once and never followed by SIGKILL.'),
+  }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'kill',
   actor: 'scout',
   summary: 'kills a process or unit, and leaves recovery to its supervisor',
+  details:
+    'The scout does not restart the process, so without a supervisor it stays dead after the ' +
+    'run. To have it started again, use `restart` with `signal: KILL`.',
   options,
   example: 'mixer',
   hitUnit: 'processes',

@@ -8,6 +8,7 @@ export const faultType: SwarmFaultType<true> = {
   type: 'lose-coordinator',
   actor: 'coordinator',
   summary: 'pauses the coordinator, so that the other nodes elect a successor',
+  details: 'The election takes about 3 s. The fault requires two other voters and `onCoordinatorLoss: reelect`.',
   options: z.literal(true),
   example: true,
   hitUnit: 'nodes',

@@ -8,6 +8,9 @@ export const faultType: SwarmFaultType<true> = {
   type: 'lose-node',
   actor: 'node',
   summary: 'terminates a load node and its endpoints without notice',
+  details:
+    '`where` and `pick` select the node, and voters are chosen last. `onNodeLoss` determines what ' +
+    'happens next. A node refuses the fault if the voters would lose their majority.',
   options: z.literal(true),
   example: true,
   hitUnit: 'nodes',

@@ -19,7 +19,9 @@ const options = withShortForm(
   'share',
   amountSchema,
   z.strictObject({
-    share: percentageSchema.refine((share) => share >= 1e-5, 'at least 0.001%'),
+    share: percentageSchema
+      .refine((share) => share >= 1e-5, 'at least 0.001%')
+      .describe('Percentage of the packets to drop in each direction.'),
     peers: peersSchema.optional(),
     direction: directionSchema,
     ...trafficFilterFields,
@@ -30,6 +32,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'loss',
   actor: 'scout',
   summary: "drops a fraction of a host's packets",
+  details: 'TCP is notified at once of a local outgoing drop. To test how it handles real loss, use `direction: in` on the receiving host.',
   options,
   example: '10%',
   hitUnit: 'packets',

@@ -14,9 +14,11 @@ const options = withShortForm(
   'size',
   z.string(),
   z.strictObject({
-    size: sizeSchema.refine((bytes) => bytes >= 1e6, 'at least 1MB'),
-    over: durationSchema.optional(),
-    within: nameSchema.optional(),
+    size: sizeSchema.refine((bytes) => bytes >= 1e6, 'at least 1MB').describe('Memory that the helper process grows to and then keeps.'),
+    over: durationSchema.optional().describe('Duration of the growth. The default is half of `for`.'),
+    within: nameSchema
+      .optional()
+      .describe('An entry of `processes` in scout.yaml. The helper process joins its cgroup and consumes its limit.'),
   }),
 );
 
@@ -24,6 +26,9 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'memory-leak',
   actor: 'scout',
   summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
+  details:
+    'When memory runs out, the kernel kills the helper process first, which ends the fault. The ' +
+    'exception is a cgroup that is configured to be killed as a whole.',
   options,
   example: { size: '50MB', within: 'mixer' },
   hitUnit: 'bytes',

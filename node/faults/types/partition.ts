@@ -17,6 +17,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'partition',
   actor: 'scout',
   summary: 'partitions a host from addresses, names or labels, in one or both directions',
+  details: '`all` simulates the failure of the host or its switch.',
   options,
   example: { from: '192.0.2.0/24' },
   hitUnit: 'packets',

@@ -11,12 +11,19 @@ import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fau
 import { withShortForm } from '../scout/network/options.ts';
 import { isProcessStopped } from '../scout/processes.ts';
 
-const options = withShortForm('process', z.string(), z.strictObject({ process: nameSchema }));
+const options = withShortForm(
+  'process',
+  z.string(),
+  z.strictObject({ process: nameSchema.describe('An entry of `processes` in scout.yaml.') }),
+);
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'pause',
   actor: 'scout',
   summary: 'pauses a process or unit',
+  details:
+    'The process gets SIGSTOP, and its connections remain open. Healing also resumes parents that ' +
+    'suspended themselves with it, such as `sudo`, which usually needs a root scout.',
   options,
   example: 'mixer',
   hitUnit: 'processes',

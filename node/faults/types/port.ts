@@ -19,13 +19,19 @@ import {
 const options = withShortForm(
   'ports',
   z.union([portSchema, z.array(portSchema)]),
-  z.strictObject({ ports: portsSchema, protocol: protocolSchema.optional(), mode: modeSchema.default('refusing'), within: withinSchema }),
+  z.strictObject({
+    ports: portsSchema,
+    protocol: protocolSchema.optional().describe('Affects only this transport protocol.'),
+    mode: modeSchema.default('refusing'),
+    within: withinSchema,
+  }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'port',
   actor: 'scout',
   summary: 'closes ports of a host',
+  details: 'This includes ports that are published for containers, and loopback traffic.',
   options,
   example: 5060,
   hitUnit: 'packets',

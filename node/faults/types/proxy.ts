@@ -30,18 +30,47 @@ const cutPointSchema = z.string().transform((input, { issues }): CutPoint => {
 const options = z
   .strictObject({
     name: nameSchema.describe('The name of the proxy in scout.yaml or --proxy.'),
-    delay: positiveDuration.optional(),
-    jitter: durationSchema.optional(),
-    bandwidth: bitrateSchema.optional(),
-    slice: positiveSize.optional().describe('Sends the data in pieces of at most this size.'),
+    delay: positiveDuration.optional().describe('Delays the data.'),
+    jitter: durationSchema
+      .optional()
+      .describe('Varies the delay uniformly by up to this amount in either direction. The order of the data is kept.'),
+    bandwidth: bitrateSchema.optional().describe('Limits the rate of each connection.'),
+    slice: positiveSize.optional().describe('Sends the data in pieces of at most this size, about 1 ms apart.'),
     closeDelay: positiveDuration.optional().describe('Delays the end of each connection.'),
-    hang: z.literal(true).optional().describe('Holds all data until the fault ends.'),
-    refuse: z.literal(true).optional().describe('Resets new connections at once.'),
-    resetAfter: cutPointSchema.optional().describe('Resets each connection after this time or amount of data.'),
+    hang: z
+      .literal(true)
+      .optional()
+      .describe(
+        'Holds the data, and delivers it when the fault is healed. With `direction: ' +
+          'downstream`, the dependency still executes each request.',
+      ),
+    refuse: z
+      .literal(true)
+      .optional()
+      .describe('Resets new connections without contacting the dependency, so clients see ECONNRESET. Open connections keep working.'),
+    resetAfter: cutPointSchema
+      .optional()
+      .describe('Resets each connection after this time or amount of data, counted from when the fault reached it.'),
     closeAfter: cutPointSchema.optional().describe('Closes each connection after this time or amount of data.'),
-    status: z.int().min(400).max(599).optional().describe('Answers HTTP/1.1 requests with this status instead of forwarding them.'),
-    direction: z.enum(['downstream', 'upstream', 'both']).default('downstream'),
-    share: percentageSchema.refine((share) => share > 0, 'must be more than 0%').prefault('100%'),
+    status: z
+      .int()
+      .min(400)
+      .max(599)
+      .optional()
+      .describe(
+        'Responds to HTTP/1.x requests with this status instead of forwarding them. TLS, HTTP/2 and ' +
+          'upgraded connections pass unchanged. It cannot be combined with other effects.',
+      ),
+    direction: z
+      .enum(['downstream', 'upstream', 'both'])
+      .default('downstream')
+      .describe(
+        'The data that is affected and counted. `downstream` is the data to the client. With `both`, a round trip has twice the delay.',
+      ),
+    share: percentageSchema
+      .refine((share) => share > 0, 'must be more than 0%')
+      .prefault('100%')
+      .describe('Percentage of the connections that are affected, rounded up. With `status`, it is the probability for each request.'),
   })
   .superRefine((input, context) => {
     const problem = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
@@ -84,6 +113,9 @@ export const faultType: HostFaultType<Options> = {
   type: 'proxy',
   actor: 'scout',
   summary: 'slows, hangs, resets or refuses the connections through a proxy, or returns an HTTP status',
+  details:
+    'It needs no privileges, and applies to open and new connections. The delays of ' +
+    'overlapping faults add up, and their lowest limit applies.',
   options,
   example: { name: 'redis', delay: '100ms' },
   hitUnit: 'connections',

@@ -11,13 +11,23 @@ import { withShortForm } from '../scout/network/options.ts';
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameSchema, signal: z.enum(['TERM', 'INT', 'KILL']).default('TERM') }),
+  z.strictObject({
+    process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+    signal: z
+      .enum(['TERM', 'INT', 'KILL'])
+      .default('TERM')
+      .describe('The signal that stops the process. A systemd unit is stopped with its own `KillSignal`, so INT is refused for it.'),
+  }),
 );
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'restart',
   actor: 'scout',
   summary: 'stops a process or unit, and starts it again afterwards',
+  details:
+    'A process that is not a unit or container needs `start` in scout.yaml. A shutdown is never cut short, so the fault ' +
+    'can last longer than `for`. The service must then stay up for 3 s, and the fault is stuck if it exits twice. A unit ' +
+    'is refused if systemd would stop another with it, or could not start it again.',
   options,
   example: 'mixer',
   hitUnit: 'processes',

@@ -13,9 +13,9 @@ import { faultRejection, realFolderOf, requireOneContainer, targetProcessesOf } 
 import { isInContainer, readTextOrEmpty } from '../scout/processes.ts';
 
 const options = z.strictObject({
-  process: nameSchema,
-  path: absolutePathSchema,
-  rate: sizeSchema.refine((bytes) => bytes >= 1000, 'at least 1kB'),
+  process: nameSchema.describe('An entry of `processes` in scout.yaml.'),
+  path: absolutePathSchema.describe('A path on the disk to throttle.'),
+  rate: sizeSchema.refine((bytes) => bytes >= 1000, 'at least 1kB').describe('Limit of the reads and writes per second, such as `1MB`.'),
 });
 
 const THROTTLE_FILES = { 1: ['blkio.throttle.read_bps_device', 'blkio.throttle.write_bps_device'], 2: ['io.max'] } as const;
@@ -61,6 +61,9 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'slow-disk',
   actor: 'scout',
   summary: 'throttles a disk for a unit or cgroup',
+  details:
+    'The cgroup needs the `io` controller (`IOAccounting=yes`). With cgroup v1, ' +
+    'only reads and direct or synchronous writes are throttled.',
   options,
   example: { process: 'mixer', path: '/srv/recordings', rate: '1MB' },
   hitUnit: 'bytes',

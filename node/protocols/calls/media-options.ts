@@ -17,20 +17,39 @@ import {
 } from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
-  audio: audioSchema.default('audio-80k'),
-  video: videoSchema.default(false),
+  audio: audioSchema
+    .default('audio-80k')
+    .describe(
+      'The audio stream. `audio-80k` is PCMU in 20 ms packets, which is 80 kbit/s on the wire. Without a file, ' +
+        'G.711 carries a tone, and the other codecs carry a pattern that decodes to noise.',
+    ),
+  video: videoSchema
+    .default(false)
+    .describe(
+      'The video stream. `video-150k` is VP8 at 15 frames per second and 150 kbit/s on the wire. Without a file, the video is a ' +
+        'gray image that is padded to the bit rate: 180p, or 360p from 256 kbit/s, or 720p from 768 kbit/s.',
+    ),
   ports: z
     .enum(['shared', 'own'])
     .default('shared')
-    .describe('Use one local port for all endpoints of a worker (shared), or a port pair per endpoint (own).'),
+    .describe(
+      '`shared` uses one local port pair per worker. `own` gives each endpoint its own ' +
+        'ports, for peers that identify callers by source address.',
+    ),
   firstPacketWithin: durationSchema
     .default(5000)
-    .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
-  silenceMax: durationSchema.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
+    .describe('Time limit from the answer to the first packet. Exceeding it is the error `media-silent`.'),
+  silenceMax: durationSchema
+    .default(10_000)
+    .describe('Maximum time without packets after the first one. Exceeding it is the error `media-lost`.'),
   whenMuted: z
     .enum(['nothing', 'silence', 'comfort-noise'])
     .optional()
-    .describe('What a muted endpoint sends: nothing (the default), encoded silence, or comfort noise (RFC 3389, or DTX for Opus).'),
+    .describe(
+      'What a muted endpoint sends. `nothing`, the default, stops audio and video but not RTCP. ' +
+        '`silence` is encoded at the full packet rate. `comfort-noise` is a CN packet (RFC 3389) or an ' +
+        'Opus DTX frame every 400 ms, or else `silence` if the peer accepts neither.',
+    ),
   expectReports: expectReportsSchema,
 };
 

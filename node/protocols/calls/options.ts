@@ -11,14 +11,21 @@ const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expect
 
 /** In-call steps. Each is a map with a single key, so that a list reads like a script. */
 const commonSteps = [
-  z.strictObject({ talk: thinkSchema.describe('Send and receive media for this long.') }),
-  z.strictObject({ mute: thinkSchema.describe('Mute for this long, but keep receiving. See media.whenMuted.') }),
-  z.strictObject({ hold: thinkSchema.describe('Put the call on hold for this long, then resume.') }),
+  z.strictObject({ talk: thinkSchema.describe('Sends and receives media for this long.') }),
+  z.strictObject({ mute: thinkSchema.describe('Mutes for this long, as `media.whenMuted` specifies, and continues to receive.') }),
   z.strictObject({
-    dtmf: digitsSchema.describe('Send DTMF digits as RFC 4733 events, or through signaling if the peer does not support them.'),
+    hold: thinkSchema.describe(
+      'Holds the call for this long, with a `sendonly` re-INVITE in SIP or an empty ' +
+        'capability set in H.323. Missing media is not an error meanwhile.',
+    ),
   }),
-  z.strictObject({ rejoin: thinkSchema.describe('Hang up, wait this long, and call again.') }),
-  z.strictObject({ leave: z.literal(true).describe('Hang up and end the session.') }),
+  z.strictObject({
+    dtmf: digitsSchema.describe(
+      'Sends DTMF digits as RFC 4733 events or, if the peer does not accept them, as SIP INFO or H.245 userInputIndication.',
+    ),
+  }),
+  z.strictObject({ rejoin: thinkSchema.describe('Hangs up, waits this long, and calls again.') }),
+  z.strictObject({ leave: z.literal(true).describe('Hangs up and ends the session.') }),
 ] as const;
 type CommonStep = z.output<(typeof commonSteps)[number]>;
 
@@ -36,31 +43,41 @@ export const DEFAULT_CALL_STEPS: [CommonStep] = [{ talk: { distribution: 'fixed'
 
 export const callOptions = {
   answer: z
-    .strictObject({ after: thinkSchema.default({ distribution: 'fixed', ms: 0 }), ring: z.boolean().default(true) })
+    .strictObject({
+      after: thinkSchema.default({ distribution: 'fixed', ms: 0 }).describe('Delay before the answer.'),
+      ring: z.boolean().default(true).describe('Signals ringing first.'),
+    })
     .optional()
-    .describe('How the endpoint answers incoming calls.'),
+    .describe('How incoming calls are answered.'),
   pin: z
     .strictObject({
-      digits: digitsSchema,
-      after: durationSchema.default(500),
+      digits: digitsSchema.describe('The digits, including any `#`. Spaces between them are ignored.'),
+      after: durationSchema.default(500).describe('Delay before the first digit.'),
       early: z.boolean().optional().describe('Send the PIN during early media, for a menu that plays before the answer.'),
     })
     .optional()
-    .describe('DTMF digits to send after the answer, e.g. ${meeting.passcode}#.'),
+    .describe('A PIN to enter with DTMF after the answer.'),
   joinedWhen: z
     .enum(['answered', 'media'])
     .default('answered')
-    .describe('When the endpoint counts as joined: at the answer, or at the first media packet.'),
-  repeat: z.boolean().default(false).describe('Repeat the steps after the last one. Otherwise the call stays in its final state.'),
+    .describe(
+      'The endpoint counts as joined when the call is answered and, in H.323, its channels ' +
+        'are open (`answered`), or at the first media packet (`media`).',
+    ),
+  repeat: z.boolean().default(false).describe('Repeats the steps. Otherwise, the endpoint remains in its last state.'),
   redial: z
-    .strictObject({ attempts: z.int().min(0).max(1000).default(3), wait: thinkSchema, factor: z.number().min(1).max(10).default(2) })
+    .strictObject({
+      attempts: z.int().min(0).max(1000).default(3).describe('Maximum number of attempts. The count restarts at each `rejoin`.'),
+      wait: thinkSchema.describe('Delay before the first attempt.'),
+      factor: z.number().min(1).max(10).default(2).describe('Multiplier applied to the delay after each attempt.'),
+    })
     .optional()
-    .describe('Redial after a failed or dropped call, honoring any delay that the target requests. By default the session ends.'),
+    .describe('Calls again after a failed or dropped call. Without it, the session ends.'),
   peerHangUp: z
     .enum(['failure', 'normal'])
     .optional()
-    .describe('How a hang-up by the peer counts. Default: failure for a caller, normal for a callee.'),
-  answerTimeout: durationSchema.default(60_000).describe('Cancel a call that is not answered within this time.'),
+    .describe('How to treat a hang-up by the peer. By default, it is a failure for a caller and normal for a callee.'),
+  answerTimeout: durationSchema.default(60_000).describe('Time after which an unanswered call is canceled.'),
 };
 
 const callSchema = z.object(callOptions);

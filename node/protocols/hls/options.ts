@@ -6,15 +6,16 @@ import { linkFields } from '../../plan/http-call-schema.ts';
 import { bitrateSchema, durationSchema, headersSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 
 export const streamFields = {
-  url: z.string().min(1).describe('URL of the playlist (.m3u8). May contain ${...}.'),
-  headers: headersSchema.default({}).describe('Sent with every request.'),
+  url: z.string().min(1).describe('The `http://` or `https://` URL of the playlist.'),
+  headers: headersSchema.default({}).describe('Headers sent with every request.'),
   ...linkFields,
-  http2: z.boolean().default(true).describe('Offer HTTP/2 to https:// targets, as browsers do.'),
+  http2: z.boolean().default(true).describe('Offers HTTP/2 to `https://` targets.'),
   quality: z
     .enum(['auto', 'buffer', 'highest', 'lowest'])
     .default('auto')
     .describe(
-      'Rendition selection. auto: ABR by bandwidth and buffer, as in hls.js; buffer: by buffer level only; highest or lowest: fixed.',
+      'Rendition selection. `auto` uses bandwidth and buffer level, `buffer` uses the ' +
+        'buffer level only, and `highest` and `lowest` disable ABR.',
     ),
   lowLatency: z.boolean().default(true).describe('Uses Low-Latency HLS partial segments if the stream has them.'),
   buffer: durationSchema
@@ -24,14 +25,17 @@ export const streamFields = {
     .string()
     .min(1)
     .optional()
-    .describe("Language or name of an alternate audio rendition. Defaults to the stream's default rendition."),
-  subtitles: z.string().min(1).optional().describe('Language or name of a subtitle rendition. By default, no subtitles are loaded.'),
-  keepQuery: z.boolean().default(false).describe('Appends the query of `url` to every request, as some players do with tokens.'),
+    .describe("Language or name of an alternative audio track. Without it, the stream's default track is played."),
+  subtitles: z.string().min(1).optional().describe('Language or name of a subtitle track. Without it, no subtitles are loaded.'),
+  keepQuery: z
+    .boolean()
+    .default(false)
+    .describe('Appends the query string of `url` to every request, as some players do with access tokens.'),
   lines: z
     .array(
       z.strictObject({
-        share: percentageSchema.describe('Fraction of the viewers that have this link.'),
-        down: bitrateSchema.optional().describe('Downstream bandwidth of the link.'),
+        share: percentageSchema.describe('Percentage of the viewers that have this connection.'),
+        down: bitrateSchema.optional().describe('Download bandwidth.'),
         delay: durationSchema.optional().describe('Latency added to each request.'),
       }),
     )
@@ -40,19 +44,28 @@ export const streamFields = {
       message: 'the percentages add up to more than 100%',
     })
     .optional()
-    .describe('Slow network links for fractions of the viewers. The other viewers are not throttled.'),
+    .describe('Slow connections for some viewers, which then use HTTP/1.1. The other viewers are not throttled.'),
   verify: z
     .boolean()
     .default(false)
-    .describe('One viewer in a hundred verifies that its segments are media, have the declared duration and leave no gaps.'),
-  seek: thinkSchema.optional().describe('Interval between seeks to a random position in the stream.'),
-  repeat: z.boolean().default(false).describe('Replays an on-demand stream when it ends.'),
+    .describe(
+      'One viewer in a hundred inspects its segments. The results are recorded in `checks`, as the ' +
+        'checks `segment is media`, `segment length` and `segment goes on` (continuity).',
+    ),
+  seek: thinkSchema.optional().describe('Interval between seeks to a random position.'),
+  repeat: z.boolean().default(false).describe('Plays a VOD stream again when it ends. Without it, the viewer leaves and the load drops.'),
   timeout: durationSchema
     .default(20_000)
     .describe(
-      'Timeout for playlists and keys. A segment may take six times as long, but its first byte must arrive within half of this time.',
+      'Time limit for playlists and keys. A segment may take six times as long, but ' +
+        'its first byte must arrive within half of this time.',
     ),
-  restart: thinkSchema.optional().describe('Wait before a player restarts after a fatal error. Default: 3s.'),
+  restart: thinkSchema
+    .optional()
+    .describe(
+      'Delay before a failed player restarts. The default is 3 s. The delay doubles each time, up ' +
+        'to one minute. The time until playback resumes counts as rebuffering.',
+    ),
 };
 
 export type HlsStreamOptions = z.output<z.ZodObject<typeof streamFields>>;

@@ -26,7 +26,10 @@ export const audioSchemaOf = (extraCodecs: readonly AudioCodec[]) =>
     z.literal(false).describe('No audio.'),
     z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
     z.strictObject({
-      codec: z.enum(['PCMU', ...extraCodecs]).default('PCMU'),
+      codec: z
+        .enum(['PCMU', ...extraCodecs])
+        .default('PCMU')
+        .describe('The preferred codec.'),
       accept: z
         .array(z.enum(['PCMU', ...extraCodecs]))
         .max(extraCodecs.length + 1)
@@ -49,9 +52,9 @@ export const audioSchema = audioSchemaOf(['PCMA', 'opus', 'G722', 'G729']);
 /** Keys common to all video codecs. */
 export const videoKeys = {
   bitrate: streamBitrateSchema.default(150_000).describe('Bitrate on the wire, including headers.'),
-  framesPerSecond: z.number().min(1).max(120).default(15),
-  keyframeEvery: durationSchema.default(2000),
-  pcap: z.string().optional(),
+  framesPerSecond: z.number().min(1).max(120).default(15).describe('Frame rate of the synthetic video, which is sent if there is no file.'),
+  keyframeEvery: durationSchema.default(2000).describe('Interval between periodic keyframes.'),
+  pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
 };
 
 /** The schema lets the key through, so that `resolveStream` can explain it instead of reporting an unknown key. */
@@ -60,14 +63,17 @@ const notForFiles = z.unknown().optional().describe('Does not apply to a file.')
 /** `codecs` lists those that the protocol supports. In a union, this comes first, because a tie reports the first member's errors. */
 export const fileVideoSchemaOf = (codecs: readonly [ClipVideoCodec, ...ClipVideoCodec[]]) =>
   z.strictObject({
-    file: videoFileSchema,
+    file: videoFileSchema.describe(
+      'Encoded video to loop: an MP4, WebM, IVF or Annex B file relative to the scenario, or `builtin` for the ' +
+        'built-in clip. Each call starts at a random keyframe. Files are not transcoded.',
+    ),
     codec: z.enum(codecs).optional().describe("The codec of the built-in clip, or the one that the file must have. Default: the file's."),
     height: z
       .int()
       .refine((height) => [180, 360, 720].includes(height), 'must be 180, 360 or 720')
       .optional()
       .describe('The size of the built-in clip: 180, 360 (the default) or 720.'),
-    framesPerSecond: videoKeys.framesPerSecond.unwrap().optional().describe('The rate of an Annex B stream that does not state its own.'),
+    framesPerSecond: videoKeys.framesPerSecond.unwrap().optional().describe('With `file`, the rate of an Annex B stream that states none.'),
     bitrate: notForFiles,
     keyframeEvery: notForFiles,
     pcap: notForFiles,
@@ -77,7 +83,10 @@ export const videoSchema = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
   fileVideoSchemaOf(CLIP_VIDEO_CODECS),
-  z.strictObject({ codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8'), ...videoKeys }),
+  z.strictObject({
+    codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8').describe('Without `file`, the codec of the synthetic video.'),
+    ...videoKeys,
+  }),
 ]);
 
 export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>;

@@ -8,43 +8,69 @@ export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm
 interface Explanation {
   /** How the cause is recorded among the reasons of a window. Stored runs hold this text, so it must not change. */
   readonly reason: string;
+  /** How a node detects the cause, for the reference. */
+  readonly detection: string;
   readonly advice: string;
 }
 
 export const TAINT_CAUSES = {
   'node-lost': {
     reason: 'a node was lost',
+    detection: 'Load is missing after a node was lost.',
     advice: 'check its log or its machine; if the loss was intended, declare it as a `lose-node` fault in the scenario',
   },
-  'worker-died': { reason: LOST_PART.worker, advice: "the worker's output is in workers.log in the folder of its node" },
+  'worker-died': {
+    reason: LOST_PART.worker,
+    detection: 'Load is missing after a worker process exited.',
+    advice: "the worker's output is in workers.log in the folder of its node",
+  },
   throttled: {
     reason: "the container's CPU limit throttled the generator",
+    detection: '`nr_throttled` in `cpu.stat` of an enclosing cgroup (v1 or v2) rose in more than 25% of the periods.',
     advice: 'raise the CPU limit (with launch, choose pods with more cores), or add nodes',
   },
   'other-programs': {
     reason: 'other programs used the CPU',
+    detection: 'The worker waited for a core (Linux run-queue time) while the generator used less than 75% of its cores.',
     advice: 'stop them or run on an idle machine; if the target runs on the same machine, move it to another one',
   },
-  saturated: { reason: 'the generator ran out of CPU', advice: MORE_NODES_ADVICE },
+  saturated: {
+    reason: 'the generator ran out of CPU',
+    detection: 'The generator used 75% of its cores or more.',
+    advice: MORE_NODES_ADVICE,
+  },
   burst: {
     reason: 'many endpoints started or stopped at once',
+    detection: '100 or more endpoints started or stopped in one second, four times as many as in the second before.',
     advice: 'ramp the load over a few seconds (`{ ramp: 100%, over: 5s }`), or add nodes if the burst is what you test',
   },
   paused: {
     reason: 'the worker process was paused',
+    detection: 'The worker neither ran nor waited for a core.',
     advice: 'check whether the machine was suspended, was swapping, or was throttled by a container CPU limit',
   },
   sockets: {
     reason: 'no socket or port left on this machine',
+    detection: 'No port or file descriptor was available.',
     advice: 'raise `ulimit -n` and `net.ipv4.ip_local_port_range`, or add machines; `quilt-swarm doctor` shows the limits',
   },
-  'socket-drops': { reason: 'packets dropped at a local socket', advice: 'raise `net.core.rmem_max`, or add machines' },
+  'socket-drops': {
+    reason: 'packets dropped at a local socket',
+    detection: 'The kernel dropped packets at a local socket.',
+    advice: 'raise `net.core.rmem_max`, or add machines',
+  },
   'network-allowance': {
     reason: "EC2 dropped or queued packets above the instance's network allowance",
+    detection:
+      'On EC2, an `*_allowance_exceeded` counter of the ENA driver increased. `ethtool -S` ' +
+      'is read once a second, and the following second is marked.',
     advice: 'use more instances, or a larger or network-optimized type such as c6in; the full summary names the exceeded allowance',
   },
   'cpu-steal': {
     reason: 'the hypervisor withheld CPU time',
+    detection:
+      "Steal time in `/proc/stat` was half of the machine's busy and stolen time, or " +
+      '10% if it explains a pause or no other cause applies.',
     advice: 'use machines with dedicated cores instead of burstable or shared-core types, or replace this machine',
   },
 } as const satisfies Record<string, Explanation>;

@@ -23,7 +23,7 @@ export const pages: readonly string[] = pagesBelow('');
 
 /** Returns the path of the hand-written page that has this file name. */
 export function guide(name: string): string {
-  const path = pages.find((page) => basename(page, '.md') === name && !/\/(reference|internals)\//.test(page));
+  const path = pages.find((page) => basename(page, '.md') === name && !/\/(reference)\//.test(page));
   if (path === undefined) throw new Error(`the manual has no guide named ${name}.md`);
   return path;
 }

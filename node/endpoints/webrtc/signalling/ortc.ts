@@ -11,10 +11,10 @@ const options = z
     server: z
       .string()
       .refine((text) => hostPortOf(text) !== null, 'expected a fixed URL or HOST:PORT')
-      .describe('The URL or HOST:PORT of the server. Media may go to every port of its host.'),
-    dataChannels: z.boolean().default(false).describe('Allow data channels, which make each transport several times as expensive.'),
+      .describe('The server. Media may go to every port of its host. List other media hosts under `targets` as `HOST:*`.'),
+    dataChannels: z.boolean().default(false).describe('Allows data channels. Each transport then needs about four times the CPU.'),
   })
-  .describe('A script or plug-in does the signaling, without SDP.');
+  .describe('A script or plug-in does the signaling, without SDP, as mediasoup needs. Only its clients can have this key.');
 
 export type OrtcOptions = z.output<typeof options>;
 

@@ -6,7 +6,7 @@ import type { SignalingProtocol } from '../types.ts';
 
 export const signalling: SignalingProtocol<HttpSessionOptions> = {
   name: 'whep',
-  options: httpSessionSchema.describe('Subscribe with WHEP.'),
+  options: httpSessionSchema.describe('Receives one stream with WHEP. A counteroffer with status 406 is supported.'),
   urls: ({ url }) => [url],
   capabilities: () => ({
     title: 'whep',

@@ -6,7 +6,7 @@ import type { SignalingProtocol } from '../types.ts';
 
 export const signalling: SignalingProtocol<HttpSessionOptions> = {
   name: 'whip',
-  options: httpSessionSchema.describe('Publish with WHIP.'),
+  options: httpSessionSchema.describe('Publishes with WHIP (RFC 9725), by default `camera-360p`.'),
   urls: ({ url }) => [url],
   capabilities: () => ({
     title: 'whip',

@@ -22,9 +22,19 @@ const fields = z.strictObject({
       z.literal('all'),
       percentageSchema.refine((share) => share > 0, 'more than 0%').transform((share) => ({ share })),
     ])
-    .default(1),
-  gracePeriod: durationSchema.refine((ms) => ms % 1000 === 0, 'must be whole seconds').optional(),
-  readyWithin: durationSchema.refine((ms) => ms >= 1000 && ms <= 3_600_000, 'must be from 1s to 1h').prefault('2m'),
+    .default(1)
+    .describe(
+      "How many pods are affected. A percentage is rounded up. The run's seed chooses the " +
+        'pods, Ready ones first. It must not exceed `allow.maxPods`.',
+    ),
+  gracePeriod: durationSchema
+    .refine((ms) => ms % 1000 === 0, 'must be whole seconds')
+    .optional()
+    .describe("Time to shut down, in whole seconds. The default is the pod's own."),
+  readyWithin: durationSchema
+    .refine((ms) => ms >= 1000 && ms <= 3_600_000, 'must be from 1s to 1h')
+    .prefault('2m')
+    .describe('Time after the grace period within which the replacements must be Ready. Otherwise, the fault is stuck (exit 114).'),
 });
 const options = z.union([
   z
@@ -115,6 +125,9 @@ export const podFaultType = (by: PodRemoval['by'], summary: string): HostFaultTy
   type: `${by}-pod`,
   actor: 'scout',
   summary,
+  details:
+    'It uses only the Kubernetes API, and lasts until as many pods are Ready as before. A pod that no controller would ' +
+    'replace is refused, and so is one that is selected by name unless it belongs to a StatefulSet.',
   options,
   example: { pod: 'api', count: 1 },
   hitUnit: 'pods',

@@ -12,7 +12,10 @@ const NAME_OR_LABELS = 'needs exactly one of name and labels';
 
 const containerName = z.string().regex(/^[a-z\d][\w.-]*$/i, 'expected the name of a container, without wildcards');
 const containerFields = z
-  .strictObject({ name: containerName.optional(), labels: labelsSchema(z.string().min(1), valueSchema).optional() })
+  .strictObject({
+    name: containerName.optional().describe('The exact name of the container.'),
+    labels: labelsSchema(z.string().min(1), valueSchema).optional().describe('Labels that a container must all have.'),
+  })
   .refine(hasNameOrLabels, NAME_OR_LABELS);
 export type ContainerSelector = z.output<typeof containerFields>;
 export const containerSelectorSchema = z.union([containerName.transform((name): ContainerSelector => ({ name })), containerFields]);
@@ -25,11 +28,12 @@ const labelKey = z.string().regex(/^\w[\w./-]*$/, 'expected the key of a Kuberne
 const labelValue = valueSchema.pipe(z.string().regex(/^[\w.-]*$/, 'expected the value of a Kubernetes label'));
 const podFields = z
   .strictObject({
-    namespace: objectName.optional(),
-    name: objectName.optional(),
-    labels: labelsSchema(labelKey, labelValue).optional(),
-    /** Narrows the processes to those of one container of each pod. */
-    container: objectName.optional(),
+    namespace: objectName.optional().describe('Namespace of the pods. The default is that of the context.'),
+    name: objectName.optional().describe('The exact name of the pod.'),
+    labels: labelsSchema(labelKey, labelValue).optional().describe('Labels that a pod must all have.'),
+    container: objectName
+      .optional()
+      .describe('Narrows the processes to one container of each pod. An init container counts only if it is a sidecar or is named here.'),
   })
   .refine(hasNameOrLabels, NAME_OR_LABELS);
 export type PodSelector = z.output<typeof podFields>;

@@ -42,7 +42,10 @@ export type PeerSelection = readonly (string | Labels)[] | 'all';
 
 export const peersSchema = listOf<string | Labels>(z.union([peerAddressSchema, labelsSchema]))
   .transform((peers): PeerSelection => (peers.includes('all') ? 'all' : peers))
-  .meta({ description: 'Addresses, networks, host names, nodes selected by labels, or all.' });
+  .describe(
+    'The other side: `all`, an address, a network, a host name, labels of scouts and load nodes, or ' +
+      'a list of these. The affected host resolves names just before the fault.',
+  );
 
 const PORT_MAX = 65_535;
 
@@ -59,13 +62,13 @@ export const portSchema = z
 /** Parses to a list of unique ports in ascending order. */
 export const portsSchema = listOf(portSchema)
   .transform((input) => [...new Set(input.flatMap(parsePorts))].sort((one, other) => one - other))
-  .meta({ description: 'Ports and ranges: 5060, 10000-20000.' });
+  .describe('A port, a range such as `10000-20000`, or a list of these.');
 
 export const protocolSchema = z.enum(['tcp', 'udp']);
 
 export const modeSchema = z
   .enum(['silent', 'refusing'])
-  .meta({ description: 'silent: packets are dropped; refusing: packets are rejected, so the sender fails immediately.' });
+  .describe('`silent` drops packets. `refusing` rejects them with a TCP reset or, for UDP, an error, and needs Linux 5.11.');
 export type DropMode = z.output<typeof modeSchema>;
 
 export const directionSchema = z
@@ -79,9 +82,19 @@ export const withinSchema = nameSchema
 
 /** Options that restrict a network fault to part of the traffic. */
 export const trafficFilterFields = {
-  ports: portsSchema.optional(),
-  protocol: protocolSchema.optional(),
-  interfaces: listOf(z.string().regex(INTERFACE_NAME, 'expected the name of an interface, such as eth0')).optional(),
+  ports: portsSchema
+    .optional()
+    .describe(
+      'Affects only traffic with one of these source or destination ports, such as `5060` ' +
+        'or `10000-20000`. Without it, scout.yaml must allow all ports.',
+    ),
+  protocol: protocolSchema.optional().describe('Affects only this transport protocol.'),
+  interfaces: listOf(z.string().regex(INTERFACE_NAME, 'expected the name of an interface, such as eth0'))
+    .optional()
+    .describe(
+      'Network interfaces to affect. Use `lo` for traffic within the host. The default is ' +
+        'every interface that has an address, except container bridges.',
+    ),
   ssh: z.enum(['open', 'cut']).optional().meta({ description: 'TCP port 22 stays open unless this is set to cut or 22 is the only port.' }),
   within: withinSchema,
 };

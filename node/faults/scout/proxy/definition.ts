@@ -18,8 +18,11 @@ const isLocal = (host: string): boolean => ['localhost', '127.0.0.1', '::1', '0.
 
 export const proxySchema = z
   .strictObject({
-    listen: addressSchema(false, 'expected a port, or an address and a port such as 0.0.0.0:16379'),
-    upstream: addressSchema(true, 'expected a host and a port, such as db.internal:6379'),
+    listen: addressSchema(false, 'expected a port, or an address and a port such as 0.0.0.0:16379').describe(
+      '`[ADDRESS:]PORT` to listen on. The default address is 127.0.0.1. With another one, any ' +
+        'client that can reach the port can reach the dependency as this host.',
+    ),
+    upstream: addressSchema(true, 'expected a host and a port, such as db.internal:6379').describe('`HOST:PORT` of the dependency.'),
   })
   .refine(
     ({ listen, upstream }) =>

@@ -22,17 +22,48 @@ const DURATION = z
   .string(DURATION_MESSAGE)
   .transform((text) => (parseDuration(text.replace(/^-/, '')) ?? Number.NaN) * (text.startsWith('-') ? -1 : 1))
   .pipe(z.number(DURATION_MESSAGE));
-const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: queryUnitSchema.default('count') });
-const ENTRY = z.strictObject({
-  source: z.string(),
-  from: z.union([z.string(), z.number().transform(String)]).optional(),
-  where: z.string().min(1).optional(),
-  defaults: z.boolean().optional(),
-  queries: z.array(QUERY).max(QUERIES_MAX).optional(),
-  timeout: DURATION.pipe(z.number().positive()).optional(),
-  clockAhead: DURATION.optional(),
+const QUERY = z.strictObject({
+  name: z.string().min(1).describe('Name of the chart. A query with the name of a default query replaces it.'),
+  query: z
+    .string()
+    .min(1)
+    .describe('PromQL, or NRQL without `SINCE`, `UNTIL` and `TIMESERIES`. NRQL with `FACET` and without `LIMIT` gets `LIMIT 100`.'),
+  unit: queryUnitSchema.default('count').describe('Unit of the values. `percent` is a ratio from 0 to 1.'),
 });
-const FILE = z.strictObject({ sources: z.array(ENTRY).min(1) });
+const ENTRY = z.strictObject({
+  source: z.string().describe('Name of the source, such as `prometheus`.'),
+  from: z
+    .union([z.string(), z.number().transform(String)])
+    .optional()
+    .describe('The value that follows `NAME=` in `--source`. A path is relative to the current folder.'),
+  where: z
+    .string()
+    .min(1)
+    .optional()
+    .describe('A filter for the default queries: Prometheus label matchers, an NRQL condition or a Sensu field selector.'),
+  defaults: z
+    .boolean()
+    .optional()
+    .describe('`false` runs only your queries. New Relic deployments, which belong to the whole account, are still fetched.'),
+  queries: z.array(QUERY).max(QUERIES_MAX).optional().describe('Queries to run in addition to the default ones.'),
+  timeout: DURATION.pipe(z.number().positive())
+    .optional()
+    .describe('Time limit for all queries to this source together. The default is 1m.'),
+  clockAhead: DURATION.optional().describe(
+    "How far the source's clock was ahead of the coordinator's, such as `-90s`. By default, a " +
+      "server's timestamps are shifted if its clock differs from that of the reporting machine by " +
+      'more than 1.5 s plus half a round trip. `0s` turns that off.',
+  ),
+});
+export const sourcesFileSchema = z.strictObject({
+  sources: z
+    .array(ENTRY)
+    .min(1)
+    .describe(
+      'The sources, which are queried concurrently. A busy or rate-limited source is ' +
+        'tried three times, honoring `Retry-After` up to 20 s.',
+    ),
+});
 
 export type SourceEntry = z.infer<typeof ENTRY>;
 
@@ -46,7 +77,7 @@ export function entryOfFlag(text: string): SourceEntry {
 export function entriesOfFile(text: string, path: string): Result<SourceEntry[]> {
   const hint = `the file must contain a list "sources:" whose entries have the keys ${Object.keys(ENTRY.shape).join(', ')}; pass secrets in environment variables`;
   try {
-    const file = FILE.safeParse(parseYaml(text));
+    const file = sourcesFileSchema.safeParse(parseYaml(text));
     if (file.success) return ok(file.data.sources);
     return fail(...file.error.issues.map((issue) => problem(`${path}: ${issue.path.join('.') || 'top level'}: ${issue.message}`, hint)));
   } catch (error) {

@@ -10,16 +10,28 @@ import { connectionFields } from '../../../../protocols/websocket/options.ts';
 import { httpUrlSchema, periodSchema, socketUrlSchema } from '../../schemas.ts';
 
 const { name, json, text, captures, method, query, form, auth, retries, expect, checks, headers } = callFields;
-const httpCallFields = { method, query, form, auth, retries, expect, checks, headers: headers.unwrap().optional() };
+const httpCallFields = {
+  method: method.describe('HTTP method of a step with `url`. The default is POST.'),
+  query,
+  form,
+  auth,
+  retries,
+  expect,
+  checks,
+  headers: headers.unwrap().optional().describe('Headers of a step with `url`.'),
+};
 
 const stepFields = {
   name,
-  url: httpUrlSchema.optional(),
-  json,
+  url: httpUrlSchema
+    .optional()
+    .describe('Makes the step an HTTP request to this URL. Any other step sends `json` or `text` on the socket.'),
+  json: json.describe('JSON body or message.'),
   text,
   until: messageConditionSchema.optional().describe('Wait for a message that matches this condition.'),
   captures: captures.describe(
-    'Values to capture from the response or message. Captures named offer, answer and candidate go to the peer connection.',
+    'Values to capture from the response or message. Captures named offer, answer and candidate go to the peer connection. For ' +
+      "`turns`, capture the participants' endpoint IDs as `talkers`, and the active speaker as `speaker`.",
   ),
   peer: z
     .enum(['first', 'second'])
@@ -46,32 +58,40 @@ function validateStep(step: CustomStepOptions, context: z.RefinementCtx): void {
 
 const stepsSchema = z.array(z.strictObject(stepFields).superRefine(validateStep)).max(30);
 const replySchema = z
-  .strictObject({ when: messageConditionSchema, ...stepFields })
+  .strictObject({ when: messageConditionSchema.describe('Selects the incoming messages.'), ...stepFields })
   .omit({ until: true })
   .superRefine(validateStep);
 
 export const customSignalingSchema = z
   .strictObject({
     socket: z
-      .strictObject({ url: socketUrlSchema, headers: connectionFields.headers, subprotocols: connectionFields.subprotocols })
+      .strictObject({
+        url: socketUrlSchema.describe('A `ws://` or `wss://` URL.'),
+        headers: connectionFields.headers,
+        subprotocols: connectionFields.subprotocols,
+      })
       .optional()
-      .describe('Opened before the first step that needs it.'),
+      .describe('The signaling WebSocket. It is opened before the first step that needs it, or else after the last step.'),
     steps: stepsSchema.default([]).describe('Steps that join the participant. ${sdp.offer} and ${sdp.answer} are its local descriptions.'),
     replies: z
       .array(replySchema)
       .max(30)
       .default([])
-      .describe('Steps that run whenever a matching message arrives: first the captures, then the send.'),
+      .describe(
+        'Handlers for incoming messages that no step is waiting for. For each message that ' +
+          'matches `when`, the captures are applied and then the step is sent.',
+      ),
     trickle: stepsSchema
       .default([])
-      .describe('Steps that run for each local ${candidate}. By default candidates are included in the descriptions.'),
-    restart: stepsSchema.default([]).describe('Steps for ice.restartEvery, in which ${sdp.offer} has new ICE credentials.'),
+      .describe('Steps that run for each local ICE candidate. Without them, candidates are included in the session description.'),
+    restart: stepsSchema.default([]).describe('Steps that run for `ice.restartEvery`. In them, `${sdp.offer}` has new ICE credentials.'),
     keepAlive: z
-      .strictObject({ every: periodSchema, ...stepFields })
+      .strictObject({ every: periodSchema.describe('Interval at which the step is repeated.'), ...stepFields })
       .superRefine(validateStep)
-      .optional(),
-    failWhen: messageConditionSchema.optional().describe('A message that matches this condition fails the visit.'),
-    goodbye: stepsSchema.default([]),
+      .optional()
+      .describe('A step that is repeated at the interval `every`.'),
+    failWhen: messageConditionSchema.optional().describe('A message that matches this condition disconnects the participant.'),
+    goodbye: stepsSchema.default([]).describe('Steps that run when the participant leaves.'),
   })
   .describe('Custom signaling, described step by step.');
 

@@ -7,21 +7,26 @@ import type { SignalingCapabilities } from '../../types.ts';
 
 export const janusSchema = z
   .strictObject({
-    url: socketUrlSchema,
-    plugin: z.enum(['echotest', 'videoroom', 'audiobridge', 'streaming']),
+    url: socketUrlSchema.describe('URL of the WebSocket API of Janus 1.x.'),
+    plugin: z
+      .enum(['echotest', 'videoroom', 'audiobridge', 'streaming'])
+      .describe(
+        'The plugin to attach to. By default, a participant publishes `camera-360p` with ' +
+          '`echotest` and `videoroom`, and `audio` with `audiobridge`.',
+      ),
     room: z
       .union([z.int().min(1), z.string().min(1)])
       .optional()
-      .describe('The room, or the mountpoint for streaming. May contain ${...}.'),
+      .describe('The room, or the mountpoint for `streaming`.'),
     stringIds: z.boolean().default(false).describe('Set if the plugin uses string_ids, so that a numeric room is sent as a string.'),
     pin: z.string().optional().describe('PIN of the room.'),
-    token: z.string().optional().describe('Token, if Janus uses token_auth.'),
-    apiSecret: z.string().optional(),
+    token: z.string().optional().describe('Token, if Janus is configured with `token_auth`.'),
+    apiSecret: z.string().optional().describe('Secret, if Janus is configured with `api_secret`.'),
   })
   .refine(({ plugin, room }) => (plugin === 'echotest') === (room === undefined), {
     message: 'echotest has no room, and the other plugins need one',
   })
-  .describe('Janus, over its WebSocket API.');
+  .describe('Joins through Janus, over its WebSocket API.');
 
 export type JanusOptions = z.output<typeof janusSchema>;
 

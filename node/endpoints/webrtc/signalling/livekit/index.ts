@@ -13,13 +13,22 @@ const text = z.string().min(1).optional();
 
 const livekitSchema = z
   .strictObject({
-    url: socketUrlSchema,
-    token: text.describe('Access token, one per participant, e.g. ${captured.token}.'),
-    apiKey: text,
-    apiSecret: text,
-    room: text.describe('Room for generated tokens. May contain ${...}.'),
-    identity: text.describe('Identity in generated tokens. Default: ${endpoint.id}.'),
-    dynacast: z.boolean().optional().describe('Pauses the video layers that have no subscribers. Default: false.'),
+    url: socketUrlSchema.describe('A `ws://` or `wss://` URL.'),
+    token: text.describe(
+      'Access token for each participant, from `before` or a data table. To have tokens ' +
+        'generated instead, set `apiKey`, `apiSecret` and `room`.',
+    ),
+    apiKey: text.describe('API key for generating tokens.'),
+    apiSecret: text.describe('API secret for generating tokens.'),
+    room: text.describe('Room name for generated tokens, such as `load-${meeting.index}`.'),
+    identity: text.describe(
+      'Participant identity. The default is `${endpoint.id}`. Identities must be unique in a room, so a ' +
+        'second run in the same room needs different ones, such as `b-${endpoint.id}`.',
+    ),
+    dynacast: z
+      .boolean()
+      .optional()
+      .describe("Pauses the video layers that have no subscribers. It is off by default, as in LiveKit's browser client."),
   })
   .refine(
     ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((value) => (value === undefined) !== (token === undefined)),
@@ -30,7 +39,7 @@ const livekitSchema = z
   .refine(({ token, identity }) => token === undefined || identity === undefined, {
     message: 'a token already contains an identity: remove token or identity',
   })
-  .describe('A LiveKit room.');
+  .describe('Joins a LiveKit room. By default, a participant publishes `camera-720p-simulcast`.');
 
 type LivekitOptions = z.output<typeof livekitSchema>;
 
