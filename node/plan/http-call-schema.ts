@@ -149,16 +149,35 @@ export const poolFields = {
   keepAlive: z.boolean().default(true),
 };
 
+const certificateSchema = z
+  .string()
+  .regex(/^\.{1,2}\/.|^\$\{\s*data\./, 'expected ./file, relative to the scenario, or a column such as ${data.cert}');
+const tlsVersionSchema = z.enum(['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']);
+
 /** Connection options, shared by all endpoint types that connect to a target. */
 export const linkFields = {
   insecureTls: z.boolean().optional().describe('Accept any certificate.'),
   tls: z
     .strictObject({
       ca: fileSchema.optional().describe('CA certificates (PEM) to trust in addition to the system ones.'),
-      cert: fileSchema.optional().describe('Client certificate with its chain (PEM).'),
-      key: fileSchema.optional().describe('Private key of the client certificate (PEM).'),
-      pfx: fileSchema.optional().describe('Client certificate and key in one file (PKCS #12), instead of cert and key.'),
+      cert: certificateSchema
+        .optional()
+        .describe(
+          'Client certificate with its chain (PEM). With ${data.NAME} in the path, or as a column of PEM text, each user has its own.',
+        ),
+      key: certificateSchema.optional().describe('Private key of the client certificate (PEM).'),
+      pfx: certificateSchema.optional().describe('Client certificate and key in one file (PKCS #12), instead of cert and key.'),
       passphrase: z.string().optional().describe('Passphrase of the key or the pfx file.'),
+      minVersion: tlsVersionSchema.optional().describe('The lowest TLS version to offer. Default: TLSv1.2.'),
+      maxVersion: tlsVersionSchema.optional().describe('The highest TLS version to offer. Default: TLSv1.3.'),
+      ciphers: z
+        .array(z.string().min(1).toUpperCase())
+        .min(1)
+        .max(100)
+        .optional()
+        .describe(
+          'The only cipher suites to offer, by their OpenSSL names, such as TLS_AES_128_GCM_SHA256 or ECDHE-RSA-AES128-GCM-SHA256.',
+        ),
       serverName: z.string().min(1).optional().describe('Server name to send (SNI) and verify, instead of the host in the URL.'),
     })
     .refine((tls) => 'cert' in tls === 'key' in tls, { message: 'cert and key must be given together' })

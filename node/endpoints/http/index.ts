@@ -22,7 +22,7 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
+import { EMPTY_LISTS, ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
@@ -156,6 +156,7 @@ async function prepare({
     metrics: socketMetrics,
     trace,
   });
+  const emptyLists = new Map<string, ReturnType<JourneyGroup['emptyListsOf']>>();
   const group: JourneyGroup = {
     options,
     journey,
@@ -165,6 +166,11 @@ async function prepare({
     pool:
       options.iterations === undefined ? null : new IterationPool(options.iterations, countEndpoints(), recorder.gauge(ITERATIONS_LEFT)),
     recentMaxIteration: new RecentMaxLatency(),
+    emptyListsOf(list) {
+      const rate = emptyLists.get(list) ?? recorder.rate(EMPTY_LISTS, { list });
+      emptyLists.set(list, rate);
+      return rate;
+    },
     active: new Set(),
   };
   const overdue = recorder.gauge('http_reqs_overdue');

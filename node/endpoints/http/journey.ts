@@ -30,6 +30,7 @@ export interface JourneyGroup {
   readonly pool: IterationPool | null;
   /** The duration of the longest recent iteration. */
   readonly recentMaxIteration: RecentMaxLatency;
+  readonly emptyListsOf: (list: string) => ReturnType<Recorder['rate']>;
   readonly active: Set<JourneyEndpoint>;
 }
 
@@ -67,6 +68,10 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
 
   get clock(): Clock {
     return this.#group.transport.clock;
+  }
+
+  onCapturedList(source: string, isEmpty: boolean): void {
+    this.#group.emptyListsOf(source).add(isEmpty);
   }
 
   onRequest(isOk: boolean): void {

@@ -27,6 +27,8 @@ export interface RunnerOwner {
   readonly context: EndpointContext;
   /** Called for each request that was attempted. */
   onRequest(isOk: boolean): void;
+  /** Called for each list of `forEach` that the target sent. */
+  onCapturedList(source: string, isEmpty: boolean): void;
 }
 
 /** One branch of `parallel`, or one round of `forEach`. */
@@ -168,6 +170,7 @@ export class JourneyRunner {
     const items = list.render(context, captured);
     if (Array.isArray(items)) {
       const isCaptured = list.names.some((name) => name.startsWith('captured.') || isFromCapturedItem(name, captured));
+      if (isCaptured) this.#owner.onCapturedList(list.names.join(' '), items.length === 0);
       const marker = isCaptured ? { [capturedItemKey(list.name)]: '' } : null;
       return items.map((item) => ({ program: programs[0] ?? [], item: () => Object.assign(itemValues(list.name, item, context), marker) }));
     }

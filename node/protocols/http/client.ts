@@ -9,6 +9,7 @@ import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
 import { traceRequest, traceResponse } from './trace.ts';
+import { type CertificateOwner, settingsFor } from './transport/connection-settings.ts';
 import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
 import type { ReadThrottle } from './transport/read-throttle.ts';
 import type { HttpTransport } from './transport/transport.ts';
@@ -21,6 +22,8 @@ export interface HttpClientInit {
   readonly observer: RequestObserver | null;
   readonly throttle?: ReadThrottle | null;
   readonly tcpLink?: ImpairedLink | undefined;
+  /** Selects the client certificate, if each user has its own. */
+  readonly user?: CertificateOwner;
 }
 
 export class HttpClient implements ExchangeOwner {
@@ -38,8 +41,11 @@ export class HttpClient implements ExchangeOwner {
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
-    this.#connections = sibling === undefined ? emptyEndpointConnections(init.throttle ?? null, init.tcpLink) : sibling.#connections;
-    this.#exchange = new HttpExchange(init.transport.clock, this);
+    const { transport, user } = init;
+    const userLink = user && transport.link.userContextOf && settingsFor(transport.link, user);
+    this.#connections =
+      sibling === undefined ? emptyEndpointConnections(init.throttle ?? null, init.tcpLink, userLink) : sibling.#connections;
+    this.#exchange = new HttpExchange(transport.clock, this);
   }
 
   /**
@@ -115,6 +121,10 @@ export class HttpClient implements ExchangeOwner {
     this.#leaveByMs = atMs;
     this.#exchange.leaveByMs = atMs;
     if (atMs <= this.#init.transport.clock.nowMs()) this.#exchange.abandon();
+  }
+
+  pendingLookupError(origin: string): Error | null {
+    return this.#init.transport.pendingLookupError(origin);
   }
 
   isStreaming(nowMs: number): boolean {

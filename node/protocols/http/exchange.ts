@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
+import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { redirectedRequest } from './redirect.ts';
 import { type BodyText, bodyText } from './response-body.ts';
 import { TruncationCheck } from './truncation-check.ts';
@@ -54,6 +55,7 @@ export interface ExchangeOwner {
   onExchangeEnd(exchange: HttpExchange): void;
   /** Whether the pending response is a stream without an end of its own that is still sending. */
   isStreaming?(nowMs: number): boolean;
+  pendingLookupError?(origin: string): Error | null;
 }
 
 export interface AbortableTransfer {
@@ -116,6 +118,7 @@ export class HttpExchange implements HttpResponse {
   #progressBytes = 0;
   #progressMs = Number.NaN;
   #pauseMsMax = 0;
+  #lookupMs = 0;
 
   constructor(clock: Clock, owner: ExchangeOwner) {
     this.#clock = clock;
@@ -161,6 +164,7 @@ export class HttpExchange implements HttpResponse {
     this.#progressBytes = 0;
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
+    this.#lookupMs = 0;
     this.dueMs = dueMs;
     if (redirects === 0) this.chainDueMs = dueMs;
     this.dispatchedMs = nowMs;
@@ -248,6 +252,9 @@ export class HttpExchange implements HttpResponse {
     // An endless stream has done its work once it has outlasted the session.
     const hasOutlastedSession = this.isLeaving && this.#owner.isStreaming?.(nowMs) === true;
     const ended = this.hasTimedOut(nowMs) && !hasOutlastedSession ? 'timeout' : 'interrupted';
+    const isStuck = !this.wasSent && (ended === 'timeout' || nowMs - this.dispatchedMs > IN_FLIGHT_MS);
+    const lookupError = isStuck ? this.#owner.pendingLookupError?.(this.request.origin) : null;
+    if (lookupError) return this.finish('failed', lookupError, nowMs);
     this.isAbandoned = true;
     const transfer = this.#transfer;
     this.#end(ended, nowMs);
@@ -257,6 +264,13 @@ export class HttpExchange implements HttpResponse {
   /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
   injectCut(): void {
     if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
+  }
+
+  /** Keeps a name lookup out of the latency. `totalMs` is all the time that the request has waited for lookups. */
+  excludeLookup(totalMs: number): void {
+    if (!this.#isOpen || totalMs <= this.#lookupMs) return;
+    this.chainDueMs += totalMs - this.#lookupMs;
+    this.#lookupMs = totalMs;
   }
 
   /** Records that the request is being sent. `transfer` can abort it. */

@@ -109,7 +109,7 @@ export class HttpSession implements RequestObserver {
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
-    this.#client = new HttpClient({ transport, cookies, observer: this, tcpLink: context.tcpLink }, sibling);
+    this.#client = new HttpClient({ transport, cookies, observer: this, tcpLink: context.tcpLink, user: context }, sibling);
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */

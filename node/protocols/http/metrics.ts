@@ -5,10 +5,19 @@
 // while http_reqs and the phases count each of its requests, as the server sees them.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CONTENT_FAILED, ITERATIONS_LEFT, isLoginPage, REDIRECT_DURATION, REDIRECTED } from '../../stats/metrics/journey-metrics.ts';
+import {
+  CONTENT_FAILED,
+  EMPTY_LISTS,
+  FAILURE_STREAK,
+  ITERATIONS_LEFT,
+  isLoginPage,
+  REDIRECT_DURATION,
+  REDIRECTED,
+} from '../../stats/metrics/journey-metrics.ts';
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import type { RequestMetrics } from './compile-request.ts';
+import { FailureStreak } from './failure-streak.ts';
 import { redirectedRequest } from './redirect.ts';
 import { streamMetrics } from './stream/metrics.ts';
 import type { SocketMetrics } from './transport/sockets.ts';
@@ -119,6 +128,30 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     help: 'sessions in which a request lacked a cookie that the server had set',
     remark: { of: METRIC.started, text: 'endpoints ignored cookies that the server set; add `cookies: true` to send them back' },
   },
+  {
+    name: 'http_reqs_queued',
+    kind: 'counter',
+    unit: 'count',
+    help: 'requests that waited for a free HTTP/1.1 connection of a shared pool',
+    remark: {
+      of: 'http_reqs',
+      text: 'requests waited in the generator for a shared connection, which adds to their duration; raise `connectionsMax`',
+    },
+  },
+  {
+    name: FAILURE_STREAK,
+    kind: 'gauge',
+    unit: 'count',
+    help: 'consecutive failures of a request that worked before, once they are at least 10 over 5 s and too many for chance',
+    tags: NAME_TAGS,
+  },
+  {
+    name: EMPTY_LISTS,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of the captured lists of `forEach` that had no item',
+    tags: ['list'],
+  },
   ...streamMetrics,
   { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'iterations', kind: 'counter', unit: 'count', help: 'journeys completed' },
@@ -180,6 +213,13 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
   const destinations = new Map<string, ReturnType<Recorder['counter']>>();
   let contentFailed: ReturnType<Recorder['rate']> | undefined;
   let otherDestinations: ReturnType<Recorder['counter']> | undefined;
+  let streakGauge: ReturnType<Recorder['gauge']> | undefined;
+  const recordStreak = (): void => {
+    streakGauge ??= recorder.gauge(FAILURE_STREAK, { name });
+    streakGauge.set(Math.max(failures.length, wrongContents.length));
+  };
+  const failures = new FailureStreak(recordStreak);
+  const wrongContents = new FailureStreak(recordStreak);
   const countDestination = (to: string): void => {
     let found = destinations.get(to);
     if (found === undefined && destinations.size < DESTINATIONS_MAX) {
@@ -215,7 +255,10 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
       if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) durationOf(status).record(endMs - chainDueMs);
-      if (isExpected !== null && hasOutcome) failed.add(!isExpected);
+      if (isExpected === null || !hasOutcome) return;
+      failed.add(!isExpected);
+      // The start time keeps the timeouts that trail the last success from looking like a streak.
+      failures.record(isExpected, response.dispatchedMs);
     },
     addRedirect(response) {
       countRedirect(response, response.status);
@@ -225,6 +268,7 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
     addContent(isRight) {
       contentFailed ??= recorder.rate(CONTENT_FAILED, { name });
       contentFailed.add(!isRight);
+      wrongContents.record(isRight, failures.lastSuccessMs);
     },
     ignoreCookie: () => cookiesIgnored.add(1),
     giveUp: () => failed.add(true),
@@ -241,5 +285,6 @@ export const createSocketMetrics = (recorder: Recorder): SocketMetrics => ({
   bytesSent: recorder.counter('data_sent'),
   bytesReceived: recorder.counter('data_received'),
   connecting: recorder.trend('http_req_connecting'),
+  queued: recorder.counter('http_reqs_queued'),
   resent: recorder.counter('http_reqs_resent'),
 });

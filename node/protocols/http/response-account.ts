@@ -16,6 +16,8 @@ export class ResponseAccount implements RequestExpectation {
   /** Null until a request fails or waits long for its first response. */
   #byRequest: Map<unknown, Expectation> | null = null;
   #wasOk = false;
+  /** The options of the latest start-up, which `set` cuts short once other responses show that the wait is overdue. */
+  #startUp: { withinMs: number; readonly isStartCounted: true } | null = null;
 
   constructor(context: Pick<EndpointContext, 'expect'>) {
     this.#context = context;
@@ -23,7 +25,7 @@ export class ResponseAccount implements RequestExpectation {
 
   begin(withinMs: number): void {
     if (this.#current !== null) return this.#current.resume();
-    this.#main = this.#context.expect(STREAM, { withinMs, isStartCounted: true });
+    this.#main = this.#expectWithin(withinMs);
     this.#current = this.#main;
   }
 
@@ -43,17 +45,23 @@ export class ResponseAccount implements RequestExpectation {
     // The session's own start-up covers its first request, and after a failure only a response shows a recovery.
     if (!this.#wasOk) return this.#current?.set(false);
     this.#byRequest ??= new Map();
-    const own = this.#byRequest.get(request) ?? this.#context.expect(STREAM, { withinMs, isStartCounted: true });
+    const own = this.#byRequest.get(request) ?? this.#expectWithin(withinMs);
     this.#byRequest.set(request, own);
     this.#switchTo(own)?.set(false);
   }
 
   set(isDelivered: boolean): void {
+    if (!isDelivered && this.#startUp !== null) this.#startUp.withinMs = 0;
     this.#switchTo(this.#main)?.set(isDelivered);
   }
 
   suspend(): void {
     this.#current?.suspend();
+  }
+
+  #expectWithin(withinMs: number): Expectation {
+    this.#startUp = { withinMs, isStartCounted: true };
+    return this.#context.expect(STREAM, this.#startUp);
   }
 
   #switchTo(next: Expectation | null): Expectation | null {

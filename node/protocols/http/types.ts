@@ -78,7 +78,7 @@ export interface HttpResponse {
   readonly sentMs: number;
   readonly firstByteMs: number;
   readonly endMs: number;
-  /** Time at which the first request of the redirect chain was due. Without redirects, it equals `dueMs`. */
+  /** Time at which the first request of the redirect chain was due, plus the time spent on name lookups. */
   readonly chainDueMs: number;
   /** Whether body bytes were still coming in at `nowMs`. A pause of `pauseMs`, or of twice the longest earlier one, is tolerated. */
   readonly isArriving: (nowMs: number, pauseMs: number) => boolean;

@@ -5,6 +5,7 @@ import { createServer as createPlainServer, createSecureServer, type Http2Server
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, createServer as createSocketServer, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
+import { FLAG, FRAME, frame, uint32 } from '../../../node/protocols/http/codec/http2/frames.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -226,4 +227,34 @@ it('reports a server that only speaks HTTP/1', async () => {
   const harness = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
   expect(harness.errors().map(({ cause }) => cause)).toEqual(['garbage']);
   expect(harness.errors()[0]?.example).toContain('is this HTTP/2?');
+});
+
+it('uses one HTTP/2 connection for each request without keep-alive', async () => {
+  let sessions = 0;
+  const server = createSecureServer(pair, (_, response) => response.end()).on('session', () => sessions++);
+  const port = await listen(server);
+  const harness = await run(
+    { keepAlive: false, repeat: 2, requests: [{ url: `https://127.0.0.1:${port}/`, forEach: 3, concurrency: 3 }] },
+    port,
+  );
+  expect([rateOf(harness.metric('http_req_failed')), sessions]).toMatchObject([{ pass: 0, total: 6 }, 6]);
+});
+
+it('resends requests for as long as the server retires connections, and counts each request once', async () => {
+  const server = createSocketServer((socket) => {
+    const response = frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, 1, Buffer.from([0x88]));
+    const goaway = frame(FRAME.goaway, 0, 0, Buffer.concat([uint32(1), uint32(0)]));
+    socket
+      .on('error', () => {})
+      .once('data', () => socket.write(Buffer.concat([frame(FRAME.settings, 0, 0, Buffer.alloc(0)), goaway, response])));
+  });
+  const port = await listen(server as never);
+  const harness = await run(
+    { http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, forEach: 10, concurrency: 10 }] },
+    port,
+  );
+  expect([rateOf(harness.metric('http_req_failed')), counterOf(harness.metric('http_reqs_resent'))]).toMatchObject([
+    { pass: 0, total: 10 },
+    9,
+  ]);
 });

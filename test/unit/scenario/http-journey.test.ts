@@ -52,3 +52,23 @@ it('turns cookies on in a new scenario, but not in a one-line run', () => {
   expect(quickScenario('http://a/', {})).toContain('cookies: true');
   expect(quickRun('http://a/', {}).text).not.toContain('cookies');
 });
+
+it.each([
+  ['error', { headers: { 'Transfer-Encoding': 'chunked' } }, { headers: { 'content-length': '3' } }, 'exclude each other'],
+  ['error', { tls: { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.2' } }, {}, 'is higher than maxVersion'],
+  ['error', { tls: { ciphers: ['AES128-SHA', 'AES129'] } }, {}, 'unknown cipher AES129'],
+  ['error', { tls: { minVersion: 'TLSv1.3', ciphers: ['AES128-SHA'] } }, {}, 'has no cipher for'],
+  ['error', {}, { stream: { captures: { code: { status: true } } } }, 'only an HTTP response has a status'],
+  ['warning', { http2: true }, {}, 'has no effect on http://'],
+  ['warning', { http2: 'prior-knowledge' }, { headers: { 'transfer-encoding': 'chunked' } }, 'not sent over HTTP/2'],
+  ['warning', { keepAlive: false, headers: { Connection: 'keep-alive' } }, {}, 'no effect with keepAlive'],
+  ['warning', {}, { text: 'à', headers: { 'Content-Length': '1' } }, 'has 2 bytes'],
+  ['warning', { headers: { 'content-type': 'application/json' } }, { multipart: { a: 'b' } }, 'boundary'],
+  ['warning', {}, { overdueAfter: '1m' }, 'longer than the timeout'],
+  ['warning', {}, { expect: '2xx', checks: [{ status: 401 }] }, 'accepts no status'],
+])('reports a contradiction as %s: %j %j', (level, behavior, request, message) => {
+  const parsed = parse({ ...behavior, requests: [{ url: '/', method: 'POST', ...request }] });
+  expect(parsed.ok ? { warning: parsed.value.notes } : { error: parsed.problems }).toMatchObject({
+    [level]: [{ message: expect.stringContaining(message) }],
+  });
+});

@@ -40,7 +40,13 @@ export class HttpChannel implements RequestObserver, Resource {
 
   private constructor(session: ScriptSession, { transport }: HttpService) {
     this.#session = session;
-    this.#client = new HttpClient({ transport, cookies: session.cookies, observer: this, tcpLink: session.context.tcpLink });
+    this.#client = new HttpClient({
+      transport,
+      cookies: session.cookies,
+      observer: this,
+      tcpLink: session.context.tcpLink,
+      user: session.context,
+    });
   }
 
   static free(session: ScriptSession, service: HttpService): HttpChannel {

@@ -1,7 +1,9 @@
 // Metrics of streamed responses. To avoid coordinated omission (P8), the first event is timed from the scheduled start
 // of the request.
 
+import { STREAM_ENDS } from '../../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration, Recorder, Tags } from '../../../stats/stats-types.ts';
+import { UsualFinalEvent } from './final-event.ts';
 
 export const streamMetrics: readonly MetricDeclaration[] = [
   {
@@ -20,6 +22,14 @@ export const streamMetrics: readonly MetricDeclaration[] = [
     help: 'events per second of each stream, from its first event to its last',
     tags: ['name'],
   },
+  {
+    name: STREAM_ENDS,
+    kind: 'counter',
+    unit: 'count',
+    help: 'streams that succeeded without any event (empty), or without the final event that others had (early)',
+    tags: ['name', 'end'],
+    tagValues: { end: ['empty', 'early'] },
+  },
 ];
 
 export type StreamSeries = ReturnType<typeof createStreamSeries>;
@@ -29,4 +39,7 @@ export const createStreamSeries = (recorder: Recorder, tags: Tags) => ({
   gap: recorder.trend('http_stream_gap', tags),
   events: recorder.counter('http_stream_events', tags),
   eventRate: recorder.trend('http_stream_event_rate', tags),
+  empty: recorder.counter(STREAM_ENDS, { ...tags, end: 'empty' }),
+  early: recorder.counter(STREAM_ENDS, { ...tags, end: 'early' }),
+  usualFinalEvent: new UsualFinalEvent(),
 });

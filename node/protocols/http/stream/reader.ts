@@ -11,6 +11,7 @@ import { codingsOf } from '../response-body.ts';
 import { traceResponseHead } from '../trace.ts';
 import type { HttpResponse } from '../types.ts';
 import { canDecompress, Decompressor } from './decompressor.ts';
+import { signatureOf } from './final-event.ts';
 import type { StreamSeries } from './metrics.ts';
 
 export interface StreamSettings {
@@ -60,6 +61,7 @@ export class StreamReader implements BodyReader, EventParserListener {
   #firstEventMs = Number.NaN;
   #lastEventMs = Number.NaN;
   #finalEventMs = Number.NaN;
+  #lastSignature = '';
 
   constructor(settings: StreamSettings, listener: StreamListener) {
     this.#settings = settings;
@@ -141,6 +143,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     const { ended, error, endMs, chainDueMs } = exchange;
     this.#exchange = null;
     this.#decompressor?.destroy();
+    if (this.count === 0 && error === null && this.#settings.isFeed === true) series.empty.add(1);
     if (this.#lastEventMs > this.#firstEventMs)
       series.eventRate.record(((this.count - 1) * 1000) / (this.#lastEventMs - this.#firstEventMs));
     // The wait that the client gave up on is only a lower bound, but the longest waits must not go missing.
@@ -157,6 +160,7 @@ export class StreamReader implements BodyReader, EventParserListener {
     if (this.#exchange === null || this.#hasFinalEvent) return;
     const { series, trace } = this.#settings;
     const atMs = this.#atMs;
+    if (this.#isEndUndeclared) this.#lastSignature = signatureOf(event);
     trace?.({ kind: 'message', protocol: 'http', direction: 'received', summary: `event ${event.type}`, body: event.bytes ?? event.data });
     if (this.#listener.selects?.(event) === false) this.onKeepAlive();
     else {
@@ -184,14 +188,22 @@ export class StreamReader implements BodyReader, EventParserListener {
   }
 
   #endBody(error: Error | null, atMs: number): void {
-    const { awaited, isFeed } = this.#settings;
+    const { awaited, isFeed, series } = this.#settings;
     const isWhole = error === null && this.#parser.end();
     if (this.#hasFinalEvent) this.#finishAtFinalEvent();
     else if (error !== null) this.#exchange?.finish('failed', error);
     else if (!isWhole) this.fail('stream-truncated', `the stream ended within an event, after ${this.#countText}`);
     else if (awaited !== undefined) this.fail('stream-truncated', `the stream ended after ${this.#countText}, before ${awaited}`);
     else if (this.count === 0 && isFeed !== true) this.fail('stream-truncated', 'the stream ended without an event');
-    else this.#exchange?.finish('answered', null, atMs);
+    else {
+      if (this.isOpen && this.#isEndUndeclared && series.usualFinalEvent.record(this.#lastSignature)) series.early.add(1);
+      this.#exchange?.finish('answered', null, atMs);
+    }
+  }
+
+  get #isEndUndeclared(): boolean {
+    const { awaited, isFeed, format } = this.#settings;
+    return awaited === undefined && isFeed !== true && format !== 'chunks';
   }
 
   #finishAtFinalEvent(): void {

@@ -1,11 +1,19 @@
 // Loads the connection settings of a scenario: trusted and client certificates, the proxy, and the HTTP version. They
 // are loaded once for all endpoints of a group.
 
-import { createSecureContext, getCACertificates, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { decodeText, withLineFeeds } from '../../../base/decode-text.ts';
+import { getCiphers, type SecureContext } from 'node:tls';
 import type { Problem, Result } from '../../../base/errors.ts';
 import type { LinkOptions } from '../../../plan/http-call-schema.ts';
+import type { TemplateValues } from '../../../plan/template.ts';
 import type { FileReader } from '../request-body.ts';
+import {
+  compileUserCertificate,
+  hasUserCertificates,
+  isTls13Cipher,
+  secureContextOf,
+  sharedTlsOptions,
+  type TlsOptions,
+} from './secure-context.ts';
 
 export interface ForwardProxy {
   readonly origin: string;
@@ -24,43 +32,57 @@ export interface ConnectionSettings {
   readonly proxy: ForwardProxy | null;
   /** `true`: offered to https:// targets through ALPN. `prior-knowledge`: used for all targets without negotiation. */
   readonly http2: boolean | 'prior-knowledge';
+  /** Set if each user has its own client certificate. Use it through `settingsFor`. */
+  readonly userContextOf?: (values: TemplateValues) => SecureContext | null;
+}
+
+export interface CertificateOwner {
+  readonly values: TemplateValues;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
+}
+
+/** Contexts that are kept for later sessions with the same certificate. Further ones last as long as their users. */
+const CACHED_CONTEXTS_MAX = 2000;
+
+/** Returns the settings with the user's own client certificate, or `shared` itself if it has none. */
+export function settingsFor(shared: ConnectionSettings, user: CertificateOwner): ConnectionSettings {
+  try {
+    const secureContext = shared.userContextOf?.(user.values);
+    return secureContext ? { ...shared, secureContext } : shared;
+  } catch (error) {
+    user.reportGeneratorError(
+      'invalid-request',
+      `the client certificate of ${user.values['endpoint.id']} cannot be used: ${(error as Error).message}`,
+    );
+    return shared;
+  }
+}
+
+function userContexts(tls: TlsOptions, readFile: FileReader): NonNullable<ConnectionSettings['userContextOf']> {
+  const certificateOf = compileUserCertificate(tls);
+  const contexts = new Map<string, SecureContext>();
+  return (values) => {
+    const certificate = certificateOf(values);
+    if (certificate === null) return null;
+    const key = JSON.stringify(certificate);
+    const context = contexts.get(key) ?? secureContextOf({ ...tls, ...certificate }, readFile);
+    if (contexts.size < CACHED_CONTEXTS_MAX) contexts.set(key, context);
+    return context;
+  };
 }
 
 export function loadConnectionSettings(
-  { insecureTls = false, tls, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
+  { insecureTls = false, tls = {}, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
   readFile: FileReader,
 ): ConnectionSettings {
   return {
     isVerified: !insecureTls,
-    secureContext: createSecureContext(secureOptions(tls, readFile)),
-    serverName: tls?.serverName,
+    secureContext: secureContextOf(sharedTlsOptions(tls), readFile),
+    ...(hasUserCertificates(tls) && { userContextOf: userContexts(tls, readFile) }),
+    serverName: tls.serverName,
     proxy: proxy === undefined ? null : parseProxy(proxy),
     http2,
   };
-}
-
-function secureOptions(tls: LinkOptions['tls'], readFile: FileReader): SecureContextOptions {
-  if (tls === undefined) return {};
-  const { ca, cert, key, pfx, passphrase } = tls;
-  return {
-    // Passing `ca` replaces the system's certificates, so both are combined: the targets may need either.
-    ...(ca === undefined ? {} : { ca: [...getCACertificates('default'), requireCertificates(normalizePem(readFile(ca)))] }),
-    ...(cert === undefined || key === undefined ? {} : { cert: normalizePem(readFile(cert)), key: normalizePem(readFile(key)) }),
-    ...(pfx === undefined ? {} : { pfx: readFile(pfx) }),
-    ...(passphrase === undefined ? {} : { passphrase }),
-  };
-}
-
-/** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */
-function normalizePem(bytes: Buffer): string | Buffer {
-  const decoded = decodeText(bytes);
-  return decoded.ok ? withLineFeeds(decoded.value.text) : bytes;
-}
-
-/** Node silently accepts a file without certificates, after which every connection fails. */
-function requireCertificates(pem: string | Buffer): string | Buffer {
-  if (!pem.includes('-----BEGIN')) throw new Error('the ca file contains no certificate');
-  return pem;
 }
 
 function parseProxy(url: string): ForwardProxy {
@@ -79,14 +101,33 @@ function parseProxy(url: string): ForwardProxy {
 /** Reports TLS files that are missing or invalid. `keyPrefix` locates the options in messages. */
 export function connectionSettingsProblems({ tls }: LinkOptions, fileAccess: ScenarioFileAccess, keyPrefix = ''): Problem[] {
   if (tls === undefined) return [];
+  const shared = sharedTlsOptions(tls);
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
-    const path = tls[name];
+    const path = shared[name];
     return path === undefined ? [] : [{ key: `${keyPrefix}tls.${name}`, path }];
   });
-  const missing = missingFiles(files, fileAccess);
-  if (missing.length > 0 || tls.pfx !== undefined) return missing;
+  const problems = [...missingFiles(files, fileAccess), ...negotiationProblems(tls, keyPrefix)];
+  return problems.length > 0 || shared.pfx !== undefined ? problems : tlsFileProblems(shared, fileAccess, keyPrefix);
+}
+
+/** Reports versions and ciphers with which no handshake can succeed, and unknown ciphers, which OpenSSL would skip silently. */
+function negotiationProblems({ minVersion = 'TLSv1', maxVersion = 'TLSv1.3', ciphers }: TlsOptions, keyPrefix: string): Problem[] {
+  const problem = (key: string, message: string, hint: string): Problem[] => [
+    { code: 'QUILT_TLS_OPTIONS', key: `${keyPrefix}tls.${key}`, message, hint },
+  ];
+  if (minVersion > maxVersion) return problem('minVersion', `is higher than maxVersion ${maxVersion}`, 'swap them');
+  if (ciphers === undefined) return [];
+  const unknown = ciphers.find((name) => !getCiphers().includes(name.toLowerCase()));
+  if (unknown !== undefined) return problem('ciphers', `unknown cipher ${unknown}`, 'use the names that `openssl ciphers` lists');
+  const isUsable = ciphers.some((name) => (isTls13Cipher(name) ? maxVersion === 'TLSv1.3' : minVersion !== 'TLSv1.3'));
+  return isUsable
+    ? []
+    : problem('ciphers', 'has no cipher for the chosen TLS versions', 'the names for TLSv1.3, and only those, begin with TLS_');
+}
+
+export function tlsFileProblems(tls: TlsOptions, fileAccess: ScenarioFileAccess, keyPrefix = ''): Problem[] {
   try {
-    createSecureContext(secureOptions(tls, (path) => readOrEmpty(fileAccess, path)));
+    secureContextOf(tls, (path) => readOrEmpty(fileAccess, path));
     return [];
   } catch (error) {
     const hint = 'certificates and keys must be PEM files; an encrypted key needs its passphrase';

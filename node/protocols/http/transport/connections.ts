@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { RequestDispatcher } from '../exchange.ts';
 import type { SocketReader } from '../socket-reader.ts';
+import type { ConnectionSettings } from './connection-settings.ts';
 import { Http1Client } from './http1-client.ts';
 import { Http1Pool } from './http1-pool.ts';
 import { Http2Dispatcher } from './http2-dispatcher.ts';
@@ -44,20 +45,27 @@ export interface EndpointConnections {
   /** The endpoint's bandwidth limit, or null if it has none. */
   readonly throttle: ReadThrottle | null;
   readonly tcpLink: ImpairedLink | undefined;
+  /** The settings with the endpoint's own client certificate, if it has one. */
+  readonly link: ConnectionSettings | undefined;
   origin: string;
   client: Connection | null;
   others: Map<string, Connection> | null;
 }
 
-export const emptyEndpointConnections = (throttle: ReadThrottle | null, tcpLink?: ImpairedLink): EndpointConnections => ({
+export const emptyEndpointConnections = (
+  throttle: ReadThrottle | null,
+  tcpLink?: ImpairedLink,
+  link?: ConnectionSettings,
+): EndpointConnections => ({
   throttle,
   tcpLink,
+  link,
   origin: '',
   client: null,
   others: null,
 });
 
-export function createHttpConnections(options: HttpConnectionsOptions, sockets: HttpSockets, nowMs: () => number): HttpConnections {
+export function createHttpConnections(options: HttpConnectionsOptions, groupSockets: HttpSockets, nowMs: () => number): HttpConnections {
   const { keepAlive, isParallel = false } = options;
   const clients = new Set<Connection>();
   const drop = (client: Connection | null | undefined): void => {
@@ -67,6 +75,7 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   };
   /** Offers HTTP/2 where it is enabled. One multiplexed connection then replaces several HTTP/1.1 connections. */
   const withHttp2 = (
+    sockets: HttpSockets,
     origin: string,
     connectionsMax: number,
     create: (origin: string) => Connection & AdoptsSocket,
@@ -82,10 +91,12 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
     };
     return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, keepAlive, fallBack, tcpLink });
   };
-  const createClient = (origin: string, { throttle, tcpLink }: EndpointConnections): Connection => {
+  const createClient = (origin: string, { throttle, tcpLink, link }: EndpointConnections): Connection => {
+    const sockets: HttpSockets =
+      link === undefined ? groupSockets : { ...groupSockets, dial: (target, callback) => groupSockets.dial(target, callback, link) };
     const init = { origin, sockets, nowMs, keepAlive, throttle, tcpLink };
     const create = (): Http1Client | Http1Pool => (isParallel ? new Http1Pool(init, Number.POSITIVE_INFINITY) : new Http1Client(init));
-    const client = throttle === null ? withHttp2(origin, keepAlive ? 1 : Number.POSITIVE_INFINITY, create, tcpLink) : create();
+    const client = throttle === null ? withHttp2(sockets, origin, keepAlive ? 1 : Number.POSITIVE_INFINITY, create, tcpLink) : create();
     clients.add(client);
     return client;
   };
@@ -111,7 +122,12 @@ export function createHttpConnections(options: HttpConnectionsOptions, sockets: 
   };
   const { connectionsMax } = options;
   const createPool = (origin: string): Connection =>
-    withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, throttle: null }, connectionsMax));
+    withHttp2(
+      groupSockets,
+      origin,
+      connectionsMax,
+      () => new Http1Pool({ origin, sockets: groupSockets, nowMs, keepAlive, throttle: null }, connectionsMax),
+    );
   return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool, perEndpoint);
 }
 

@@ -22,6 +22,7 @@ import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
 import type { HttpRequest } from '../types.ts';
 import type { ForwardProxy } from './connection-settings.ts';
+import { lookupWaitMs } from './dial.ts';
 import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
 import type { HttpSockets } from './sockets.ts';
 import { SMALL_BODY_BYTES_MAX, Upload, type UploadListener } from './upload.ts';
@@ -163,6 +164,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const { method, body } = request;
     this.#hasReceived = false;
     this.#mayReuse = this.#init.keepAlive;
+    if (!this.#hasCompletedResponse) exchange.excludeLookup(lookupWaitMs(this.#init.sockets, this.#init.origin, exchange.dispatchedMs));
     exchange.sent(this);
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
@@ -212,12 +214,18 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {
-      this.#connectMs = this.#init.nowMs() - startedMs;
+      this.#connectMs = this.#elapsedSince(startedMs);
       if (this.#socket !== socket) return sockets.adopt(socket, this.#connectMs);
       if (!tcpLink && throttle === null) this.#direct = sockets.poller?.takeOver(socket, this) ?? null;
       sockets.adopt(socket, this.#connectMs, this.#direct ?? socket);
       this.#send(socket);
     });
+  }
+
+  /** The time that a connection attempt has taken, without its name lookup. */
+  #elapsedSince(startedMs: number): number {
+    const { sockets, origin, nowMs } = this.#init;
+    return nowMs() - startedMs - lookupWaitMs(sockets, origin, startedMs);
   }
 
   #dial(): void {
@@ -230,7 +238,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
       if (error !== null || socket === null) return this.#fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
-      this.#connectMs = this.#init.nowMs() - startedMs;
+      this.#connectMs = this.#elapsedSince(startedMs);
       this.adoptSocket(socket, reader);
       this.#send(socket);
     });

@@ -28,8 +28,9 @@ export class Http1Pool implements RequestDispatcher {
 
   dispatch(request: HttpRequest, exchange: HttpExchange): void {
     const client = this.#free.pop() ?? this.#createClient();
-    if (client === undefined) this.#queue.push({ request, exchange });
-    else client.dispatch(request, exchange);
+    if (client !== undefined) return client.dispatch(request, exchange);
+    this.#init.sockets.countQueued();
+    this.#queue.push({ request, exchange });
   }
 
   /** Adopts an established connection that has not been used yet. */

@@ -13,6 +13,7 @@ import type { HeaderField } from '../codec/http2/hpack.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { SocketReader } from '../socket-reader.ts';
 import type { HttpRequest } from '../types.ts';
+import { lookupWaitMs } from './dial.ts';
 import { HttpClientError, unsendableRequestError } from './http1-client.ts';
 import type { HttpSockets } from './sockets.ts';
 
@@ -95,6 +96,7 @@ export class Http2Dispatcher implements RequestDispatcher {
         for (const { exchange } of failed) exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
         return this.#drainQueue();
       }
+      for (const { exchange } of this.#queue) exchange.excludeLookup(lookupWaitMs(sockets, origin, exchange.dispatchedMs));
       if (hasPriorKnowledge || (socket as TLSSocket).alpnProtocol === 'h2') this.#addConnection(socket, reader);
       else this.#http1Fallback = this.#init.fallBack(socket, reader);
       this.#drainQueue();

@@ -8,7 +8,7 @@ import type { Recorder } from '../../../stats/stats-types.ts';
 import { type Resolver, resolverOf } from '../../dns/resolver.ts';
 import { type SocketPoller, socketPoller } from '../../tcp/direct-socket.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
-import { type DialCallback, type DialInit, dial } from './dial.ts';
+import { type DialCallback, type DialInit, dial, lookupWaitMs } from './dial.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 
 export interface HttpSockets {
@@ -17,11 +17,17 @@ export interface HttpSockets {
   /** Null where direct system calls are unavailable. */
   readonly poller: SocketPoller | null;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
-  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink'>, callback: DialCallback) => void;
+  readonly dial: (
+    target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink'>,
+    callback: DialCallback,
+    userLink?: ConnectionSettings,
+  ) => void;
   /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
   readonly adopt: (socket: Socket, connectMs: number, counters?: ByteCounters) => void;
   /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
+  /** Counts a request that has to wait, because its pool has no free connection. */
+  readonly countQueued: () => void;
   /** Counts bytes that were read without the socket's own counter. */
   readonly countReceived: (bytes: number) => void;
   readonly idleTimeouts: IdleTimeouts;
@@ -35,6 +41,7 @@ export interface SocketMetrics {
   readonly bytesSent: ReturnType<Recorder['counter']>;
   readonly bytesReceived: ReturnType<Recorder['counter']>;
   readonly connecting: ReturnType<Recorder['trend']>;
+  readonly queued?: ReturnType<Recorder['counter']>;
   readonly resent: ReturnType<Recorder['counter']>;
 }
 
@@ -80,12 +87,13 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     poller: socketPoller(),
     adopt,
     countResent: () => metrics?.resent.add(1),
+    countQueued: () => metrics?.queued?.add(1),
     countReceived: (bytes) => metrics?.bytesReceived.add(bytes),
     idleTimeouts: new IdleTimeouts(),
-    dial({ origin, protocols, session, reader, tcpLink }, callback) {
+    dial({ origin, protocols, session, reader, tcpLink }, callback, userLink = link) {
       const startedMs = clock.nowMs();
-      dial({ link, resolver, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
-        if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
+      dial({ link: userLink, resolver, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
+        if (socket !== null) adopt(socket, clock.nowMs() - startedMs - lookupWaitMs({ link, resolver }, origin, startedMs));
         callback(error, socket);
       });
     },

@@ -6,6 +6,7 @@ import type { Trace } from '../../../base/trace.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
 import { createDeadlineSweeper, type DeadlineSweeper } from './deadline-sweeper.ts';
+import { pendingLookupError } from './dial.ts';
 import { createHttpSockets, type SocketMetrics } from './sockets.ts';
 
 export interface HttpTransportInit extends HttpConnectionsOptions {
@@ -23,6 +24,9 @@ export interface HttpTransportInit extends HttpConnectionsOptions {
 export interface HttpTransport {
   readonly clock: Clock;
   readonly connections: HttpConnections;
+  readonly link: ConnectionSettings;
+  /** Returns an error if connections to the origin are still waiting for a name lookup. */
+  readonly pendingLookupError: (origin: string) => Error | null;
   readonly sweeper: DeadlineSweeper;
   readonly trace?: Trace | undefined;
   readonly isAdmitted: (origin: string) => boolean;
@@ -59,6 +63,8 @@ export function createHttpTransport(init: HttpTransportInit): HttpTransport {
     clock,
     connections,
     sweeper,
+    link,
+    pendingLookupError: (origin) => pendingLookupError(sockets, origin),
     trace: init.trace,
     isAdmitted(origin) {
       let isAllowed = admitted.get(origin);

@@ -18,6 +18,7 @@ it('counts the lateness of a request and its response time, but not its signing'
   };
   const transport = {
     clock: { nowMs: () => nowMs },
+    link: {},
     isAdmitted: () => true,
     sweeper: { add: () => {}, remove: () => {} },
     connections: { dispatcherOf: () => ({ dispatch }) },

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 import { HttpExchange } from '../../../../node/protocols/http/exchange.ts';
 import { requestErrorOf } from '../../../../node/protocols/http/request-error.ts';
+import { UsualFinalEvent } from '../../../../node/protocols/http/stream/final-event.ts';
 import { StreamReader, type StreamSettings } from '../../../../node/protocols/http/stream/reader.ts';
 
 /** The request is due at 0, is sent at 100, and gets its headers at 150. */
@@ -15,6 +16,9 @@ function openStream(settings: Partial<StreamSettings> = {}) {
     gap: trend(samples.gap),
     eventRate: trend(samples.eventRate),
     events: { add() {} },
+    empty: { add() {} },
+    early: { add() {} },
+    usualFinalEvent: new UsualFinalEvent(),
   };
   const reader = new StreamReader({ format: 'sse', series, timeoutMs: 30_000, ...settings }, { onEvent() {} });
   const outcomes: string[] = [];

@@ -1,0 +1,53 @@
+// Validates client certificates that come from a group's data rows. Looking for each file also adds it to the bundle. A
+// cell may hold a private key, so messages name the row and not its content.
+
+import type { Problem } from '../../base/errors.ts';
+import type { DataTable } from '../../plan/scenario-types.ts';
+import { type ScenarioFileAccess, tlsFileProblems } from '../../protocols/http/transport/connection-settings.ts';
+import { compileUserCertificate, hasUserCertificates, isPemText, type TlsOptions } from '../../protocols/http/transport/secure-context.ts';
+import { mappingOf } from './schema.ts';
+
+/** Every worker validates the scenario again, and parsing a key takes about a millisecond. Later rows are parsed on first use. */
+const PARSED_ROWS_MAX = 100;
+const SUPPORTED_TYPES = ['http', 'script', 'websocket'];
+
+const problem = (key: string, message: string, hint: string): Problem[] => [{ code: 'QUILT_TLS_FILES', key, message, hint }];
+
+function userTlsOf(options: unknown): TlsOptions | null {
+  const { cert, key, pfx } = mappingOf(mappingOf(options).tls);
+  return hasUserCertificates({ cert: String(cert), key: String(key), pfx: String(pfx) }) ? (mappingOf(options).tls as TlsOptions) : null;
+}
+
+/** The keys of the problems are relative to the behavior. */
+export function userCertificateProblems(type: string, behavior: unknown, data: DataTable | null, files: ScenarioFileAccess): Problem[] {
+  const { connections, stream, socket, clients } = mappingOf(behavior);
+  const tls = userTlsOf(behavior);
+  const isNested = [stream, socket, ...Object.values(mappingOf(clients))].some(userTlsOf);
+  if (isNested || (tls !== null && !SUPPORTED_TYPES.includes(type)))
+    return problem('', `a certificate for each user works only in behavior.tls of ${SUPPORTED_TYPES.join(', ')}`, 'name one file instead');
+  // Without a table, the placeholders are reported as unknown.
+  if (tls === null || data === null) return [];
+  if (connections === 'shared') return problem('connections', 'users with their own certificates cannot share connections', 'remove it');
+  if (data.perIteration !== undefined)
+    return problem('tls', `a user keeps its certificate, but each iteration takes a new row of ${data.name}`, 'give each user one row');
+  return rowProblems(tls, data, files);
+}
+
+function rowProblems(tls: TlsOptions, { rows, columns, file }: DataTable, files: ScenarioFileAccess): Problem[] {
+  const certificateOf = compileUserCertificate(tls);
+  let rowNumber = 0;
+  for (const row of rows) {
+    const where = `data row ${++rowNumber} of ${file}`;
+    const certificate = certificateOf(Object.fromEntries(columns.map((column, at) => [`data.${column}`, row[at] ?? ''])));
+    if (certificate === null)
+      return problem('tls', `uses a placeholder that is not a column of ${file}`, 'write a path such as ./certs/${data.user}.pem');
+    for (const name of ['cert', 'key', 'pfx'] as const) {
+      const source = certificate[name];
+      if (source === undefined || (name !== 'pfx' && isPemText(source)) || files.fileExists(source)) continue;
+      return problem(`tls.${name}`, `${where} gives neither an existing file nor PEM text`, 'paths are relative to the scenario');
+    }
+    const [invalid] = rowNumber <= PARSED_ROWS_MAX ? tlsFileProblems(certificate, files) : [];
+    if (invalid !== undefined) return [{ ...invalid, message: `${where} ${invalid.message}` }];
+  }
+  return [];
+}
