@@ -7,18 +7,14 @@ import { HIT_UNITS } from '../../node/core/fault-injection.ts';
 import { faultCases } from '../../node/library/compliance/fault-cases.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 
-const manual = readFileSync(new URL('../../docs/faults/fault-types.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../docs/reference/faults.md', import.meta.url), 'utf8');
 
 describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) => {
   const { example } = type;
 
   for (const each of faultCases(type)) it(each.name, each.run);
 
-  it('has an entry in the manual', () => {
-    expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/faults/fault-types.md').toBe(true);
-  });
-
-  it('counts what it hits in a unit that the manual names, unless it runs a command of the user', () => {
+  it('counts what it hits in a way that the manual explains, unless it runs a command of the user', () => {
     const scope = type.actor === 'scout' ? type.scope(type.options.parse(example)) : {};
     const units = {
       scout: scope.commands === undefined ? HIT_UNITS : [null],
@@ -27,6 +23,6 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
       coordinator: ['nodes'],
     };
     expect(units[type.actor]).toContain(type.hitUnit);
-    expect(manual).toMatch(new RegExp(`^\\|.*\`${name}\`.*\\| \`${type.hitUnit}\` \\|`, 'm'));
+    expect(manual.split('## What each fault counts')[1]).toContain(`\`${name}\``);
   });
 });

@@ -27,7 +27,7 @@ export interface Key {
   readonly name: string;
   /** More than one if several members of a union have the key. */
   readonly schemas: readonly ZodType[];
-  /** Empty if the key has none. */
+  /** Those of all its schemas, the fullest first. Empty if the key has none. */
   readonly description: string;
   readonly isRequired: boolean;
 }
@@ -79,7 +79,7 @@ function descriptionOf(schema: ZodType): string {
 }
 
 /** Returns the objects among the forms of a value, including those in its lists and maps. */
-function shapesOf(schema: ZodType): Readonly<Record<string, ZodType>>[] {
+export function shapesOf(schema: ZodType): Readonly<Record<string, ZodType>>[] {
   return formsOf(schema).flatMap((form) => {
     if (VALUE_TYPES.has(form)) return [];
     const { shape, element, valueType } = definitionOf(form);
@@ -97,7 +97,10 @@ export function keysOf(schemas: readonly ZodType[]): Key[] {
     return {
       name: standardKey(key),
       schemas: fields,
-      description: unique(fields.map(descriptionOf)).join(' ').trim(),
+      description: unique(fields.map(descriptionOf))
+        .sort((a, b) => b.length - a.length)
+        .join(' ')
+        .trim(),
       isRequired: shapes.every((shape) => shape[key]?.safeParse(undefined).success === false),
     };
   });
@@ -156,8 +159,7 @@ export const inlineYaml = (value: unknown): string => stringify(value, { collect
 function inputsFor(value: unknown): unknown[] {
   if (typeof value === 'number') return [value, formatDuration(value), `${value * 100}%`, `${value}B`, `${value / 1000}kbit`];
   if (Array.isArray(value) && value.every(Array.isArray)) return [value, value.map(([from, to]) => (from === to ? from : `${from}-${to}`))];
-  if (typeof value === 'object' && value !== null && 'ms' in value) return inputsFor(value.ms);
-  return [value];
+  return [JSON.parse(JSON.stringify(value, (_key, inner) => (inner?.distribution === 'fixed' ? formatDuration(inner.ms) : inner)))];
 }
 
 /** Returns the default as a user would write it, or null if it is absent or empty. Throws if no known input produces it. */

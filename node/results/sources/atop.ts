@@ -118,6 +118,10 @@ const LONG_AGO_MS = Date.UTC(2001, 0);
 export const metricSource: PulledSource = {
   kind: 'pulled',
   name: 'atop',
+  details:
+    'Reads CPU, steal time, load, memory, disks and interfaces from a log, which needs a compatible atop on the ' +
+    'reporting machine. Otherwise, pass the output of `atop -r LOG -P CPU,CPL,MEM,DSK,NET`, concatenated for several ' +
+    'hosts. atop samples every ten minutes by default, so start `atop -w LOG 1` for a run.',
   example: 'atop_20260131',
   secrets: [],
   supportedKeys: [],

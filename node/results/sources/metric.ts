@@ -76,6 +76,8 @@ export interface PullContext extends SourceContext {
 export interface PulledSource {
   readonly kind: 'pulled';
   readonly name: string;
+  /** The default metrics, environment variables and limits in full sentences, for the reference. */
+  readonly details?: string;
   /** An example value of `from`. */
   readonly example: string;
   /** Environment variable that provides the default for `from`. */

@@ -118,6 +118,10 @@ const hasTimeClause = ({ query }: SourceQuery): boolean => /\s(SINCE|UNTIL|TIMES
 export const metricSource: PulledSource = {
   kind: 'pulled',
   name: 'newrelic',
+  details:
+    'The default queries read the CPU, memory and load of hosts, the p95 and failures of ' +
+    'applications, and deployments. Set `NEW_RELIC_API_KEY` to a user key. `NEW_RELIC_REGION` ' +
+    '(US, EU or JP) or `NEW_RELIC_NERDGRAPH_URL` selects the API.',
   example: 'ACCOUNT_ID',
   fromVariable: 'NEW_RELIC_ACCOUNT_ID',
   secrets: ['NEW_RELIC_API_KEY'],

@@ -130,6 +130,10 @@ async function pullQuery(context: PullContext, { name, query, unit }: SourceQuer
 export const metricSource: PulledSource = {
   kind: 'pulled',
   name: 'prometheus',
+  details:
+    'The default queries read CPU, steal time, load, memory, the busiest disk, network and retransmits from node ' +
+    'exporters. Set `PROMETHEUS_TOKEN`, or `PROMETHEUS_BASIC_AUTH` as `user:password`, and if needed `PROMETHEUS_TENANT`. ' +
+    'A report made right after the run lacks up to one scrape interval of the default rates.',
   example: 'http://prometheus.example:9090',
   fromVariable: 'PROMETHEUS_URL',
   secrets: ['PROMETHEUS_TOKEN', 'PROMETHEUS_BASIC_AUTH'],

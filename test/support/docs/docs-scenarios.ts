@@ -2,7 +2,7 @@
 // that defines everything they may refer to. Group keys are put into a group of the endpoint type that the heading names.
 
 import { scenarioSchema } from '../../../node/scenario/schema.ts';
-import { keysOf } from './docs.ts';
+import { keysOf } from '../../../tools/docs/schema-keys.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
 const isMapping = (value: unknown): value is Mapping => typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -31,7 +31,7 @@ function completeGroup(part: Mapping, heading: string, length = '10s'): Mapping 
 /** Returns `fragment` itself if it is already a complete scenario. */
 export function completeScenario(fragment: Mapping, heading: string): Mapping {
   if (fragment.name !== undefined && fragment.groups !== undefined) return fragment;
-  const sections = Object.keys(keysOf(scenarioSchema) ?? {});
+  const sections = keysOf([scenarioSchema]).map(({ name }) => name);
   const hasSections = Object.keys(fragment).every((key) => sections.includes(key) && (key !== 'data' || isMapping(fragment.data)));
   const baseScenario = {
     name: 'part',

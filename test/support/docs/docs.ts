@@ -1,11 +1,7 @@
 // Parses the manual, so that tests can check it against the program: fenced blocks with their headings, tables that follow
-// a marker (`<!-- keys: http.requests -->`), relative links and command lines. It also looks up the schemas of scenario
-// keys by a path such as `scenario.groups.load`.
+// a marker (`<!-- packages -->`), relative links and command lines.
 
-import type { ZodType } from 'zod';
-import { standardKey } from '../../../node/base/yaml/key-aliases.ts';
-import { BUILTIN_METRICS } from '../../../node/stats/metrics/builtin-metrics.ts';
-import type { MetricDeclaration } from '../../../node/stats/stats-types.ts';
+import { anchorOf } from '../../../tools/docs/markdown.ts';
 
 export interface Block {
   readonly language: string;
@@ -49,13 +45,7 @@ export function proseOf(markdown: string): string {
 
 /** Returns the anchors that GitHub generates for the headings. */
 export const anchorsOf = (markdown: string): string[] =>
-  [...proseOf(markdown).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
-    heading
-      .trim()
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N} _-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
+  [...proseOf(markdown).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading.trim()));
 
 /** Returns the targets of all relative links. Code spans are ignored. */
 export const linksOf = (markdown: string): string[] =>
@@ -92,65 +82,6 @@ export function markedTables(markdown: string): Table[] {
     return [{ marker, header: cellsOf(header), rows: rows.map(cellsOf) }];
   });
 }
-
-/** Returns the content of a cell that is a code span, or null. */
-export const codeSpanOf = (cell: string): string | null => /^`(.*)`$/.exec(cell)?.[1] ?? null;
-
-interface Definition {
-  readonly type: string;
-  readonly innerType?: ZodType;
-  readonly in?: ZodType;
-  readonly element?: ZodType;
-  readonly valueType?: ZodType;
-  readonly options?: readonly ZodType[];
-  readonly shape?: Readonly<Record<string, ZodType>>;
-  readonly getter?: () => ZodType;
-}
-
-/**
- * Returns the keys of the object that a schema describes. Looks through defaults, arrays, records, and unions that have
- * an object among their options.
- */
-export function keysOf(schema: ZodType): Readonly<Record<string, ZodType>> | null {
-  const { type, innerType, in: input, element, valueType, options, shape, getter } = schema.def as unknown as Definition;
-  if (type === 'object') return Object.fromEntries(Object.entries(shape ?? {}).map(([key, field]) => [standardKey(key), field]));
-  if (type === 'union') return (options ?? []).map(keysOf).find((keys) => keys !== null) ?? null;
-  const next = innerType ?? input ?? element ?? valueType ?? getter?.();
-  return next === undefined ? null : keysOf(next);
-}
-
-/** Returns the keys at a path such as `http.requests.checks`. `roots` maps the first segment to its schema. */
-export function keysAt(path: string, roots: Readonly<Record<string, ZodType>>): Readonly<Record<string, ZodType>> {
-  const [first = '', ...rest] = path.split('.');
-  let schema = roots[first];
-  for (const step of rest) schema = schema === undefined ? undefined : keysOf(schema)?.[step];
-  const keys = schema === undefined ? null : keysOf(schema);
-  if (keys === null) throw new Error(`there are no keys at ${path}`);
-  return keys;
-}
-
-export interface EndpointTypeInfo {
-  readonly type: string;
-  readonly metrics: readonly MetricDeclaration[];
-}
-
-const BUILTIN_NAMES = new Set(BUILTIN_METRICS.map(({ name }) => name));
-const metricCells = ({ kind, unit, tags, help }: MetricDeclaration): string =>
-  `${kind} | ${unit} | ${(tags ?? []).map((tag) => `\`${tag}\``).join(' ')} | ${help}`;
-
-/** Returns the table rows of the built-in metrics, each with the endpoint types that record it. */
-export const builtinMetricRows = (types: readonly EndpointTypeInfo[]): string[] =>
-  BUILTIN_METRICS.map((metric) => {
-    const emitters = types.filter(({ metrics }) => metrics.some(({ name }) => name === metric.name)).map(({ type }) => type);
-    return `| \`${metric.name}\` | ${emitters.length === 0 ? 'every run' : emitters.join(', ')} | ${metricCells(metric)} |`;
-  });
-
-/** Returns the table rows of the metrics that these types declare in addition to the built-in ones. */
-export const metricRows = (types: readonly EndpointTypeInfo[]): string[] =>
-  types
-    .flatMap(({ metrics }) => metrics)
-    .filter(({ name }) => !BUILTIN_NAMES.has(name))
-    .map((metric) => `| \`${metric.name}\` | ${metricCells(metric)} |`);
 
 /** Splits a shell block into commands and their arguments. Drops comments and `> FILE`, and separates `a && b`. */
 export function commandsOf(shell: string): string[][] {

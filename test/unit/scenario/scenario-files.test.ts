@@ -13,7 +13,7 @@ import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
-import { editorSchema, editorSchemaText } from '../../../node/scenario/json-schema.ts';
+import { editorSchema } from '../../../node/scenario/json-schema.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
 import { STARTER_TYPES, starterText } from '../../../node/scenario/starter.ts';
 import { derivedFilesIn } from '../../../tools/bench/shared/derived-files.ts';
@@ -73,9 +73,6 @@ it.each([...STARTER_TYPES])('the %s starter validates and plans', (type) => {
 });
 
 describe('the JSON Schema for editors', () => {
-  it('is up to date: npm start -- validate --schema > scenarios/scenario.schema.json', () => {
-    expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes, faultTypes)).toBe(true);
-  });
   it('includes sections, groups, and the options of each endpoint type', () => {
     const schema = JSON.stringify(editorSchema(endpointTypes, faultTypes));
     for (const word of ['"onNodeLoss"', '"sawtooth"', '"delayAbortEval"', '"perMeeting"']) expect(schema).toContain(word);

@@ -92,6 +92,10 @@ function readPoints(event: SensuEvent, { findings, span }: PullContext): boolean
 export const metricSource: PulledSource = {
   kind: 'pulled',
   name: 'sensu',
+  details:
+    'Reads the status of each check, its changes, and metric points. Set `SENSU_API_KEY`, and optionally `SENSU_NAMESPACE`. ' +
+    'Sensu keeps the last 21 results of a check and the metrics of only the last, so make the report right after the run. At ' +
+    'most 10,000 events are read. With the open-source backend, that limit applies before `where`.',
   example: 'https://sensu.example:8080#NAMESPACE',
   fromVariable: 'SENSU_API_URL',
   secrets: ['SENSU_API_KEY'],

@@ -1,13 +1,10 @@
-// Tests that the OpenAPI document matches the registered routes, is valid and stays compatible with version 1, that its
-// examples are valid, and that the API manual lists every route and error status.
+// Tests that the OpenAPI document matches the registered routes, is valid and stays compatible with version 1, and that
+// its examples are valid.
 
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { liveMessageSchema } from '../../../../node/console/schemas/live.ts';
-import { ERROR_STATUSES } from '../../../../node/console/schemas/problems.ts';
 import { describeApi } from '../../../../node/console/server/openapi.ts';
 import { API } from '../../../../node/console/server/routes.ts';
 import { named, schemaOf } from '../../../../node/results/schemas/builders.ts';
@@ -15,7 +12,6 @@ import { expectDocumentedResponse } from '../../../support/console/api-responses
 import { closeConsoles, createConsoleHarness } from '../../../support/console/console-harness.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 import { startDemo } from '../../../support/console-demo/server.ts';
-import { markedTables } from '../../../support/docs/docs.ts';
 
 afterAll(closeConsoles);
 
@@ -119,20 +115,6 @@ describe('the OpenAPI document', () => {
     };
     const signature = [...lines, ...Object.entries(openApi.components.schemas).flatMap(([id, schema]) => fields(id, schema))];
     await expect(`${signature.sort().join('\n')}\n`).toMatchFileSnapshot('../../../golden/console-api-v1.txt');
-  });
-});
-
-describe('the API manual', () => {
-  const tables = markedTables(readFileSync(fileURLToPath(new URL('../../../../docs/operate/console-api.md', import.meta.url)), 'utf8'));
-
-  it('lists every route', () => {
-    const rows = tables.find(({ marker }) => marker === 'routes')?.rows;
-    expect(rows).toEqual(API.map(({ method, path, role, summary }) => [`\`${method.toUpperCase()} ${path}\``, role, summary]));
-  });
-
-  it('lists every error status', () => {
-    const rows = tables.find(({ marker }) => marker === 'refusals')?.rows;
-    expect(rows).toEqual(Object.entries(ERROR_STATUSES));
   });
 });
 

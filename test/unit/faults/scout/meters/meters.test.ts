@@ -1,7 +1,6 @@
 // Tests the host meters against mock kernel files. Two samples are taken one second apart, and the resulting metrics
 // are checked.
 
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../../node/faults/scout/meters/exposition.ts';
 import { counterIncrease } from '../../../../../node/faults/scout/meters/meter.ts';
@@ -9,11 +8,9 @@ import { openHostMeters } from '../../../../../node/faults/scout/meters/meters.t
 import { parseProcessStat } from '../../../../../node/faults/scout/meters/proc-text.ts';
 import { MONITOR_ONLY } from '../../../../../node/faults/scout/scout-file.ts';
 import { addHostWindow, HOST_DECLARATIONS } from '../../../../../node/stats/metrics/host-families.ts';
-import { HOST_METRICS } from '../../../../../node/stats/metrics/host-metrics.ts';
 import { createFamilies } from '../../../../../node/stats/metrics/metric-families.ts';
 import type { Series } from '../../../../../node/stats/stats-types.ts';
 import { parseExpression } from '../../../../../node/stats/threshold-syntax.ts';
-import { metricRows } from '../../../../support/docs/docs.ts';
 import { metricValuesOf } from '../../../../support/faults/host-metric-values.ts';
 
 /** `filesAt` returns the kernel's files at second 0 and at second 1. */
@@ -188,11 +185,6 @@ it.each([
   ['min > 1.5 GiB', 1.5 * 2 ** 30, 'bytes'],
   ['p(95)<800Mbit', 8e8, 'bps'],
 ])('a host threshold can be written as %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
-
-it("the manual's table matches the list of metrics", () => {
-  const manual = readFileSync(new URL('../../../../../docs/faults/scouts.md', import.meta.url), 'utf8');
-  expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
-});
 
 it('levels are exported as gauges only while they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });

@@ -1,0 +1,37 @@
+// Explains the error causes that several endpoint types report. Each type explains its own in a file error-causes.ts in
+// its folder. `npm run docs` puts both into the reference.
+
+/** A key may list several causes, separated by commas. `...` and `NAME` stand for parts that vary, and numbers are examples. */
+export type ErrorCauses = Readonly<Record<string, string>>;
+
+export const COMMON_CAUSES: ErrorCauses = {
+  'status-503, ...': 'The response had this status, which was not expected. In a threshold, `status-5xx` matches the whole class.',
+  'check-failed:NAME': 'The check with this name failed. In a threshold, `check-failed` matches every check.',
+  'capture-failed:NAME': 'The response lacked the value that this capture selects.',
+  timeout: 'No complete response arrived within the time limit.',
+  'connect-refused': 'Nothing listens on the port, or a firewall rejected the connection.',
+  'connect-timeout': 'The connection was not established in time.',
+  unreachable: 'There is no route to the host, or the host is down.',
+  dns: 'The host name could not be resolved.',
+  tls: 'TLS failed, for example because the certificate is not trusted.',
+  'proxy-refused': 'The forward proxy refused the connection.',
+  reset: 'The peer reset or closed the connection unexpectedly.',
+  garbage: 'The received data was not valid in the protocol.',
+  cut: 'The fault `cut` broke the connection.',
+  'redirect-limit': 'The request was redirected too often.',
+  'redirect-refused': "A redirect pointed to a host that is not among the run's targets.",
+  'not-a-list': 'The value of `forEach` is not a JSON array.',
+  error: 'A network error had no code.',
+  'target-refused': "The address is not among the run's targets, so nothing was sent. This is an error of the generator.",
+  'cannot-render': 'A placeholder had no value, so nothing was sent. This is an error of the generator.',
+  'empty-setup-list':
+    'A list of the setup that `forEach` uses has no items, so the planned load was not sent. This is an error of the generator.',
+  'invalid-request': 'The request could not be built, for example because its URL is invalid. This is an error of the generator.',
+  'sockets-exhausted': 'The generator ran out of ports, file descriptors or buffers. Raise `ulimit -n`, or add machines.',
+  'memory-exhausted': 'The generator reached its memory limit for received data.',
+  'no-library': 'The generator could not load its native WebRTC library.',
+  'contract-broken': 'The code of an endpoint threw an exception. This is an error of the generator.',
+  overstayed: 'An endpoint had not left within `gracefulStop` after it was asked to. This is an error of the generator.',
+  'worker-died': 'A worker process of the generator exited or hung, which ended its endpoints.',
+  other: 'The group had too many different causes, or the cause is not known.',
+};

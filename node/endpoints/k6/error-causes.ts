@@ -1,0 +1,16 @@
+// Explains the error causes of the type `k6`, for the reference.
+
+import type { ErrorCauses } from '../../api/error-causes.ts';
+
+export const ERROR_CAUSES: ErrorCauses = {
+  'connect-failed': 'A WebSocket handshake failed without a status.',
+  unanswered: 'The end of the test interrupted a request after its whole segment had had no response for 5 s.',
+  'script-failed': 'The script called `fail()`. This is an error of the target.',
+  'script-error': 'The script threw an exception other than a network error. The run is tainted.',
+  'dropped-iterations': 'k6 dropped iterations. The run is tainted.',
+  'negative-value': 'A trend had negative values, which count as 0, and that could change the result of a threshold. The run is tainted.',
+  'target-refused': 'A request went to an address outside the targets. Its segment stops, and the run is tainted.',
+  'segment-lost': 'A node or worker was lost, so the rest of its segment was not run. The run is tainted.',
+  'test-aborted': 'The script called `test.abort()` or `test.fail()`. All segments stop (exit 108).',
+  'simulator-crashed': 'k6 crashed or was killed. The run fails.',
+};

@@ -1,0 +1,19 @@
+// `npm run docs` writes the reference, the benchmarks page and the JSON Schema from the declarations in the source.
+// test/smoke/reference.test.ts fails when one of them is out of date.
+
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { generateFiles, REFERENCE_FOLDER } from './docs/files.ts';
+
+const root = dirname(import.meta.dirname);
+const { files, undescribedKeys } = await generateFiles();
+
+rmSync(join(root, REFERENCE_FOLDER), { recursive: true, force: true });
+for (const [path, text] of files) {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), text);
+}
+if (undescribedKeys.length > 0) {
+  console.error(`These keys have no description. Add .describe() to their schemas:\n${undescribedKeys.join('\n')}`);
+  process.exitCode = 1;
+}

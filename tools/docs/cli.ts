@@ -1,0 +1,99 @@
+// Renders the command reference from the commander definitions, which also produce `--help`.
+
+import { type Command, Help, type Option } from 'commander';
+import { OLDER_FLAGS } from '../../node/app/options/flag-aliases.ts';
+import { commandTable } from '../../node/cli/command-table.ts';
+import { command as completionCommand } from '../../node/cli/commands/completion.ts';
+import { capitalize, code, codeList, escapeText, fenced, type Page, sentence, table } from './markdown.ts';
+
+const help = new Help();
+
+export async function loadCommands(): Promise<Command[]> {
+  const commands = [completionCommand()];
+  for (const { load } of Object.values(commandTable)) commands.push((await load()).command());
+  return commands.sort((left, right) => (left.name() < right.name() ? -1 : 1));
+}
+
+export const visibleOptions = (command: Command): Option[] => command.options.filter(({ hidden }) => !hidden);
+
+/** Repeatable options start from an empty list or map, which is not a default worth showing. */
+export const optionRow = (option: Option): string[] => [
+  code(option.flags),
+  escapeText(help.optionDescription(option).replace(/ \(default: (\[\]|\{\})\)|default: (\[\]|\{\}), /, '')),
+];
+
+interface SharedFlag {
+  readonly row: readonly string[];
+  readonly options: readonly Option[];
+  readonly commands: readonly string[];
+}
+
+/** Returns the flags that several commands describe with the same words. */
+function sharedFlagsOf(commands: readonly Command[]): SharedFlag[] {
+  const uses = commands.flatMap((command) => visibleOptions(command).map((option) => ({ command: command.name(), option })));
+  return [...Map.groupBy(uses, ({ option }) => optionRow(option).join()).values()]
+    .filter((group) => group.length > 1)
+    .map((group) => ({
+      row: optionRow(group[0]!.option),
+      options: group.map(({ option }) => option),
+      commands: group.map(({ command }) => command),
+    }))
+    .sort((left, right) => left.options[0]!.name().localeCompare(right.options[0]!.name(), 'en'));
+}
+
+/** Returns the text that `addHelpText` appends to the help of a command, such as examples. */
+function helpEpilogue(command: Command): string {
+  let text = '';
+  command.configureOutput({ writeOut: (chunk) => (text += chunk) }).outputHelp();
+  return text.slice(command.helpInformation().length).replace(/^\n+/, '').trimEnd();
+}
+
+function flagBlocks(command: Command, sharedFlags: readonly SharedFlag[]): string[] {
+  if (command.name() === 'target') return ['The flags are on the page of the [test target](test-target.md#flags-and-settings).'];
+  const { own = [], shared = [] } = Object.groupBy(visibleOptions(command), (option) =>
+    sharedFlags.some(({ options }) => options.includes(option)) ? 'shared' : 'own',
+  );
+  return [
+    table(['Flag', 'Description'], own.map(optionRow)),
+    shared.length === 0 ? '' : `[Shared flags](#shared-flags): ${codeList(shared.map(({ long, flags }) => long ?? flags))}.`,
+  ];
+}
+
+function commandBlocks(command: Command, sharedFlags: readonly SharedFlag[]): string[] {
+  const argumentRows = command.registeredArguments.map((argument) => [
+    code(argument.name()),
+    escapeText(help.argumentDescription(argument)),
+  ]);
+  const epilogue = helpEpilogue(command);
+  return [
+    `## ${command.name()}`,
+    sentence(command.description()),
+    fenced('text', `quilt-swarm ${command.name()} ${command.usage()}`),
+    table(['Argument', 'Description'], argumentRows),
+    ...flagBlocks(command, sharedFlags),
+    epilogue === '' ? '' : fenced('text', epilogue),
+  ];
+}
+
+export async function cliPage(): Promise<Page> {
+  const commands = await loadCommands();
+  const sharedFlags = sharedFlagsOf(commands);
+  const overview = commands.map((command) => {
+    const name = command.name();
+    return [`[${code(name)}](#${name})`, capitalize(commandTable[name]?.about ?? command.description())];
+  });
+  const sharedRows = sharedFlags.map((flag) => [...flag.row, flag.commands.join(', ')]);
+  const olderRows = [...OLDER_FLAGS].map((names) => names.map(code));
+  const blocks = [
+    `\`--help\` after a command prints the same information. Flags override \`QUILT_*\` environment variables, which override the scenario
+    and the defaults. A URL in place of a command is short for \`run URL\`. All commands use the same [exit codes](exit-codes.md).`,
+    table(['Command', 'Purpose'], overview),
+    ...commands.flatMap((command) => commandBlocks(command, sharedFlags)),
+    '## Shared flags',
+    table(['Flag', 'Description', 'Commands'], sharedRows),
+    '## Older names',
+    'The older names keep working. Giving a flag under both names is an error.',
+    table(['Name', 'Older name'], olderRows),
+  ];
+  return { path: 'cli.md', title: 'Commands', summary: 'Every command, with its arguments and flags.', blocks };
+}
