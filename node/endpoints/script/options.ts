@@ -31,7 +31,7 @@ export const optionsSchema = z.strictObject({
     .array(z.string().regex(/^[a-z_]\w{0,31}$/i, 'expected a name of at most 32 letters, digits and _'))
     .max(8)
     .default([])
-    .describe('Names of the tags that the script adds to requests and operations, so that thresholds can select them.'),
+    .describe('Names of the tags that the script adds to requests, operations and checks, so that thresholds can select them.'),
   clients: clientsSchema.optional(),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])

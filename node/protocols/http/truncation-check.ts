@@ -56,7 +56,8 @@ export class TruncationCheck {
   }
 
   #isTruncated(nowMs: number): boolean {
-    if (this.#chunks !== null && hasBudget(nowMs - BUDGET.burstMs)) {
+    // Bodies that were kept at the same time may overdraw the budget, but only by one more burst.
+    if (this.#chunks !== null && hasBudget(nowMs + BUDGET.burstMs)) {
       spend(this.#bytes, nowMs);
       return isCutOff(Buffer.concat(this.#chunks), this.#coding);
     }
