@@ -27,6 +27,7 @@ const SHORT_OPTIONS: Readonly<Record<string, string>> = {
   k: 'insecure',
   L: 'location',
   m: 'max-time',
+  r: 'range',
   T: 'upload-file',
   u: 'user',
   U: 'proxy-user',
@@ -37,20 +38,20 @@ const SHORT_OPTIONS: Readonly<Record<string, string>> = {
 const wordList = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
 /** Other options that take a value, which must not be mistaken for a URL. */
-const IGNORED_VALUE_OPTIONS = wordList(`C D h K o P Q r t w Y y z
+const IGNORED_VALUE_OPTIONS = wordList(`C D h K o P Q t w Y y z
   abstract-unix-socket alt-svc aws-sigv4 capath cert-type ciphers config connect-timeout connect-to continue-at create-file-mode
   crlfile curves delegation dns-interface dns-ipv4-addr dns-ipv6-addr dns-servers doh-url dump-header egd-file engine etag-compare
   etag-save expect100-timeout happy-eyeballs-timeout-ms haproxy-clientip hostpubmd5 hostpubsha256 hsts interface ip-tos
   keepalive-cnt keepalive-time key-type krb libcurl limit-rate local-port login-options max-filesize max-redirs netrc-file noproxy
   output output-dir parallel-max pinnedpubkey preproxy proto proto-default proto-redir proxy-cacert proxy-capath proxy-cert
   proxy-cert-type proxy-ciphers proxy-crlfile proxy-header proxy-key proxy-key-type proxy-pass proxy-pinnedpubkey
-  proxy-service-name proxy-tls13-ciphers proxy-tlsauthtype proxy-tlspassword proxy-tlsuser proxy1.0 pubkey quote random-file range
+  proxy-service-name proxy-tls13-ciphers proxy-tlsauthtype proxy-tlspassword proxy-tlsuser proxy1.0 pubkey quote random-file
   rate request-target resolve retry-delay retry-max-time sasl-authzid service-name socks4 socks4a socks5 socks5-gssapi-service
   socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers tlsauthtype tlspassword tlsuser trace trace-ascii
   trace-config unix-socket variable write-out`);
 /** Options that change the request or its destination, and have no equivalent in a scenario. */
 const UNSUPPORTED =
-  wordList(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
+  wordList(`C K z continue-at etag-compare limit-rate proxy-header abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 request-target resolve socks4 socks4a
   socks5 socks5-hostname time-cond unix-socket ntlm negotiate anyauth`);
 
 /** The file name that replaces standard input. */
@@ -161,6 +162,7 @@ const valueHandlers: Readonly<Record<string, Handler>> = {
   'oauth2-bearer': (command, value) => void command.headers.push(['authorization', `Bearer ${value}`]),
   'user-agent': (command, value) => void command.headers.push(['user-agent', value]),
   referer: (command, value) => void command.headers.push(['referer', value.replace(/;auto$/, '')]),
+  range: (command, value) => void command.headers.push(['range', `bytes=${value.includes('-') ? value : `${value}-`}`]),
   cookie: (command, value) => {
     if (value.includes('=')) command.headers.push(['cookie', value]);
   },
@@ -303,6 +305,7 @@ function toCurlCommand(command: CurlOptions): CurlCommand {
       method: method ?? defaultMethod,
       url,
       headers: command.headers,
+      keepsBrowserHeaders: true,
       body,
       response: null,
       thinkMs: 0,

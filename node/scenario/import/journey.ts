@@ -8,7 +8,7 @@ import { slugify } from '../../base/slug.ts';
 import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import { bodyKeys } from './body.ts';
-import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders } from './headers.ts';
+import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders, omittedHeaderNotes } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
 import { rpcOperationOf } from './operations.ts';
 import type { RecordedRequest, RecordedResponse, RecordedSocket, RequestRecording } from './recording.ts';
@@ -113,7 +113,7 @@ function journeyText({
   ];
   const ownNotes = [...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
   const secretValues = Object.fromEntries(secrets.map(([name, value]) => [name, String(value)]));
-  return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes], secrets: secretValues };
+  return { text: yamlText(tree, headerComment), notes: [...ownNotes, ...notes, ...omittedHeaderNotes(requests)], secrets: secretValues };
 }
 
 function mostFrequent(texts: readonly string[]): string {

@@ -21,6 +21,11 @@ const OTHER_TOOLS: readonly (readonly [about: string, signature: RegExp, hint: s
   ['a Locust file', /^\s*(from\s+locust\b|import\s+locust\b)/m, GUIDE_HINT],
   ['an Artillery script', /^config:[\s\S]*^scenarios:|^scenarios:[\s\S]*^config:/m, GUIDE_HINT],
   [
+    'an OpenAPI description',
+    /^[ \t{]*["']?(openapi|swagger)["']?\s*:\s*["']?[23]\./m,
+    'Swagger UI shows each request that you try as a curl command; copy those into a file, then run quilt-swarm new --from requests.sh',
+  ],
+  [
     'a Postman collection',
     /"_postman_id"|schema\.getpostman\.com/,
     'copy its requests as cURL into a file, then convert that with quilt-swarm new --from requests.sh',

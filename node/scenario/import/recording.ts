@@ -36,6 +36,8 @@ export interface RecordedRequest {
   readonly isFollowed?: boolean | undefined;
   /** Think time before the next request, or 0. */
   readonly thinkMs: number;
+  /** Set for a request that the user chose singly, and expects to be sent as it is. */
+  readonly keepsBrowserHeaders?: boolean;
   /** Captures that later requests already refer to, in scenario syntax. */
   readonly captures?: Readonly<Record<string, unknown>>;
   /** Scenario keys for this request only: timeout, retries, expect. */

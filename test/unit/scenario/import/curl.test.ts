@@ -25,6 +25,9 @@ describe('a hand-written command', () => {
     ['curl http://h/a?b=1&c=2', 'GET http://h/a?b=1&c=2'],
     ['curl -XDELETE http://h/a', 'DELETE http://h/a'],
     ["curl -X PATCH 'http://h/a' -H 'X-A:  b ' -H 'Accept:'", 'PATCH http://h/a', 'x-a: b'],
+    ['curl -r 0-99 http://h/', 'GET http://h/', 'range: bytes=0-99'],
+    ['curl --range 500 http://h/', 'GET http://h/', 'range: bytes=500-'],
+    ['curl -A Mozilla/5.0 -e http://h/from http://h/', 'GET http://h/', 'user-agent: Mozilla/5.0', 'referer: http://h/from'],
     ['curl -I http://h/', 'HEAD http://h/'],
     ["curl http://h/ -d 'a=1' -d b=2", 'POST http://h/', FORM, 'a=1&b=2'],
     ['curl http://h/ --data-raw @x', 'POST http://h/', FORM, '@x'],
@@ -213,18 +216,18 @@ describe('a value that a script extracts from a response', () => {
 });
 
 describe('a command copied from a browser', () => {
-  const page = ['GET https://h/a?b=%20&c=d', 'accept: application/json', 'x-a: "é" !'];
+  const [target, accept, custom] = ['GET https://h/a?b=%20&c=d', 'accept: application/json', 'x-a: "é" !'];
   const form = ['POST https://h/', FORM, 'a=%22%5C&b=100%25'];
   it.each<[string, string, string[]]>([
     [
       'Chromium for bash',
       `curl 'https://h/a?b=%20&c=d' \\\n  -H 'accept: application/json' \\\n  -H 'sec-fetch-mode: cors' \\\n  -H 'user-agent: Mozilla/5.0' \\\n  -H $'x-a: "\\u00e9" \\u0021'`,
-      page,
+      [target, 'user-agent: Mozilla/5.0', accept, 'sec-fetch-mode: cors', custom],
     ],
     [
       'Chromium for Windows',
       `curl ^"https://h/a?b=^%^20^&c=d^" ^\r\n  -H ^"accept: application/json^" ^\r\n  -H ^"sec-fetch-mode: cors^" ^\r\n  -H ^"x-a: ^\\^"^é^\\^" ^!^"`,
-      page,
+      [target, accept, 'sec-fetch-mode: cors', custom],
     ],
     [
       'older Chromium for Windows',
@@ -234,12 +237,12 @@ describe('a command copied from a browser', () => {
     [
       'Firefox for bash',
       `curl 'https://h/a?b=%20^&c=d' \\\n  -H 'User-Agent: Mozilla/5.0 Firefox/140.0' \\\n  -H 'Accept: application/json' \\\n  -H $'X-A: "\\xe9" \\041'`,
-      page,
+      [target, 'user-agent: Mozilla/5.0 Firefox/140.0', accept, custom],
     ],
     [
       'Safari',
       `curl 'https://h/a?b=%20&c=d' \\\n-X 'GET' \\\n-H 'Accept: application/json' \\\n-H 'User-Agent: Mozilla/5.0' \\\n-H $'X-A: "\\u00e9" !'`,
-      page,
+      [target, 'user-agent: Mozilla/5.0', accept, custom],
     ],
   ])('%s', (_, command, expected) => {
     const [request] = requestsOf(imported(command));

@@ -359,7 +359,7 @@ it('enables cookies, and sends preexisting ones unchanged', () => {
 
 it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
   const manyExchanges = (count: number, post?: object): HarExchange[] =>
-    Array.from({ length: count }, (_, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
+    Array.from({ length: count }, (tool, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
   const { options } = importHar(manyExchanges(450));
   expect(options.requests.map(({ requests }) => requests?.length)).toEqual([200, 200, 50]);
   const truncated = importHar(manyExchanges(30, { text: 'x'.repeat(50_000) }));
@@ -487,7 +487,9 @@ describe('HAR output of each tool', () => {
       { method: 'POST', url: '/login', form: { user: 'ann' }, captures: { token: '$.token' }, think: { ms: 2000 } },
       { url: '/me', headers: { 'x-token': '${captured.token}' } },
     ]);
-    expect(notes).toEqual([]);
+    expect(notes).toEqual(
+      tool === 'Firefox' ? ["not imported: the browser's user-agent; if the server needs one, add it under headers"] : [],
+    );
   });
 
   it('Chromium, with a service worker, an upload and no cookies', () => {

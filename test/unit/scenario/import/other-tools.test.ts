@@ -18,6 +18,8 @@ it.each([
   ['Basic.scala', 'import io.gatling.core.Predef._', 'a Gatling simulation'],
   ['locustfile.py', 'import time\nfrom locust import HttpUser', 'a Locust file'],
   ['load.yml', 'config:\n  target: http://h\nscenarios:\n  - flow: []', 'an Artillery script'],
+  ['api.yaml', '# Try it with curl \nopenapi: 3.1.0\npaths: {}', 'an OpenAPI description'],
+  ['api.json', '{\n  "swagger": "2.0"}', 'an OpenAPI description'],
   ['shop.json', '{"info": {"_postman_id": "1", "name": "curl shop"}}', 'a Postman collection'],
 ])('%s is recognized, and the hint suggests an alternative', (name, text, toolFile) => {
   const hint = expect.stringContaining('quilt-swarm new --from');
