@@ -76,7 +76,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const files = recordingFileUse(options.files ?? NO_FILES, usedFiles);
   const resolved = resolveVariables(mappingOf(root).variables, options.variables ?? {}, source.value.spellingOf);
   const targets = resolveTargets(resolved, mappingOf(root).targets);
-  const loaded = loadTables(mappingOf(root).data, resolved, files);
+  const loaded = loadTables(mappingOf(root), resolved, files);
   const stateOf = (variables: ResolvedVariables): ParseState => {
     const scope = [mappingOf(root), loaded.tables, options.endpointTypes] as const;
     const substituted = substituteTree(root, variables, withDynamicNames(namesAt(...scope), ...scope));

@@ -7,11 +7,12 @@ import { suggestion } from '../base/suggest.ts';
 import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
 import type { DataTable } from '../plan/scenario-types.ts';
 import { substituteKnown } from '../plan/substitute.ts';
+import { referencedColumns } from './data/column-spelling.ts';
 import { readTable } from './data/read-table.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
 import { dataSchema, isName, targetSchema } from './schema.ts';
 import { columnMarks } from './secrets.ts';
-import { isMapping } from './validate/schema.ts';
+import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
 import type { ResolvedVariables } from './variables.ts';
 
 export interface LoadedTables {
@@ -22,7 +23,8 @@ export interface LoadedTables {
   readonly notes: readonly Problem[];
 }
 
-export function loadTables(section: unknown, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
+export function loadTables(root: Mapping, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
+  const section = root.data;
   const tables = new Map<string, DataTable>();
   const findings: ScenarioFinding[] = checkIsMapping(section, ['data']);
   const notes: Problem[] = [];
@@ -47,7 +49,9 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
     const file = String(substituteKnown(parsed.data.file, resolved.known));
     const marks = columnMarks(value);
     const isSecret = (column: string): boolean => marks.get(column) ?? isSecretName(column);
-    const read = readTable({ ...parsed.data, name, file, isSecret }, files);
+    const groups = Object.values(mappingOf(root.groups)).filter((group) => mappingOf(group).data === name);
+    const usedNames = [...referencedColumns([groups, root.values]), ...marks.keys()];
+    const read = readTable({ ...parsed.data, name, file, isSecret, usedNames }, files);
     if (read.ok) {
       const { columns } = read.value.table;
       for (const column of marks.keys()) {

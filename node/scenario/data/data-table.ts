@@ -5,6 +5,7 @@
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { isSecretName } from '../../base/secrets.ts';
 import type { DataRows, DataTable } from '../../plan/scenario-types.ts';
+import { respellColumns } from './column-spelling.ts';
 import type { TextGrid } from './csv.ts';
 import { findSuspiciousCells } from './suspicious-cells.ts';
 import { withoutFrame } from './table-frame.ts';
@@ -32,6 +33,8 @@ export interface DataTableInit {
   readonly name: string;
   readonly file: string;
   readonly unique: boolean;
+  /** The names by which the scenario refers to columns. */
+  readonly usedNames?: readonly string[];
   /** Notes do not quote the cells of these columns. */
   readonly isSecret?: (column: string) => boolean;
 }
@@ -59,7 +62,10 @@ function toColumnName(title: string): string {
   return /^[\p{N}-]/u.test(identifier) ? `_${identifier}` : identifier;
 }
 
-export function buildDataTable({ name, file, unique, isSecret = isSecretName }: DataTableInit, rawGrid: TextGrid): Result<ParsedTable> {
+export function buildDataTable(
+  { name, file, unique, isSecret = isSecretName, usedNames = [] }: DataTableInit,
+  rawGrid: TextGrid,
+): Result<ParsedTable> {
   if (rawGrid.height > GRID_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
@@ -95,7 +101,7 @@ export function buildDataTable({ name, file, unique, isSecret = isSecretName }: 
   if (rows.rowIndexes.length === 0)
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.rowIndexes.length > DATA_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
-  const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.rowIndexes, columns) };
+  const table = { name, file, unique, columns: respellColumns([...names], usedNames), rows: new GridRows(grid, rows.rowIndexes, columns) };
   const cellWarnings = findSuspiciousCells(table.columns, isSecret, {
     height: rows.rowIndexes.length,
     cell: (row, column, bytesMax) => grid.cell(rows.rowIndexes[row]!, columns[column]!.gridIndex, bytesMax),
