@@ -1,0 +1,40 @@
+// The short form of the differential suite: every client against every behavior of a target behind a real nginx, whose log is
+// the oracle. `npm run bench -- differential` runs 300 combinations.
+
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+import { describeCombination, drawCombination } from '../../../tools/lab/differential/combination.ts';
+import { runTrial } from '../../../tools/lab/differential/trial.ts';
+import { missingForWebLab, openWebLab, type WebLab } from '../../../tools/lab/web/lab.ts';
+import { PORTS, UNANSWERED_NAME } from '../../../tools/lab/web/layout.ts';
+import { needsCapability } from '../../support/prerequisites.ts';
+import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
+
+const webLab = needsCapability(missingForWebLab, 'nginx', 'k6', 'ip', 'unshare', 'nsenter');
+const SEEDS = Array.from({ length: 25 }, (_, index) => index + 1);
+
+vi.setConfig({ maxConcurrency: 3 });
+
+describe.skipIf(webLab.isMissing).concurrent(webLab.title("counts and verdicts agree with nginx's log"), { timeout: 120_000 }, () => {
+  let lab: WebLab;
+  beforeAll(async () => {
+    lab = await openWebLab(await builtProgram());
+  }, BUILD_MS_MAX);
+  afterAll(() => lab?.close());
+
+  it.each([
+    ['missing.test', /missing\.test.*(resolve|exist|not found)/],
+    [UNANSWERED_NAME, /name server/],
+  ])('a run against %s names the cause', async (host, cause) => {
+    const { exitCode, stdout, stderr } = await lab.client(host).quiltSwarm(`http://${host}:${PORTS.plain}/`, '--users', '2', '--for', '2s');
+    expect(stdout + stderr).toMatch(cause);
+    expect(exitCode).not.toBe(EXIT.pass);
+  });
+
+  it.each(SEEDS.map(drawCombination).map((each) => [describeCombination(each), each] as const))('%s', async (_, combination) => {
+    const { mismatches, k6Mismatches, requests } = await runTrial(lab, combination);
+    expect(mismatches).toEqual([]);
+    expect(k6Mismatches ?? []).toEqual([]);
+    expect(requests).toBeGreaterThan(0);
+  });
+});
