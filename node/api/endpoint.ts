@@ -11,7 +11,7 @@ import type { Problem, Result } from '../base/errors.ts';
 import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
-import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections } from '../plan/scenario-types.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
@@ -93,6 +93,8 @@ export interface EndpointType<Options = unknown> {
   readonly iterates?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
+  /** Refines the estimates without changing the plan hash. `isArrival` is true in the open model. */
+  readonly expectedUse?: (options: Options, isArrival: boolean) => ExpectedUse | undefined;
   /**
    * Bits per second that one active endpoint sends, including headers. Used to estimate traffic cost. If omitted, the
    * estimate states that the traffic is unknown.

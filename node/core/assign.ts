@@ -1,10 +1,12 @@
 // Decides which node runs which shard. Every node computes the same result from the plan and the roster, decision by decision,
 // and the epoch of a shard counts its owners. The method is greedy list scheduling (Graham 1969): the most expensive shards
 // are placed first, each on an idle node if there is one, and otherwise on the node whose utilization stays lowest.
+// Costs are estimates, so a shard for which no node has room is placed nevertheless.
 // Placing S shards on N nodes costs O(S log N), and a lost node moves only its own shards.
 
 import { canonicalJson } from '../base/canonical-json.ts';
 import { createHeap, type Heap } from '../base/heap.ts';
+import type { NodeLoad } from '../plan/overload.ts';
 import type { Plan, Shard, ShardId } from '../plan/plan-types.ts';
 import type { Capabilities, NodeId, RosterMember } from './messages.ts';
 
@@ -44,18 +46,14 @@ export function canRun(shard: Shard, capabilities: Capabilities): boolean {
 
 function unplaceableReason(shard: Shard, bins: readonly Bin[]): string {
   if (bins.length === 0) return 'no load node is left';
-  const binsWithType = bins.filter((bin) => bin.capabilities.types.includes(shard.type));
-  if (binsWithType.length === 0) return `no node can run endpoints of type '${shard.type}'`;
-  const eligibleBins = binsWithType.filter((bin) => canRun(shard, bin.capabilities));
+  if (!bins.some((bin) => bin.capabilities.types.includes(shard.type))) return `no node can run endpoints of type '${shard.type}'`;
   const labels = Object.entries(shard.constraints).map(([label, value]) => `${label}=${value}`);
-  if (eligibleBins.length === 0) return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
-  const freeMillicores = Math.max(...eligibleBins.map((bin) => bin.capabilities.capacityMillicores - bin.filledMillicores));
-  return `needs ${shard.costMillicores} millicores, but the least loaded eligible node has ${Math.max(0, Math.round(freeMillicores))} left`;
+  return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
 }
 
 const utilization = (bin: Bin, addedMillicores = 0): number =>
   (bin.filledMillicores + addedMillicores) / bin.capabilities.capacityMillicores;
-const hasRoom = (bin: Bin, millicores: number): boolean => bin.filledMillicores + millicores <= bin.capabilities.capacityMillicores;
+const isIdleWithRoom = (bin: Bin, millicores: number): boolean => bin.filledMillicores === 0 && utilization(bin, millicores) <= 1;
 const byNodeId = (a: Bin, b: Bin): number => (a.node < b.node ? -1 : 1);
 
 function batchesOf(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
@@ -88,18 +86,18 @@ function placementOrder(shards: readonly Shard[], bins: readonly Bin[]): Batch[]
   );
 }
 
-/** Returns the bins that have room for one more shard of this cost, with the best choice first. */
+/** Orders the bins as receivers of one more shard of this cost, with the best choice first. */
 function receiversOf(bins: readonly Bin[], costMillicores: number): Heap<Bin> {
   return createHeap(
-    bins.filter((bin) => hasRoom(bin, costMillicores)),
+    [...bins],
     (a, b) =>
-      Number(a.filledMillicores > 0) - Number(b.filledMillicores > 0) ||
+      Number(isIdleWithRoom(b, costMillicores)) - Number(isIdleWithRoom(a, costMillicores)) ||
       utilization(a, costMillicores) - utilization(b, costMillicores) ||
       byNodeId(a, b),
   );
 }
 
-/** Gives an owner to each shard for which a node has room. All shards of the batch have the same cost. */
+/** Gives an owner to each shard if any node is eligible. All shards of the batch have the same cost. */
 function placeBatch({ sample: { costMillicores }, shards, eligible }: Batch, placed: Map<ShardId, Bin>): void {
   const receivers = receiversOf(eligible, costMillicores);
   for (const shard of shards) {
@@ -107,7 +105,7 @@ function placeBatch({ sample: { costMillicores }, shards, eligible }: Batch, pla
     if (bin === undefined) return;
     placed.set(shard.id, bin);
     bin.filledMillicores += costMillicores;
-    if (hasRoom(bin, costMillicores)) receivers.push(bin);
+    receivers.push(bin);
   }
 }
 
@@ -129,8 +127,8 @@ function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, j
     // The position rotates, so that joiners get shards of all groups.
     const at = turn % donorShards.length;
     const { id, costMillicores } = donorShards[at]!;
-    const improvesBalance = receiver.filledMillicores === 0 || utilization(receiver, costMillicores) < utilization(donor);
-    if (improvesBalance && hasRoom(receiver, costMillicores) && donor.filledMillicores > costMillicores) {
+    const improvesBalance = isIdleWithRoom(receiver, costMillicores) || utilization(receiver, costMillicores) < utilization(donor);
+    if (improvesBalance && donor.filledMillicores > costMillicores) {
       donorShards.splice(at, 1);
       placed.set(id, receiver);
       donor.filledMillicores -= costMillicores;
@@ -174,11 +172,7 @@ export function placeShards({ plan, previous, nodes, movable, onlyTo }: Placemen
       bins,
     );
   for (const batch of ownerlessBatches()) placeBatch(batch, placed);
-  if (onlyTo !== null) {
-    for (const batch of batchesOf(ownedShards, bins)) moveToJoiners(batch, placed, onlyTo);
-    // The moves may have freed capacity for shards that did not fit.
-    for (const batch of ownerlessBatches()) placeBatch(batch, placed);
-  }
+  if (onlyTo !== null) for (const batch of batchesOf(ownedShards, bins)) moveToJoiners(batch, placed, onlyTo);
 
   const owners = [...previous.owners];
   const epochs = [...previous.epochs];
@@ -194,6 +188,15 @@ export function placeShards({ plan, previous, nodes, movable, onlyTo }: Placemen
     for (const { id } of batch.shards) unplaceable.push({ shard: id, reason });
   }
   return { owners, epochs, unplaceable };
+}
+
+/** Returns the estimated load of each node that owns a shard. */
+export function nodeLoadsOf(plan: Plan, { owners }: Assignment, nodes: readonly RosterMember[]): NodeLoad[] {
+  const shardsByOwner = Map.groupBy(plan.shards, ({ id }) => owners[id]);
+  return nodes.flatMap(({ node, capabilities: { capacityMillicores } }) => {
+    const millicores = shardsByOwner.get(node)?.reduce((sum, shard) => sum + shard.costMillicores, 0);
+    return millicores === undefined ? [] : { millicores, capacityMillicores };
+  });
 }
 
 /** Computes the initial assignment of a plan to these nodes. The `plan` command shows it, and the sealed roster produces it. */

@@ -2,6 +2,8 @@
 // returned nodes, shard handovers, and operator commands. Every node derives the events from its copy of the log, so
 // that a new coordinator's history does not begin with its term. The events are local and do not affect the protocol.
 
+import { overloadWarning } from '../plan/overload.ts';
+import { nodeLoadsOf } from './assign.ts';
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
 import { type NodeId, RELEASED_SHARDS } from './messages.ts';
@@ -10,6 +12,7 @@ import { type Handover, type NodeState, type ReportedState, swarmNow } from './s
 import { reportStatusSoon } from './status-report.ts';
 
 export const createReportedState = (): ReportedState => ({
+  hasWarnedOfOverload: false,
   phase: null,
   endReason: null,
   assignment: null,
@@ -44,12 +47,21 @@ function reportPairs(effects: Effects, { id, pairs }: Moves): void {
   effects.report.push({ event: 'moved-more', shards, pairs: rest.length, handover: id });
 }
 
+function reportOverload({ reported, plan, assignment, chain, leader }: NodeState, effects: Effects): void {
+  if (reported.hasWarnedOfOverload || leader === null || plan === null || assignment === null) return;
+  const message = overloadWarning(nodeLoadsOf(plan, assignment, [...chain.roster.values()]));
+  if (message === null) return;
+  reported.hasWarnedOfOverload = true;
+  effects.report.push({ event: 'warning', message });
+}
+
 /** Reports the shards that changed owner since the last report. */
 function reportMoves(state: NodeState, effects: Effects): void {
   const { reported, assignment } = state;
   const before = reported.assignment;
   if (before === assignment) return;
   reported.assignment = assignment;
+  reportOverload(state, effects);
   if (before === null || assignment === null || before.owners.length !== assignment.owners.length) return;
   const moves: Moves = { id: reported.handovers + 1, pairs: new Map() };
   const pending: Handover['pending'][number][] = [];

@@ -182,6 +182,7 @@ export type NodeReportEvent =
   | { readonly event: 'clock-jumped'; readonly byMs: number }
   /** The factor applies from `fromMs` after T0, which was `agoMs` ago. */
   | { readonly event: 'scaled'; readonly group: string; readonly factor: number; readonly fromMs: number; readonly agoMs: number }
+  | { readonly event: 'warning'; readonly message: string }
   | { readonly event: 'problem'; readonly message: string };
 
 export interface Effects {

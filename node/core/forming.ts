@@ -1,7 +1,8 @@
 // Decides when the swarm is complete enough for its first roster: either every expected node has joined, or the minimum
-// has joined, the plan fits on those nodes, and joins have paused. Nodes that arrive later are admitted as joiners.
+// has joined, those nodes can run every shard, and joins have paused. Nodes that arrive later are admitted as joiners.
 
-import { assign } from './assign.ts';
+import { overloadWarning } from '../plan/overload.ts';
+import { assign, nodeLoadsOf } from './assign.ts';
 import { hasLeft, isResponsive } from './leader.ts';
 import type { RosterMember } from './messages.ts';
 import type { LeaderState, NodeState } from './state.ts';
@@ -10,6 +11,8 @@ import type { LeaderState, NodeState } from './state.ts';
 const SEED_WAIT_MS = 30_000;
 /** Instances boot in waves. Starting in the middle of one would leave its last nodes without load. */
 const JOIN_PAUSE_MS = 5000;
+/** Nodes that the load would probably overload wait longer for the others. */
+const OVERLOADED_JOIN_PAUSE_MS = 60_000;
 
 /** Returns the nodes whose hello is in the log and that have neither left nor are live members of the roster. */
 export function applicants(state: NodeState): RosterMember[] {
@@ -26,16 +29,18 @@ export function formingBlocker(state: NodeState, leader: LeaderState, members: r
   const { config, nowMs, plan } = state;
   const { expectNodes, expectWitnesses, minNodes = expectNodes } = config;
   const loadNodeCount = members.filter(({ role }) => role === 'load').length;
-  if (loadNodeCount !== leader.joined.count) leader.joined = { count: loadNodeCount, sinceMs: nowMs, unplaceable: null };
+  if (loadNodeCount !== leader.joined.count) leader.joined = { count: loadNodeCount, sinceMs: nowMs, assignment: null };
   const { joined } = leader;
   const isPastDeadline = nowMs - state.bootedMs > config.timing.formMsMax;
   const shortfall = `${loadNodeCount} of ${expectNodes} expected nodes joined`;
   if (loadNodeCount < minNodes) return minNodes < expectNodes ? `${shortfall}, and the minimum is ${minNodes}` : shortfall;
   if (loadNodeCount < expectNodes) {
     if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isPastDeadline)) return shortfall;
-    joined.unplaceable ??= assign(plan, members).unplaceable;
-    const [unplaced] = joined.unplaceable;
+    joined.assignment ??= assign(plan, members);
+    const [unplaced] = joined.assignment.unplaceable;
     if (unplaced !== undefined) return `${shortfall}, and the load does not fit on them: ${unplaced.reason}`;
+    const mayWaitLonger = nowMs - joined.sinceMs < OVERLOADED_JOIN_PAUSE_MS && !isPastDeadline;
+    if (mayWaitLonger && overloadWarning(nodeLoadsOf(plan, joined.assignment, members)) !== null) return shortfall;
   }
   // Only a responsive node can become a voter. Without this wait, a load node would take a seed's seat and keep it.
   const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);

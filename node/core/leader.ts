@@ -66,7 +66,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     abort: null,
     evaluation: 'no',
     verdict: null,
-    joined: { count: 0, sinceMs: nowMs, unplaceable: null },
+    joined: { count: 0, sinceMs: nowMs, assignment: null },
     claimingSinceMs: Number.POSITIVE_INFINITY,
     probe: null,
     sealedMs: Number.POSITIVE_INFINITY,

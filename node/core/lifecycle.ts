@@ -4,10 +4,7 @@
 // on them.
 
 import type { ExitName } from '../base/errors.ts';
-import type { Plan } from '../plan/plan-types.ts';
-import { formatCores } from '../stats/units.ts';
 import { append } from './append.ts';
-import type { Assignment } from './assign.ts';
 import { isCommitteeChanging, reviewCommittee } from './committee.ts';
 import { isLoadComplete } from './completion.ts';
 import { isLargeSwarm } from './config.ts';
@@ -138,27 +135,16 @@ function nodeLossEndCondition(
     : null;
 }
 
-/** Explains why shards cannot be placed. It reports cores first, because most users need more or larger machines. */
-function describeUnplaceable(state: NodeState, plan: Plan, unplaceable: Assignment['unplaceable']): string {
-  const neededMillicores = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  const availableMillicores = liveLoadNodes(state).reduce(
-    (sum, node) => sum + (state.chain.roster.get(node)?.capabilities.capacityMillicores ?? 0),
-    0,
-  );
-  const [unplaced] = unplaceable;
-  const countSuffix = unplaceable.length > 1 ? ` (and ${unplaceable.length - 1} more)` : '';
-  const example = unplaced === undefined ? '' : `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${countSuffix}`;
-  if (neededMillicores <= availableMillicores) return example;
-  return `the nodes are too small: ${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(availableMillicores)} available; ${example}`;
-}
-
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
 function readinessObstacle(state: NodeState): { reason: EndReason; message: string } | 'waiting' | null {
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
   if (plan === null || assignment === null) return 'waiting';
-  if (assignment.unplaceable.length > 0)
-    return { reason: 'unplaceable', message: describeUnplaceable(state, plan, assignment.unplaceable) };
+  const [unplaced, ...otherUnplaced] = assignment.unplaceable;
+  if (unplaced !== undefined) {
+    const countSuffix = otherUnplaced.length > 0 ? ` (and ${otherUnplaced.length} more)` : '';
+    return { reason: 'unplaceable', message: `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${countSuffix}` };
+  }
   const message = setupProblem(state);
   if (message !== null) return { reason: 'setup-failed', message };
   const tip = lastOwnershipDecision(state);

@@ -6,7 +6,7 @@
 import type { ExitName } from '../base/errors.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 
-export const WIRE_VERSION = 2;
+export const WIRE_VERSION = 3;
 
 /** A libp2p PeerId in string form, or any short string in the simulator. */
 export type NodeId = string;

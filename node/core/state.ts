@@ -47,6 +47,8 @@ export interface Handover {
 
 /** change-events.ts: the state as last reported, so that each change is reported once. */
 export interface ReportedState {
+  /** Whether this node, as the coordinator, has warned that the load exceeds the estimated capacity. */
+  hasWarnedOfOverload: boolean;
   phase: ChainView['phase'] | null;
   endReason: ChainView['endReason'];
   assignment: Assignment | null;
@@ -163,7 +165,7 @@ export interface LeaderState {
   evaluation: 'no' | 'requested' | 'done';
   verdict: { exit: ExitName; message: string } | null;
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
-  joined: { readonly count: number; readonly sinceMs: number; unplaceable: Assignment['unplaceable'] | null };
+  joined: { readonly count: number; readonly sinceMs: number; assignment: Assignment | null };
   /** The latest heartbeat that measures the lead time before T0 (start-lead.ts). Null while any node is not ready. */
   probe: { readonly sentMs: number; readonly round: number } | null;
   /** When this coordinator began waiting for all nodes to be ready. */

@@ -16,6 +16,7 @@ export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<P
     ...(group.isSegmented && { behavior: { ...(group.behavior as object), details: undefined } }),
     uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT,
     connections: undefined,
+    expectedUse: undefined,
     clientFaults: undefined,
   }));
   const timetable = scenario.timetable && {

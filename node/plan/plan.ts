@@ -29,12 +29,8 @@ const SHARD_MILLICORES_MAX = 500;
 /** Cost of provisioning one meeting, in thousandths of a core: one or two HTTP calls while the swarm waits. */
 const MEETING_COST_MILLICORES = 1;
 
-/**
- * The measured CPU time of an endpoint type, relative to the cost that it declares. Declared costs are part of the plan
- * hash, which must not change between releases, so a type that has become faster is corrected here, after hashing.
- * `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant that declares 2.3.
- */
-const COST_FACTORS: ReadonlyMap<string, number> = new Map([['webrtc', 0.7]]);
+/** A power of two, so that sums of costs are exact whatever their order. */
+const COST_STEP_MILLICORES = 1 / 1024;
 
 /** Start and stop times of a set of sessions, each sorted separately. */
 interface Times {
@@ -77,13 +73,28 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
     shards,
     ...((teardownMsMax > 0 || scenario.setup !== undefined) && { setup: { teardownMsMax } }),
   };
-  return { hash: hashOfPlan(scenario, content), ...content, shards: shards.map(withMeasuredCost) };
+  return { hash: hashOfPlan(scenario, content), ...content, shards: withExpectedCosts(shards, groups) };
 }
 
-/** Corrects a cost that was computed from the declared cost of the shard's type. */
-export const measuredCostOf = ({ type }: Shard, declaredMillicores: number): number => declaredMillicores * (COST_FACTORS.get(type) ?? 1);
+/** Returns the expected cost of each planned endpoint at the peak. Arrivals that have done their work cost nothing. */
+function expectedCostOf({ group: { expectedUse }, starts, stops, activeMax }: GroupSessions): number | undefined {
+  if (expectedUse?.busyMs === undefined) return expectedUse?.millicores;
+  const { millicores, busyMs } = expectedUse;
+  const busyStops = stops.map((stopMs, at) => Math.min(stopMs, starts[at]! + busyMs));
+  const busyMax = peakConcurrency(sortedTimes([{ starts, stops: busyStops }]));
+  return (millicores * busyMax) / Math.max(1, activeMax);
+}
 
-const withMeasuredCost = (shard: Shard): Shard => ({ ...shard, costMillicores: Math.round(measuredCostOf(shard, shard.costMillicores)) });
+/** Declared costs are part of the plan hash, so the expected ones replace them after hashing. */
+function withExpectedCosts(shards: readonly Shard[], groups: readonly GroupSessions[]): Shard[] {
+  const endpointCosts = groups.map(expectedCostOf);
+  return shards.map((shard) => {
+    const endpointCost = endpointCosts[shard.groupIndex];
+    if (endpointCost === undefined) return shard;
+    const steps = Math.max(1, Math.round((endpointCost * shard.activeMax) / COST_STEP_MILLICORES));
+    return { ...shard, costMillicores: steps * COST_STEP_MILLICORES };
+  });
+}
 
 /** Returns the number of endpoint shards of each group, in the order of the groups. */
 export function stripeCounts({ shards }: Plan): number[] {
@@ -97,9 +108,10 @@ export function stripeCounts({ shards }: Plan): number[] {
 export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonly number[]): Plan {
   if (stripeCounts(plan).every((count, index) => count === counts[index])) return plan;
   const shards = plan.shards.filter(({ kind }) => kind === 'meetings');
-  for (const group of scenario.groups)
-    shards.push(...stripesOf(sessionsOf(scenario, group), counts[group.index]!, shards.length, plan.meetingCount > 0, {}));
-  return { ...plan, shards: shards.map(withMeasuredCost) };
+  const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
+  for (const [index, sessions] of groups.entries())
+    shards.push(...stripesOf(sessions, counts[index]!, shards.length, plan.meetingCount > 0, {}));
+  return { ...plan, shards: withExpectedCosts(shards, groups) };
 }
 
 /** Returns the peak number of concurrent endpoints in a group. */

@@ -126,6 +126,8 @@ export interface ValidGroup {
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;
+  /** Omitted if the declared cost and bandwidth apply for the whole session. */
+  readonly expectedUse?: ExpectedUse;
   /** Declared bits per second that one active endpoint sends. Null if its type has no estimate. */
   readonly uplinkBps: number | null;
   /** Null if there are too few to need counting. */
@@ -134,6 +136,14 @@ export interface ValidGroup {
   readonly targets: readonly string[];
   /** Omitted unless the group's type has a `setup` or a `teardown` for it. */
   readonly hasSetupOrTeardown?: true;
+}
+
+/** What an endpoint is expected to use, where that is less than it declares. */
+export interface ExpectedUse {
+  readonly millicores: number;
+  readonly uplinkBps?: number;
+  /** The endpoint has done its work after this time, however long it may stay. */
+  readonly busyMs?: number;
 }
 
 /** The top-level `setup:` or `teardown:` list. */

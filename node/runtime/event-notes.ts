@@ -133,6 +133,8 @@ export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string
     }
     case 'scaled':
       return scaledNote(report);
+    case 'warning':
+      return { kind: 'trouble', level: 'warning', text: report.message };
     case 'problem':
       return { kind: 'trouble', level: 'error', text: report.message };
   }

@@ -6,7 +6,7 @@ import type { ZodType } from 'zod';
 import type { CommandLine, OwnTest, ValidationEnvironment } from '../api/endpoint.ts';
 import type { DerivedFiles } from '../api/user-code.ts';
 import { fail, type Problem, type Result } from '../base/errors.ts';
-import type { ClientFaultKind, HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 
 export interface EndpointKind {
@@ -38,6 +38,8 @@ export interface EndpointKind {
   readonly iterates?: boolean;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   costMillicores(options: any): number;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  expectedUse?(options: any, isArrival: boolean): ExpectedUse | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   uplinkBps?(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

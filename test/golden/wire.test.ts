@@ -1,4 +1,4 @@
-// Pins the bytes of wire version 2. If this test fails, nodes of the previous build cannot understand this one:
+// Pins the bytes of wire version 3. If this test fails, nodes of the previous build cannot understand this one:
 // increase WIRE_VERSION, keep the old fixture with a test that its bytes are rejected as another version, and note it
 // in CHANGELOG.md. `vitest -u` rewrites the fixture.
 
@@ -7,11 +7,11 @@ import { describe, expect, it } from 'vitest';
 import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
 import { entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
-const FIXTURE = new URL('wire-v2.txt', import.meta.url);
+const FIXTURE = new URL('wire-v3.txt', import.meta.url);
 const messageCodec = createMessageCodec(entryCodec);
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-describe('wire version 2', () => {
+describe('wire version 3', () => {
   it('encodes every entry and message to the recorded bytes', async () => {
     const lines = [
       ...sampleEntries().map((entry) => `entry ${entry.kind} ${entry.hash} ${hex(entryCodec.encode(entry))}`),
@@ -43,13 +43,16 @@ describe('wire version 2', () => {
   });
 });
 
-describe('wire version 1', () => {
+describe.each([
+  [1, 11],
+  [2, 12],
+])('wire version %i', (version, messageCount) => {
   it('is rejected as another version', () => {
-    const lines = readFileSync(new URL('wire-v1.txt', import.meta.url), 'utf8')
+    const lines = readFileSync(new URL(`wire-v${version}.txt`, import.meta.url), 'utf8')
       .trim()
       .split('\n');
     const messages = lines.filter((line) => !line.startsWith('entry ')).map((line) => Buffer.from(line.split(' ')[3] ?? '', 'hex'));
-    expect(messages).toHaveLength(11);
+    expect(messages).toHaveLength(messageCount);
     for (const bytes of messages) expect(messageCodec.decodeMessage(bytes)).toMatchObject({ problems: [{ code: 'QUILT_WIRE_VERSION' }] });
   });
 });

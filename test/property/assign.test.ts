@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Assignment, assign, emptyAssignment, placeShards } from '../../node/core/assign.ts';
+import { type Assignment, assign, canRun, emptyAssignment, placeShards } from '../../node/core/assign.ts';
 import type { NodeId, RosterMember } from '../../node/core/messages.ts';
 import type { Plan, ShardId } from '../../node/plan/plan-types.ts';
 import { memberOf, plan, roster, SEED } from '../support/swarm/core-arbitraries.ts';
@@ -32,28 +32,42 @@ function expectValidAssignment(shardPlan: Plan, nodes: readonly RosterMember[], 
     expect(types).toContain(shard.type);
     expect(labels).toMatchObject(shard.constraints);
   }
-  for (const [node, load] of loadByNode(shardPlan, assignment))
-    expect(load).toBeLessThanOrEqual(byId.get(node)?.capabilities.capacityMillicores ?? 0);
 }
 
 const shardIdsWhere = (shardPlan: Plan, wanted: (id: ShardId) => boolean): Set<ShardId> =>
   new Set(shardPlan.shards.map(({ id }) => id).filter((id) => wanted(id)));
 
 describe('assign', () => {
-  it('assigns every shard that fits to one eligible owner, and never exceeds a capacity', () => {
+  it('assigns every shard that has an eligible node to one of them', () => {
     fc.assert(
       fc.property(plan, roster, (shardPlan, nodes) => {
         const assignment = assign(shardPlan, nodes);
         expectValidAssignment(shardPlan, nodes, assignment);
-        const load = loadByNode(shardPlan, assignment);
         for (const { shard } of assignment.unplaceable) {
           const wanted = shardPlan.shards[shard];
           for (const { node, capabilities } of nodes) {
-            const fits = wanted !== undefined && (load.get(node) ?? 0) + wanted.costMillicores <= capabilities.capacityMillicores;
             const supportsType = capabilities.types.includes(wanted?.type ?? '');
             const matchesLabels = Object.entries(wanted?.constraints ?? {}).every(([label, value]) => capabilities.labels[label] === value);
-            expect(fits && supportsType && matchesLabels, `shard ${shard} would fit on ${node}`).toBe(false);
+            expect(supportsType && matchesLabels, `shard ${shard} would fit on ${node}`).toBe(false);
           }
+        }
+      }),
+      RUN_OPTIONS,
+    );
+  });
+
+  it("exceeds a node's capacity only with a shard for which no other node has room", () => {
+    fc.assert(
+      fc.property(plan, roster, (shardPlan, nodes) => {
+        const assignment = assign(shardPlan, nodes);
+        const load = loadByNode(shardPlan, assignment);
+        const roomOf = ({ node, capabilities }: RosterMember) => capabilities.capacityMillicores - (load.get(node) ?? 0);
+        for (const { node } of nodes.filter((member) => roomOf(member) < 0)) {
+          const owned = shardPlan.shards.filter(({ id }) => assignment.owners[id] === node);
+          const fitElsewhere = owned.map((shard) =>
+            nodes.some((other) => canRun(shard, other.capabilities) && roomOf(other) >= shard.costMillicores),
+          );
+          expect(fitElsewhere).toContain(false);
         }
       }),
       RUN_OPTIONS,
@@ -103,7 +117,7 @@ describe('assign', () => {
 });
 
 describe('place, when a node is lost', () => {
-  it("moves only that node's shards, increments their epochs, and exceeds no capacity", () => {
+  it("moves only that node's shards, and increments their epochs", () => {
     fc.assert(
       fc.property(plan, roster, fc.nat(), (shardPlan, nodes, pick) => {
         const lost = nodes[pick % nodes.length]?.node ?? '';
@@ -128,8 +142,8 @@ describe('place, when a node is lost', () => {
   });
 
   it('still reports what an earlier change could not place', () => {
-    const shardPlan = planOf([shardOf(0, { costMillicores: 900 }), shardOf(1, { costMillicores: 10 })]);
-    const nodes = [memberOf('a', 1000), memberOf('b', 50), memberOf('c', 50)];
+    const shardPlan = planOf([shardOf(0, { constraints: { region: 'eu' } }), shardOf(1, { costMillicores: 10 })]);
+    const nodes = [memberOf('a', 1000, { region: 'eu' }), memberOf('b', 50), memberOf('c', 50)];
     const first = assign(shardPlan, nodes);
     expect(first.owners[0]).toBe('a');
     const onA = new Set([0, 1].filter((id) => first.owners[id] === 'a'));
@@ -147,11 +161,11 @@ describe('place, when nodes join', () => {
     const nodes = [memberOf('a', 1000), memberOf('tiny', 10)];
     const previous: Assignment = { owners: [null, 'a', 'a'], epochs: [0, 1, 1], unplaceable: [{ shard: 0, reason: 'no room' }] };
     const after = placeShards({ plan: shardPlan, previous, nodes, movable: new Set([0, 1, 2]), onlyTo: new Set(['tiny']) });
-    expect(after.owners).toEqual([null, 'a', 'a']);
+    expect(after.owners).toEqual(['a', 'a', 'a']);
     expectValidAssignment(shardPlan, nodes, after);
   });
 
-  it('moves only movable shards, only to joiners, and exceeds no capacity', () => {
+  it('moves only movable shards, and only to joiners', () => {
     fc.assert(
       fc.property(plan, roster, fc.nat(), fc.integer({ min: 0, max: 60_000 }), (shardPlan, nodes, pick, fromMs) => {
         const joiners = new Set(nodes.filter((_, index) => (pick >> index) % 2 === 1).map(({ node }) => node));

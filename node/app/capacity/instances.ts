@@ -3,7 +3,6 @@
 // launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
-import { measuredCostOf } from '../../plan/plan.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import { generatorCores } from '../../results/capacity/results.ts';
@@ -24,11 +23,11 @@ const defaultRegions = (): string[] =>
 export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
-    .map((shard) => ({
-      ...shard,
-      activeMax: Math.ceil(shard.activeMax * factor),
-      costMillicores: measuredCostOf(shard, scenario.groups[shard.groupIndex]!.costMillicores * shard.activeMax * factor),
-    }));
+    .map((shard) => {
+      const group = scenario.groups[shard.groupIndex]!;
+      const unrounded = group.expectedUse === undefined ? group.costMillicores * shard.activeMax : shard.costMillicores;
+      return { ...shard, activeMax: Math.ceil(shard.activeMax * factor), costMillicores: unrounded * factor };
+    });
   return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
 }
 

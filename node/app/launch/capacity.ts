@@ -1,5 +1,5 @@
-// Decides whether a plan fits on a part of a launch's load instances: before the launch for `--min-nodes`, and during it
-// when a provider delivers fewer instances or some fail to boot. The swarm checks the same with the nodes that joined.
+// Decides whether a load clearly cannot fit on the instances of a launch, or on a part of them: before the launch, and
+// during it when a provider delivers fewer instances or some fail to boot. Only instances that cost money are refused.
 
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
@@ -20,11 +20,21 @@ interface Supply {
   readonly millicores: number;
 }
 
-/** An instance of unknown size is assumed to be large enough, so that nothing is refused on a guess. */
-function suppliesOf(load: readonly LaunchRequest[]): Supply[] {
+export interface CapacityFlags {
+  readonly allowOverload?: boolean;
+}
+
+/** The estimate can be wrong by this factor, because CPUs and targets differ. */
+const ESTIMATE_TOLERANCE = 2;
+const OVERRIDE_HINT = 'pass --allow-overload to launch anyway';
+
+/** The user's own machines and instances of unknown size count as large enough, so that nothing is refused on a guess. */
+function suppliesOf(load: readonly LaunchRequest[], { allowOverload = false }: CapacityFlags): Supply[] {
   return load.flatMap(({ cloud, region, count, machineTypes }) => {
-    const cores = vcpusOf(currentPrices().get(cloud), machineTypes) ?? Number.POSITIVE_INFINITY;
-    return Array<Supply>(count).fill({ labels: { vendor: cloud, region }, millicores: cores * 1000 });
+    const prices = currentPrices().get(cloud);
+    const cores = allowOverload || prices?.isOwn ? null : vcpusOf(prices, machineTypes);
+    const millicores = (cores ?? Number.POSITIVE_INFINITY) * 1000 * ESTIMATE_TOLERANCE;
+    return Array<Supply>(count).fill({ labels: { vendor: cloud, region }, millicores });
   });
 }
 
@@ -66,33 +76,37 @@ function describe({ constraints, millicores }: Demand): string {
 }
 
 /** Returns the reason why the plan cannot fit on these instances, or null if it may fit. */
-export function capacityShortfall(plan: Plan, load: readonly LaunchRequest[]): string | null {
-  const needed = instancesNeeded(plan, suppliesOf(load));
+export function capacityShortfall(plan: Plan, load: readonly LaunchRequest[], flags: CapacityFlags): string | null {
+  const needed = instancesNeeded(plan, suppliesOf(load, flags));
   return typeof needed === 'number' ? null : describe(needed);
 }
 
+/** Returns QUILT_TOO_SMALL if not even all instances together have enough cores. */
+export function tooSmallProblem(plan: Plan, load: readonly LaunchRequest[], flags: CapacityFlags): Problem | null {
+  const shortfall = capacityShortfall(plan, load, flags);
+  // Nodes have more labels than their provider and region, so only the swarm can tell that a constraint is not met.
+  const hasUnknownLabel = capacityShortfall(plan, load, { allowOverload: true }) !== null;
+  if (shortfall === null || hasUnknownLabel) return null;
+  return {
+    code: 'QUILT_TOO_SMALL',
+    message: `the instances are too small: ${shortfall}, which is more than ${ESTIMATE_TOLERANCE} times what they have`,
+    hint: `add instances with --on, or ${OVERRIDE_HINT}`,
+  };
+}
+
 /** Returns QUILT_MIN_NODES if no set of `minNodes` instances can generate the load. */
-export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number): Problem | null {
-  const needed = instancesNeeded(plan, suppliesOf(load));
+export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number, flags: CapacityFlags): Problem | null {
+  const needed = instancesNeeded(plan, suppliesOf(load, flags));
+  const allowed = `--min-nodes allows a start with ${plural(minNodes, 'instance')}`;
   if (typeof needed !== 'number') {
-    const message = `--min-nodes allows a start with ${plural(minNodes, 'instance')}, but not even all of them suffice: ${describe(needed)}`;
-    return { code: 'QUILT_MIN_NODES', message, hint: 'add instances with --on; quilt-swarm plan shows what each group needs' };
+    const message = `${allowed}, but not even all of them suffice: ${describe(needed)}`;
+    return { code: 'QUILT_MIN_NODES', message, hint: `add instances with --on, or ${OVERRIDE_HINT}` };
   }
-  return tooFewProblem(plan, { needed, minNodes, noun: 'instance' });
-}
-
-/** The same check for identical nodes. If not even all of them suffice, the plan itself reports it. */
-export function minEqualNodesProblem(plan: Plan, node: Supply, count: number, minNodes: number): Problem | null {
-  const needed = instancesNeeded(plan, Array<Supply>(count).fill(node));
-  return typeof needed === 'number' ? tooFewProblem(plan, { needed, minNodes, noun: 'node' }) : null;
-}
-
-function tooFewProblem(plan: Plan, { needed, minNodes, noun }: { needed: number; minNodes: number; noun: string }): Problem | null {
   if (needed <= minNodes) return null;
   const demands = demandsOf(plan).map(describe).reverse().join('; ');
   return {
     code: 'QUILT_MIN_NODES',
-    message: `--min-nodes allows a start with ${plural(minNodes, noun)}, but at least ${needed} are required: ${demands}`,
-    hint: `set --min-nodes to ${needed} or more, or use larger ${noun}s`,
+    message: `${allowed}, but at least ${needed} are required: ${demands}`,
+    hint: `set --min-nodes to ${needed} or more, use larger instances, or ${OVERRIDE_HINT}`,
   };
 }

@@ -20,9 +20,10 @@ import { promptLine } from '../../adapters/keyboard.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { Problem } from '../../base/errors.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
+import { meanDurationOf } from '../../plan/arrivals.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
-import { UPLINK_BPS_DEFAULT, type ValidScenario } from '../../plan/scenario-types.ts';
+import { UPLINK_BPS_DEFAULT, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { formatElapsed, formatUsd } from '../../stats/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from '../options/node-options.ts';
 import { currentPrices } from './price-tables.ts';
@@ -74,10 +75,17 @@ interface MeanTraffic {
   readonly unknown: readonly string[];
 }
 
+/** Averages over the stay, for most of which an arrival that has done its work sends nothing. */
+function meanUplinkBps({ uplinkBps, expectedUse, stay }: ValidGroup): number | null {
+  if (expectedUse?.uplinkBps === undefined) return uplinkBps;
+  const busyFraction = stay === null || expectedUse.busyMs === undefined ? 1 : Math.min(1, expectedUse.busyMs / meanDurationOf(stay));
+  return expectedUse.uplinkBps * busyFraction;
+}
+
 function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
   const groups = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES).groups.map(({ active }, index) => ({
     mean: active.reduce((sum, count) => sum + count, 0) / Math.max(1, active.length),
-    bps: scenario.groups[index]?.uplinkBps ?? null,
+    bps: meanUplinkBps(scenario.groups[index]!),
     name: scenario.groups[index]?.name ?? '',
   }));
   const known = groups.filter(({ bps }) => bps !== null);

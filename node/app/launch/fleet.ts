@@ -113,7 +113,7 @@ export interface FleetRunOptions {
 
 /** Returns a function that gives the reason why the run cannot start on a subset of the instances, or null if it can. */
 function shortfallCheck(
-  { prepared, requests, minNodes }: LaunchContext,
+  { prepared, requests, minNodes, flags }: LaunchContext,
   parts: readonly FleetPart[],
 ): NonNullable<FleetOptions['unsuitableReason']> {
   const load = loadRequestsOf(requests);
@@ -121,7 +121,7 @@ function shortfallCheck(
     const byRequest = Map.groupBy(instances, ({ orderId }) => orderId);
     const present = load.map((request, index) => ({ ...request, count: byRequest.get(parts[index]?.request.orderId ?? '')?.length ?? 0 }));
     if (instanceCountOf(present) < minNodes) return `needs ${minNodes} that generate load`;
-    const shortfall = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present) : null;
+    const shortfall = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present, flags) : null;
     return shortfall === null ? null : `they do not suffice: ${shortfall}`;
   };
 }

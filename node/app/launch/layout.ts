@@ -11,11 +11,11 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
-import { minNodesProblem } from './capacity.ts';
+import { type CapacityFlags, minNodesProblem } from './capacity.ts';
 import type { LaunchedPlan } from './cost.ts';
 import { currentPrices } from './price-tables.ts';
 
-export interface LayoutFlags {
+export interface LayoutFlags extends CapacityFlags {
   readonly committee?: number;
   readonly seedOn?: readonly string[];
   readonly minNodes?: MinNodes;
@@ -66,6 +66,7 @@ export const layoutOptions = (): Option[] => [
     .argParser((text, all: readonly string[]) => [...all, text])
     .default([], ''),
   minNodesOption(),
+  new Option('--allow-overload', 'launch even if the estimated load needs more than twice the cores of the instances'),
 ];
 
 /** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
@@ -74,7 +75,7 @@ export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[]
   const seedOnRequests = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
   const seeds = seedOnRequests.ok ? seedsFor(load, seedOnRequests.value, flags) : seedOnRequests;
   const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
-  const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
+  const minNodesError = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value, flags) : null;
   if (!seeds.ok || !minNodes.ok || minNodesError !== null)
     return fail(
       ...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)),

@@ -19,6 +19,7 @@ import type { InstanceFlags } from './instance-mix.ts';
 import type { LaunchLayout } from './layout.ts';
 
 export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, HostsFlag, SwarmFlags {
+  readonly allowOverload?: boolean;
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;

@@ -2,15 +2,14 @@
 // and the cost on cloud instances. `quilt-swarm plan` and the console both show this result. No provider is contacted.
 
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { ok, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
-import { formatCores } from '../../stats/units.ts';
-import { minEqualNodesProblem } from '../launch/capacity.ts';
+import { tooSmallProblem } from '../launch/capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
 import { type InstanceFlags, plannedMembersOf, selectInstances } from '../launch/instance-mix.ts';
 import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
@@ -55,27 +54,7 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresPerNode
 /** Like `placeOnNodes`, for a swarm that may start with fewer nodes. Fails with QUILT_MIN_NODES. */
 export function placeWithMinNodes(planned: LaunchedPlan, equalNodes: EqualNodes, requestedMin: MinNodes | undefined): Result<PlacedPlan> {
   const minNodes = resolveMinNodes(requestedMin, equalNodes.nodes);
-  if (!minNodes.ok) return minNodes;
-  const placement = placeOnNodes(planned, equalNodes);
-  const node = { labels: equalNodes.labels ?? {}, millicores: placement.nodes[0]?.capacityMillicores ?? 0 };
-  const problem = minEqualNodesProblem(placement.plan, node, equalNodes.nodes, minNodes.value);
-  return problem === null ? ok(placement) : fail(problem);
-}
-
-/**
- * Detects before the swarm forms that this machine has too few cores. Returns null if they suffice or if placement
- * fails for another reason, which the swarm then reports.
- */
-export function tooSmallProblem(planned: LaunchedPlan, equalNodes: EqualNodes): Problem | null {
-  const { plan, nodes, unplaceable } = placeOnNodes(planned, equalNodes);
-  const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  const available = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
-  if (unplaceable.length === 0 || needed <= available) return null;
-  return {
-    code: 'QUILT_TOO_SMALL',
-    message: `this machine is too small: ${formatCores(needed)} cores needed at the peak, ${formatCores(available)} available`,
-    hint: 'use fewer endpoints, longer think times, or more machines (quilt-swarm seed and join, or launch); quilt-swarm plan shows what each group needs',
-  };
+  return minNodes.ok ? ok(placeOnNodes(planned, equalNodes)) : minNodes;
 }
 
 /**
@@ -93,8 +72,11 @@ export async function placeOnInstances(
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
+  const placement = placeOnMembers(shardForNodes(planned, members.length).plan, members);
+  const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned.plan, requests.value, flags) : null;
   return ok({
-    ...placeOnMembers(shardForNodes(planned, members.length).plan, members),
+    ...placement,
+    ...(tooSmall && { unplaceable: [{ reason: `${tooSmall.message}; ${tooSmall.hint}`, shards: placement.plan.shards.length }] }),
     machines: requests.value,
     layout: layout.value,
     cost,

@@ -3,6 +3,7 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { overloadWarning } from '../../plan/overload.ts';
 import type { Hook, Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
@@ -118,6 +119,7 @@ function nodeTable({ nodes, plan, unplaceable }: TerminalPlanView): string[] {
   if (shown.length < nodes.length) lines.splice(1 + NODE_ROWS_EACH_END, 0, `(${nodes.length - shown.length} more nodes; --json lists all)`);
   const idle = nodes.filter(({ endpointsMax }) => endpointsMax === 0).length;
   const idleText = `${idle} of ${nodes.length} nodes get no load: use fewer nodes, or check constraints and shards.endpoints`;
+  const overload = overloadWarning(nodes);
   const shortageNote = unplaceable.length === 0 ? '' : ': NOT ENOUGH, the run would end with exit 113';
   return [
     ...lines,
@@ -125,6 +127,7 @@ function nodeTable({ nodes, plan, unplaceable }: TerminalPlanView): string[] {
     ...section('capacity', [
       `${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(capacityMillicores)} available${shortageNote}`,
     ]),
+    ...section('warning', overload !== null && unplaceable.length === 0 ? [overload] : []),
     ...section('idle', idle > 0 && unplaceable.length === 0 ? [idleText] : []),
     ...section(
       'unplaceable',

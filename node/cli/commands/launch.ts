@@ -24,6 +24,7 @@ import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts
 import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
+import { tooSmallProblem } from '../../app/launch/capacity.ts';
 import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
 import {
   committeeRequests,
@@ -101,6 +102,8 @@ export async function launch(
   ];
   if (!layout?.ok || !prepared.ok || !clouds.ok || platformProblems.length > 0) return finishWithProblems([...new Set(problems)]);
   const { requests } = layout.value;
+  const tooSmall = tooSmallProblem(prepared.value.plan, loadRequestsOf(requests), rawFlags);
+  if (tooSmall !== null) return finishWithProblems([tooSmall], 'capacityNeverReached');
   const isRemote = hasRemoteInstances(requests);
   const hasCommittee = committeeOf(requests).length > 0;
   const runtime = chooseRuntime(!isRemote);

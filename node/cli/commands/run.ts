@@ -26,13 +26,11 @@ import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-fla
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
 import { coordinatorTimeoutOption, type SwarmFlags } from '../../app/options/swarm-options.ts';
 import type { KnownHost } from '../../app/plan/fault-plan.ts';
-import { tooSmallProblem } from '../../app/plan/placed-plan.ts';
 import { startRunFolder } from '../../app/report/start-record.ts';
 import { type ChildNodes, startChildNodes } from '../../app/run/child-nodes.ts';
 import { composeSeedIn, saveTicket } from '../../app/run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from '../../app/run/drive-run.ts';
 import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
-import { showSummary } from '../../app/run-report.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
@@ -104,12 +102,6 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   if (!enrolled.ok) return finishWithProblems(enrolled.problems);
   const hosts = await resolveLocalScouts(prepared, flags, file, enrolled.value.length > 0);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
-  const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
-  if (tooSmall !== null) {
-    // With --json, every run that exits with this code prints an object.
-    if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
-    return finishWithProblems([tooSmall], 'capacityNeverReached');
-  }
   const remote = await openRemoteScouts(enrolled.value, {
     hosts: flags.hosts,
     lacking: (labels) =>

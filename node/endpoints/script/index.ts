@@ -6,6 +6,7 @@ import * as mediasoup from '../../api/mediasoup.ts';
 import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user-code.ts';
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
+import type { ExpectedUse } from '../../plan/scenario-types.ts';
 import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
@@ -136,6 +137,16 @@ function metricsOf({ module, requestTags }: ScriptOptions): readonly MetricDecla
   return [...tagged.map((metric) => ({ ...metric, tags: [...(metric.tags ?? []), ...requestTags] })), ...own];
 }
 
+/** How long an iteration is assumed to take, because the code of a script cannot be estimated. */
+const ITERATION_MS_ASSUMED = 1000;
+
+/** A cost that the user has set applies for the whole stay. */
+function expectedUse({ costMillicores, repeat, every = 0 }: ScriptOptions, isArrival: boolean): ExpectedUse | undefined {
+  const isDefaultCost = costMillicores === optionsSchema.shape.costMillicores.parse(undefined);
+  if (!isArrival || !isDefaultCost || repeat === 'until leave') return undefined;
+  return { millicores: costMillicores, busyMs: repeat * Math.max(every, ITERATION_MS_ASSUMED) };
+}
+
 export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (options: ScriptOptions) => ScriptOptions['clients'] } = {
   type: 'script',
   summary: 'a TypeScript or JavaScript function for each user, with requests, sockets, calls and its own metrics',
@@ -156,6 +167,7 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
   iterates: true,
   hasSetupOrTeardown: ({ module }) => module?.exports.some((name) => name === 'setup' || name === 'teardown') === true,
   costMillicores: ({ costMillicores }) => costMillicores,
+  expectedUse,
   connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),
   once: (options, stayMs) => ({
     options: { ...options, every: undefined, repeat: 1, iterations: undefined, sleepMsMax: stayMs },

@@ -29,6 +29,8 @@ const MILLICORES_IDLE = 0.1;
 const CHANNELS_FACTOR = 4;
 /** The cost of a packet relative to UDP, with a margin, because TCP cannot batch the system calls of several connections. */
 const TRANSPORT_FACTORS: Readonly<Record<IceTransport, number>> = { udp: 1, tcp: 1.5, 'turn-udp': 1, 'turn-tcp': 1.5, 'turn-tls': 2 };
+/** `npm run bench -- webrtc-density` measures 1.6 to 1.8 millicores for a participant that declares 2.3. */
+const MEASURED_COST_FACTOR = 0.7;
 /** RTCP feedback for received media. */
 const FEEDBACK_BPS = 10_000;
 
@@ -90,6 +92,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,
+  expectedUse: (options) => ({ millicores: costMillicores(options) * MEASURED_COST_FACTOR }),
   uplinkBps,
   prepare,
 };

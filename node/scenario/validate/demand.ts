@@ -11,7 +11,7 @@ interface Behavior {
   readonly options: unknown;
 }
 
-type Demand = Pick<ValidGroup, 'costMillicores' | 'uplinkBps' | 'connections' | 'targets'>;
+type Demand = Pick<ValidGroup, 'costMillicores' | 'expectedUse' | 'uplinkBps' | 'connections' | 'targets'>;
 
 const ownDemand = ({ kind, options }: Behavior): Demand => ({
   costMillicores: kind.costMillicores(options),
@@ -21,8 +21,11 @@ const ownDemand = ({ kind, options }: Behavior): Demand => ({
 });
 
 /** Returns what one user needs. It is assumed to hold one session of every client all the time. */
-export function demandOf(behavior: Behavior & { readonly clients?: readonly Behavior[] }): Demand {
-  if (behavior.clients === undefined) return ownDemand(behavior);
+export function demandOf(behavior: Behavior & { readonly clients?: readonly Behavior[] }, isArrival: boolean): Demand {
+  if (behavior.clients === undefined) {
+    const expectedUse = behavior.kind.expectedUse?.(behavior.options, isArrival);
+    return { ...ownDemand(behavior), ...(expectedUse && { expectedUse }) };
+  }
   const all = [behavior, ...behavior.clients].map(ownDemand);
   const places = all.flatMap(({ connections, targets }) =>
     connections === null ? [] : ((connections as HeldConnectionsByUrl).places ?? { ...connections, url: targets[0] ?? '' }),

@@ -202,7 +202,7 @@ export function checkGroup(
     dataRowFirst: 0,
     ...(raw.streams && { streams: raw.streams }),
     gracefulStopMs,
-    ...demandOf(behavior),
+    ...demandOf(behavior, load.unit === 'rate'),
     ...(behavior.kind.hasSetupOrTeardown?.(behavior.options) && { hasSetupOrTeardown: true }),
   };
 }

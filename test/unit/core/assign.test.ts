@@ -22,12 +22,6 @@ describe('an unplaceable shard has a reason', () => {
       [memberOf('a', 2000, { region: 'eu' })],
       "no node that runs 'http' has the label region=ap",
     ],
-    [
-      'insufficient capacity',
-      { costMillicores: 2500 },
-      [memberOf('a', 2000), memberOf('b', 1000)],
-      'needs 2500 millicores, but the least loaded eligible node has 2000 left',
-    ],
   ])('%s', (_, shard, nodes, reason) => {
     const { owners, unplaceable } = assign(planOf([shardOf(0, shard)]), nodes);
     expect(owners).toEqual([null]);
@@ -38,6 +32,11 @@ describe('an unplaceable shard has a reason', () => {
     const plan = planOf([shardOf(0, { type: 'exec' }), shardOf(1), shardOf(2)]);
     expect(assign(plan, [witness, scout, memberOf('a', 2000)]).owners).toEqual([null, 'a', 'a']);
   });
+});
+
+it('a shard for which no node has room goes to the node that it overloads least', () => {
+  const assignment = assign(planOf([shardOf(0, { costMillicores: 2500 })]), [memberOf('a', 1000), memberOf('b', 2000)]);
+  expect(assignment).toMatchObject({ owners: ['b'], unplaceable: [] });
 });
 
 it('placement is stable, because nodes with the same wire version must agree', () => {

@@ -236,13 +236,19 @@ describe('a run with a minimum node count', () => {
     expect(chainOf(story, 'seed').roster.has('late')).toBe(true);
   });
 
-  it.each([
-    [4, 2000, '3 of 5 expected nodes joined, and the minimum is 4'],
-    [3, 30, expect.stringMatching(/^3 of 5 expected nodes joined, and the load does not fit on them: needs 20 millicores/)],
-  ])('of %i does not start on three nodes of %i millicores', (minNodes, capacityMillicores, endMessage) => {
-    const story = partialSwarm(minNodes, { capabilities: { ...configOf('n0', 0).capabilities, capacityMillicores } });
+  it('does not start below it', () => {
+    const story = partialSwarm(4);
     story.until(DEFAULT_TIMING.formMsMax + 1000);
+    const endMessage = '3 of 5 expected nodes joined, and the minimum is 4';
     expect(chainOf(story, 'seed')).toMatchObject({ exit: 'capacityNeverReached', endMessage });
+  });
+
+  it('waits a minute for more nodes if the load may overload those that have joined', () => {
+    const story = partialSwarm(3, { capabilities: { ...configOf('n0', 0).capabilities, capacityMillicores: 30 } });
+    story.until(59_000);
+    expect(chainOf(story, 'seed').phase).toBe('forming');
+    story.until(61_500);
+    expect(chainOf(story, 'seed').phase).toBe('running');
   });
 });
 

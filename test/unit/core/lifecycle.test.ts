@@ -5,7 +5,6 @@ import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import { nextHeader } from '../../../node/core/log.ts';
 import type { EndReason, EntryOf, Manifest, NodeId } from '../../../node/core/messages.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
-import { unplaceableCause } from '../../../node/runtime/statistics/run-facts.ts';
 import {
   createStory,
   manifestOf,
@@ -118,24 +117,18 @@ describe('a run ends', () => {
   });
 
   it('before it starts when a shard cannot be placed', () => {
-    const plan = planOf([shardOf(0, { needsMeetings: false }), shardOf(1, { costMillicores: 9999, needsMeetings: false })]);
+    const plan = planOf([shardOf(0, { needsMeetings: false }), shardOf(1, { constraints: { region: 'ap' }, needsMeetings: false })]);
     const story = started({}, 2, plan);
-    const message = expect.stringMatching(
-      /^the nodes are too small: [\d.]+ cores needed at the peak, [\d.]+ available; shard 1 cannot be placed: needs 9999 /,
-    );
+    const message = "shard 1 cannot be placed: no node that runs 'http' has the label region=ap";
     expect(endOf(story)).toMatchObject({ reason: 'unplaceable', message });
     expect(phasesOf(story, 'seed').map(({ body }) => body.phase)).toEqual(['draining', 'sealed']);
     expect(story.lines.some((line) => /starts load \d/.test(line))).toBe(false);
   });
 
-  it.each([
-    ['capacity', { costMillicores: 9999 }],
-    ['constraints', { constraints: { region: 'ap' } }],
-  ])('as unplaceable, and the report has the cause %s', (cause, shard) => {
-    const plan = planOf([shardOf(0, { needsMeetings: false, ...shard })]);
-    const story = started({}, 2, plan);
-    expect(endOf(story)).toMatchObject({ reason: 'unplaceable' });
-    expect(unplaceableCause(story.nodes.get('seed')!, plan)).toBe(cause);
+  it('as planned, after a warning, when the estimate exceeds the capacity', () => {
+    const story = started({}, 2, planOf([shardOf(0, { needsMeetings: false, costMillicores: 9000 })]));
+    expect(endOf(story)).toMatchObject({ reason: 'completed' });
+    expect(story.lines.filter((line) => line.includes('may need 9.00 cores at its peak, and 2.00 are available'))).toHaveLength(1);
   });
 
   it.each(['prepare', 'provision'] as const)('when setup times out: no response to %s', (what) => {
@@ -280,12 +273,12 @@ describe('a lost node', () => {
     expect(moved).toBe(overrides.onNodeLoss === undefined);
   });
 
-  it('whose shards fit nowhere else is reported once, by the coordinator', () => {
+  it('whose shards overload the others is reported once, by the coordinator', () => {
     const plan = planOf([0, 1].map((id) => shardOf(id, { costMillicores: 1200, needsMeetings: false })));
     const story = started({}, 2, plan);
     story.kill('n1');
     story.until(20_000);
-    const warnings = story.lines.filter((line) => line.includes('no longer fits on any node: needs 1200 millicores'));
+    const warnings = story.lines.filter((line) => line.includes('may need 2.40 cores'));
     expect(warnings.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
   });
 

@@ -32,8 +32,8 @@ function endpointRange(plan: Plan, { owners, unplaceable }: Assignment, nodes: r
   return [Math.min(...counts), Math.max(...counts)];
 }
 
-it.each([1, 100])('costs WebRTC shards as measured, and others as declared, on %i nodes', (nodes) => {
-  const { plan } = shardForNodes(planOf([[1000, { type: 'webrtc' }], [1000]]), nodes);
+it.each([1, 100])('costs shards by their expected use, or else as declared, on %i nodes', (nodes) => {
+  const { plan } = shardForNodes(planOf([[1000, { expectedUse: { millicores: 7 } }], [1000]]), nodes);
   const costOf = (group: number) => plan.shards.reduce((sum, shard) => sum + (shard.groupIndex === group ? shard.costMillicores : 0), 0);
   expect([costOf(0), costOf(1)]).toEqual([7000, 10_000]);
 });

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
-import { capacityShortfall, minEqualNodesProblem } from '../../../../node/app/launch/capacity.ts';
+import { capacityShortfall, tooSmallProblem } from '../../../../node/app/launch/capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
 import { plannedMembersOf } from '../../../../node/app/launch/instance-mix.ts';
 import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
@@ -152,19 +152,19 @@ describe('--min-nodes', () => {
   const on = 'aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=10';
 
   it('is rejected below the number of instances that the load needs', async () => {
-    const planned = await planFor('1m', [{ cores: 44 }]);
+    const planned = await planFor('1m', [{ cores: 88 }]);
     expect(layoutOf(on, { minNodes: { percent: 60 } }, planned)).toMatchObject({ ok: true, value: { minNodes: 12 } });
     expect(layoutOf(on, { minNodes: { count: 11 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 12 are required'));
     expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 20'));
   });
 
   it('checks region-constrained load against the instances in that region', async () => {
-    const planned = await planFor('1m', [{ cores: 4 }, { cores: 16, region: 'us-west-2' }]);
+    const planned = await planFor('1m', [{ cores: 8 }, { cores: 32, region: 'us-west-2' }]);
     expect(layoutOf(on, { minNodes: { count: 9 } }, planned).ok).toBe(true);
     expect(layoutOf(on, { minNodes: { count: 8 } }, planned)).toMatchObject(
-      rejection('QUILT_MIN_NODES', '16.00 cores on instances with region=us-west-2'),
+      rejection('QUILT_MIN_NODES', '32.00 cores on instances with region=us-west-2'),
     );
-    expect(capacityShortfall(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain(
+    expect(capacityShortfall(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'), {})).toContain(
       'region=us-west-2',
     );
   });
@@ -176,7 +176,7 @@ describe('--min-nodes', () => {
 
   it('knows the size of a type in a region without prices', async () => {
     const unpriced = 'aws:ap-southeast-1:c7i.xlarge=20';
-    const planned = await planFor('1m', [{ cores: 44 }]);
+    const planned = await planFor('1m', [{ cores: 88 }]);
     expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 11 are required'));
     const members = plannedMembersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
     expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
@@ -191,9 +191,19 @@ describe('--min-nodes', () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     const equal = { nodes: 1, cores: 4 };
     expect(placeWithMinNodes(planned, equal, { count: 2 })).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 1'));
-    const node = { labels: {}, millicores: 4000 };
-    expect(minEqualNodesProblem(planned.plan, node, 20, 10)?.message).toContain('10 nodes, but at least 11 are required');
-    expect(minEqualNodesProblem(planned.plan, node, 20, 11)).toBeNull();
+  });
+});
+
+describe('an estimate of 9 cores', () => {
+  it.each([
+    ['aws:us-east-1:c7i.large=2', {}, 'QUILT_TOO_SMALL'],
+    ['aws:us-east-1:c7i.large=2', { allowOverload: true }, undefined],
+    ['aws:us-east-1:c7i.large=3', {}, undefined],
+    ['local:eu:c1=1', {}, undefined],
+    ['openstack:one:m1=1', {}, undefined],
+  ])('on %s with %o has the problem %s', async (on, flags, code) => {
+    const { plan } = await planFor('1m', [{ cores: 9 }]);
+    expect(tooSmallProblem(plan, requestsOf(on), flags)?.code).toBe(code);
   });
 });
 
