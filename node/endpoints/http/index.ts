@@ -1,5 +1,5 @@
-// Endpoint type `http`: a user journey of requests against one or more web services. This file validates the options,
-// estimates the cost and connects the components. The scenario options are in options.ts, and the endpoint's behavior
+// Endpoint type `http`: a user journey of requests against one or more web services. This file validates the options
+// and connects the components. The scenario options are in options.ts, and the endpoint's behavior
 // is in journey.ts.
 
 import { readFileSync } from 'node:fs';
@@ -8,7 +8,6 @@ import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endp
 import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
-import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
 import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
@@ -24,20 +23,11 @@ import { createHttpTransport } from '../../protocols/http/transport/transport.ts
 import { splitUrl } from '../../protocols/http/url.ts';
 import { EMPTY_LISTS, ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
+import { costMillicores, expectedUse, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
-import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
+import { type HttpOptions, optionsSchema } from './options.ts';
 import { concurrencyOf, listCompiledRequests } from './program.ts';
-
-/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
-const MILLICORES_PER_REQUEST = 0.02;
-const MILLICORES_IDLE = 0.02;
-/** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
-const REQUESTS_PER_S_UNPACED = 100;
-/** Assumed length of a list that is known only during the run. */
-const CAPTURED_ITEMS_ASSUMED = 5;
-/** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
-const REQUEST_BITS = 8 * 800;
 
 function check(options: HttpOptions, fileAccess: ScenarioFileAccess): Problem[] {
   const requests = allRequestsOf(options);
@@ -72,59 +62,6 @@ function methodWarnings(options: HttpOptions, rawOptions: unknown): Problem[] {
     return [{ code: 'QUILT_HTTP_METHOD', message: 'has a body but no method, so it is sent as a GET', hint, key }];
   });
 }
-
-function meanMs(think: ThinkTime | undefined): number {
-  if (think === undefined) return 0;
-  switch (think.distribution) {
-    case 'fixed':
-      return think.ms;
-    case 'uniform':
-      return (think.minMs + think.maxMs) / 2;
-    default:
-      return think.meanMs;
-  }
-}
-
-interface Work {
-  readonly requests: number;
-  readonly thinkMs: number;
-}
-
-/**
- * Estimates the requests and think time of one pass through the steps. A condition counts as its longer branch, and a
- * choice as its weighted mean.
- */
-function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | undefined): Work {
-  const add = (base: Work, extra: Work, factor = 1): Work => ({
-    requests: base.requests + extra.requests * factor,
-    thinkMs: base.thinkMs + extra.thinkMs * factor,
-  });
-  let total: Work = { requests: 0, thinkMs: 0 };
-  for (const step of steps) {
-    const thinkMs = meanMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
-    let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
-    const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
-    round = add(
-      round,
-      inner.reduce((longest, each) => (each.requests > longest.requests ? each : longest)),
-    );
-    const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
-    for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
-    round = add(round, estimateWork(step.parallel ?? [], undefined));
-    const { forEach = 1, concurrency = 1 } = step;
-    const items = typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
-    total = add(total, { requests: round.requests * items, thinkMs: round.thinkMs * (concurrency > 1 ? 1 : items) }, step.repeat);
-  }
-  return total;
-}
-
-function requestsPerSecond(options: HttpOptions): number {
-  const { requests, thinkMs } = estimateWork(options.requests, options.think);
-  const periodMs = Math.max(thinkMs, options.every ?? 0);
-  return periodMs === 0 ? REQUESTS_PER_S_UNPACED : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
-}
-
-const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
 
 async function prepare({
   options,
@@ -206,7 +143,8 @@ export const endpointType: EndpointType<HttpOptions> = {
   metrics: httpMetrics,
   tagValues: tagValuesOf,
   costMillicores,
-  uplinkBps: (options) => requestsPerSecond(options) * REQUEST_BITS,
+  uplinkBps,
+  expectedUse,
   connections: ({ connections, requests }) => ({ each: connections === 'per-endpoint' ? concurrencyOf(requests) : 0, areSpread: false }),
   iterates: true,
   once: journeyOnce,

@@ -28,3 +28,8 @@ it('a machine that is too small gets the whole load and a warning; a sufficient 
   expect(unplaceable).toEqual([]);
   expect(overloadWarning(nodes)).toMatch(/^the load may need \d{3}\.\d\d cores at its peak, and 2\.00 are available/);
 });
+
+it('estimates an arrival by its work, not by its stay', async () => {
+  for (const stay of ['stay: 5s', 'stay: 30s']) expect(overloadWarning((await placed('rate: 2000', stay, '1')).nodes)).toBeNull();
+  expect(overloadWarning((await placed('rate: 2000', 'stay: 5s')).nodes)).not.toBeNull();
+});

@@ -1,0 +1,90 @@
+// Estimates the CPU time and traffic of an `http` endpoint from its options, for the plan.
+
+import type { ThinkTime } from '../../plan/option-schemas.ts';
+import type { ExpectedUse } from '../../plan/scenario-types.ts';
+import { allRequestsOf } from './compile.ts';
+import type { HttpOptions, JourneyStepOptions } from './options.ts';
+
+/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
+const MILLICORES_PER_REQUEST = 0.02;
+const MILLICORES_IDLE = 0.02;
+/** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
+const REQUESTS_PER_S_UNPACED = 100;
+/** Assumed length of a list that is known only during the run. */
+const CAPTURED_ITEMS_ASSUMED = 5;
+/** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
+const REQUEST_BITS = 8 * 800;
+/** The cost of starting a session with its connection, and what a TLS handshake adds to that. */
+const SESSION = { cpuMs: 0.25, bits: 8 * 300 } as const;
+const TLS_HANDSHAKE = { cpuMs: 1, bits: 8 * 2000 } as const;
+const BUSY_MS_MIN = 1000;
+
+function meanMs(think: ThinkTime | undefined): number {
+  if (think === undefined) return 0;
+  switch (think.distribution) {
+    case 'fixed':
+      return think.ms;
+    case 'uniform':
+      return (think.minMs + think.maxMs) / 2;
+    default:
+      return think.meanMs;
+  }
+}
+
+interface Work {
+  readonly requests: number;
+  readonly thinkMs: number;
+}
+
+/**
+ * Estimates the requests and think time of one pass through the steps. A condition counts as its longer branch, and a
+ * choice as its weighted mean.
+ */
+function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | undefined): Work {
+  const add = (base: Work, extra: Work, factor = 1): Work => ({
+    requests: base.requests + extra.requests * factor,
+    thinkMs: base.thinkMs + extra.thinkMs * factor,
+  });
+  let total: Work = { requests: 0, thinkMs: 0 };
+  for (const step of steps) {
+    const thinkMs = meanMs(step.think ?? ((step.url ?? step.parallel) === undefined ? undefined : think));
+    let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
+    const inner = [step.requests ?? [], step.else ?? []].map((each) => estimateWork(each, think));
+    round = add(
+      round,
+      inner.reduce((longest, each) => (each.requests > longest.requests ? each : longest)),
+    );
+    const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
+    for (const { weight, requests } of step.choose ?? []) round = add(round, estimateWork(requests, think), weight / weights);
+    round = add(round, estimateWork(step.parallel ?? [], undefined));
+    const { forEach = 1, concurrency = 1 } = step;
+    const items = typeof forEach === 'number' ? forEach : typeof forEach === 'string' ? CAPTURED_ITEMS_ASSUMED : forEach.length;
+    total = add(total, { requests: round.requests * items, thinkMs: round.thinkMs * (concurrency > 1 ? 1 : items) }, step.repeat);
+  }
+  return total;
+}
+
+function requestsPerSecond(options: HttpOptions): number {
+  const { requests, thinkMs } = estimateWork(options.requests, options.think);
+  const periodMs = Math.max(thinkMs, options.every ?? 0);
+  return periodMs === 0 ? REQUESTS_PER_S_UNPACED : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
+}
+
+export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
+
+export const uplinkBps = (options: HttpOptions): number => requestsPerSecond(options) * REQUEST_BITS;
+
+/** An arrival with a fixed number of iterations does the same work, however long it may stay. */
+export function expectedUse(options: HttpOptions, isArrival: boolean): ExpectedUse | undefined {
+  const { repeat, every = 0, before = [], after = [] } = options;
+  if (!isArrival || repeat === 'until leave') return undefined;
+  const journey = estimateWork(options.requests, options.think);
+  const requests = before.length + repeat * journey.requests + after.length;
+  const waitMs = meanMs(options.start) + repeat * Math.max(journey.thinkMs, every);
+  const busyMs = Math.max(BUSY_MS_MIN, waitMs + (requests * 1000) / REQUESTS_PER_S_UNPACED);
+  const isSecure = allRequestsOf(options).some(({ url }) => url.startsWith('https:'));
+  const handshakes = isSecure && options.connections === 'per-endpoint' ? 1 : 0;
+  const cpuMs = SESSION.cpuMs + handshakes * TLS_HANDSHAKE.cpuMs + requests * MILLICORES_PER_REQUEST;
+  const bits = SESSION.bits + handshakes * TLS_HANDSHAKE.bits + requests * REQUEST_BITS;
+  return { millicores: (cpuMs * 1000) / busyMs, uplinkBps: (bits * 1000) / busyMs, busyMs };
+}
