@@ -7,6 +7,7 @@ import { type CompiledModule, importCompiled, mayComeFrom } from '../../api/user
 import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
+import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
 import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
@@ -131,8 +132,9 @@ function check({ baseUrl, iterations, repeat }: ScriptOptions): Problem[] {
 }
 
 function metricsOf({ module, requestTags }: ScriptOptions): readonly MetricDeclaration[] {
-  const tagged =
-    requestTags.length === 0 ? [] : METRICS.filter(({ name, tags }) => /^(http_|operation)/.test(name) && tags?.includes('name'));
+  const takesTags = ({ name, tags }: MetricDeclaration): boolean =>
+    name === 'checks' || (/^(http_|operation)/.test(name) && tags?.includes('name') === true);
+  const tagged = requestTags.length === 0 ? [] : METRICS.filter(takesTags);
   const own = module === undefined ? [] : descriptionOf(module).metrics;
   return [...tagged.map((metric) => ({ ...metric, tags: [...(metric.tags ?? []), ...requestTags] })), ...own];
 }
@@ -158,7 +160,12 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
     const description = { metrics: descriptionOf(compiled.value).metrics };
     return ok({ ...options, module: { ...compiled.value, description } });
   },
-  check: (options, environment) => [...check(options), ...connectionSettingsProblems(options, environment)],
+  check: (options, environment) => [
+    ...check(options),
+    ...contradictionErrors(options, []),
+    ...connectionSettingsProblems(options, environment),
+  ],
+  warnings: (options) => contradictionWarnings(options, [], options.baseUrl === undefined ? [] : [options.baseUrl]),
   targets: ({ baseUrl, proxy }) => [baseUrl ?? [], proxy ?? []].flat(),
   metrics: METRICS,
   metricsOf,

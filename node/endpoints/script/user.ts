@@ -16,10 +16,22 @@ type Values = Readonly<Record<string, string>>;
 
 const CLEANUPS_MAX = 1000;
 
-function valuesUnder(prefix: string, values: Values): Values {
+/** The prototype of a data row. It finds a column in another letter case if only one matches, and costs an exact name nothing. */
+const ANY_CASE: object = new Proxy(
+  {},
+  {
+    get(plain, name, row: Values) {
+      if (typeof name !== 'string' || name in plain) return Reflect.get(plain, name, row);
+      const [column, other] = Object.keys(row).filter((each) => each.toLowerCase() === name.toLowerCase());
+      return column === undefined || other !== undefined ? undefined : row[column];
+    },
+  },
+);
+
+function valuesUnder(prefix: string, values: Values, prototype: object = Object.prototype): Values {
   const found: Record<string, string> = {};
   for (const name in values) if (name.startsWith(prefix)) found[name.slice(prefix.length)] = values[name] as string;
-  return Object.freeze(found);
+  return Object.freeze(Object.setPrototypeOf(found, prototype));
 }
 
 /** The values that are the same for all users of a group. */
@@ -82,7 +94,7 @@ export class ScriptUser implements User {
   }
 
   get data(): Values {
-    return valuesUnder('data.', this.#session.context.values);
+    return valuesUnder('data.', this.#session.context.values, ANY_CASE);
   }
 
   get meeting(): Values {

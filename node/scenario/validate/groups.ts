@@ -26,6 +26,7 @@ import type { groupSchema } from '../schema.ts';
 import { demandOf } from './demand.ts';
 import { checkLoad } from './load.ts';
 import { namesPlugin, pluginKindOf } from './plugins.ts';
+import { userCertificateProblems } from './user-certificates.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 
@@ -179,6 +180,8 @@ export function checkGroup(
   const gracefulStopMs = raw.gracefulStop ?? context.gracefulStopMs;
   if (behavior !== null) checkImpairment(raw, clientFaultsOf(behavior), path, context, findings);
   if (behavior !== null) checkStreams(raw, behavior, path, findings);
+  if (behavior !== null && !behavior.kind.isPlugin)
+    addProblems(userCertificateProblems(raw.type, behavior.options, data, context.machine), [...path, 'behavior'], findings);
   if (load === null || behavior === null || findings.length > findingCount) return null;
   return {
     name,
