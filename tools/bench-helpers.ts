@@ -1,6 +1,6 @@
-// Shared benchmark helpers: the result type, the machine description and the final JSON line. Each result is compared
-// with a baseline from the same run and machine, so the ratio is meaningful where the absolute value is not. Whether
-// the goal was reached is reported in the line, not in the exit code.
+// Shared benchmark helpers: the result type, the published rows, the machine description and the final JSON line. Each
+// result is compared with a baseline from the same run and machine, so the ratio is meaningful where the absolute value
+// is not. Whether the goal was reached is reported in the line, not in the exit code.
 
 import { readFileSync } from 'node:fs';
 import { arch, availableParallelism, cpus, freemem, loadavg, platform, release, totalmem } from 'node:os';
@@ -8,6 +8,8 @@ import { arch, availableParallelism, cpus, freemem, loadavg, platform, release, 
 export interface BenchOptions {
   /** Finishes in under 30 seconds, with a less precise result. */
   quick: boolean;
+  /** The result replaces the stored one. */
+  save?: boolean;
   /** For benchmarks that repeat pairs of runs: the number of pairs, and how many of them run at the same time. */
   pairs?: number;
   concurrency?: number;
@@ -59,14 +61,43 @@ export function cpuSecondsOf(pid: number): number {
 
 const gibibyte = 1024 ** 3;
 
+export function describeHardware(): string {
+  const model = cpus()[0]?.model.trim() || 'unknown model';
+  const system = `${platform()} ${release().replace(/[-+].*/, '')} ${arch()}`;
+  return `${availableParallelism()} cores (${model}), ${(totalmem() / gibibyte).toFixed(0)} GiB, ${system}, Node ${process.version}`;
+}
+
 /** Describes the machine, including its load average, because a busy machine worsens every result. */
 export function describeMachine(): string {
-  const memory = `${(totalmem() / gibibyte).toFixed(0)} GiB (${(freemem() / gibibyte).toFixed(0)} free)`;
-  const model = cpus()[0]?.model.trim() || 'unknown model';
-  const load = loadavg()
-    .map((each) => each.toFixed(1))
-    .join(' ');
-  return `${availableParallelism()} cores (${model}), ${memory}, ${platform()} ${release()} ${arch()}, Node ${process.version}, load ${load}`;
+  const load = loadavg().map((each) => each.toFixed(1));
+  return `${describeHardware()}, ${(freemem() / gibibyte).toFixed(0)} GiB free, load ${load.join(' ')}`;
+}
+
+/** One row of a benchmark's table in docs/benchmarks.md. */
+export interface ResultRow {
+  readonly measurement: string;
+  readonly result: string;
+  readonly baseline?: string | undefined;
+  readonly ratio?: string | undefined;
+}
+
+/** Each benchmark has its own process, so these are the rows of one. */
+const publishedRows: ResultRow[] = [];
+
+/** Adds a row to the table that `--save` stores. */
+export function publish(measurement: string, result: string, baseline?: string, ratio?: string): void {
+  publishedRows.push({ measurement, result, baseline, ratio });
+}
+
+/** Formats a measured value with three significant digits. Whole numbers are kept, because they are usually counts. */
+export const amount = (value: number, unit = ''): string =>
+  `${value.toLocaleString('en', Number.isInteger(value) ? {} : { maximumSignificantDigits: 3 })} ${unit}`.trimEnd();
+
+/** Returns the rows that the benchmark has published, or else one row with its result. */
+export function resultRows(about: string, { figure, unit, baseline }: BenchResult): readonly ResultRow[] {
+  if (publishedRows.length > 0) return publishedRows;
+  const measurement = about.charAt(0).toUpperCase() + about.slice(1);
+  return [{ measurement, result: amount(figure, unit), baseline: baseline === null ? undefined : amount(baseline, unit) }];
 }
 
 /** Rounds to four significant digits, because a shared machine gives no more precision. */

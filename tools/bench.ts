@@ -1,36 +1,33 @@
 // `npm run bench` lists the benchmarks, and `npm run bench -- NAME... [--quick]` runs them, each in a separate process
 // so that they share no heap or sockets. A benchmark is a file in tools/bench/ that exports a BenchModule
-// (bench-helpers.ts).
+// (bench-helpers.ts). `--save` stores the result in tools/bench/latest, and rewrites docs/benchmarks.md.
 //
 // Exit codes: 0 if everything was measured, whatever the results; 1 if a benchmark failed, hung or measured nothing;
 // 104 for an unknown name or flag.
 
 import { spawnSync } from 'node:child_process';
-import { globSync } from 'node:fs';
-import { basename } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { writeFileSync } from 'node:fs';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { err, out } from '../node/adapters/terminal.ts';
 import { EXIT } from '../node/base/errors.ts';
-import { type BenchModule, type BenchOptions, describeMachine, resultLine } from './bench-helpers.ts';
+import { currentCommit, findBenchmarks, saveResult } from './bench/stored-results.ts';
+import { type BenchModule, type BenchOptions, describeHardware, describeMachine, resultLine, resultRows } from './bench-helpers.ts';
+import { BENCHMARKS_PAGE, benchmarksText } from './docs/benchmarks.ts';
 
-const folderUrl = new URL('bench/', import.meta.url);
 /**
  * Time limits after which a benchmark counts as hung, for example on an unclosed socket. Quick runs take 30 s, plus a
  * margin for a busy machine.
  */
 const minutesMax = { quick: 2, full: 20 } as const;
 
-/** Returns the file of each benchmark by name. Benchmarks are grouped in one folder per subject. */
-function benchFiles(): Map<string, string> {
-  const files = globSync('*/*.ts', { cwd: folderUrl, exclude: ['shared/*'] });
-  return new Map(files.map((file) => [basename(file, '.ts'), file]));
-}
+const benchmarks = new Map(findBenchmarks().map((benchmark) => [benchmark.name, benchmark]));
 
-const benchNames = (): string[] => [...benchFiles().keys()].sort();
+const flagsOf = (options: BenchOptions): string[] =>
+  Object.entries(options).flatMap(([flag, value]) => (value === false ? [] : [`--${flag}${value === true ? '' : `=${value}`}`]));
 
 async function load(name: string): Promise<BenchModule> {
-  const loaded: Partial<BenchModule> = await import(new URL(benchFiles().get(name) ?? '', folderUrl).href);
+  const loaded: Partial<BenchModule> = await import(pathToFileURL(benchmarks.get(name)!.sourcePath).href);
   if (typeof loaded.about !== 'string' || typeof loaded.bench !== 'function') {
     throw new Error(`benchmark ${name} must export about (string) and bench (function)`);
   }
@@ -39,7 +36,7 @@ async function load(name: string): Promise<BenchModule> {
 
 async function list(names: readonly string[]): Promise<number> {
   for (const name of names) out(`${name.padEnd(20)}${(await load(name)).about}`);
-  out(`\nnpm run bench -- NAME [--quick]`);
+  out(`\nnpm run bench -- NAME [--quick] [--save]`);
   return EXIT.pass;
 }
 
@@ -48,17 +45,21 @@ async function runInProcess(name: string, options: BenchOptions): Promise<number
   const { about, bench } = await load(name);
   out(`${name}: ${about}${options.quick ? ' (quick)' : ''}`);
   out(`machine: ${describeMachine()}`);
+  // The checkout may change while a long benchmark runs.
+  const commit = options.save ? currentCommit() : null;
   const result = await bench(options);
   out(resultLine(name, result));
+  if (options.save) {
+    const flags = flagsOf(options).filter((flag) => !/^--(save|install|chart)\b/.test(flag));
+    saveResult(benchmarks.get(name)!, { flags: flags.join(' '), machine: describeHardware(), commit, rows: resultRows(about, result) });
+    writeFileSync(new URL(`../${BENCHMARKS_PAGE}`, import.meta.url), benchmarksText());
+  }
   return EXIT.pass;
 }
 
 /** Runs a benchmark in a child process. Returns whether it succeeded in time. */
 async function runInChild(name: string, options: BenchOptions): Promise<boolean> {
-  const flags = Object.entries(options).flatMap(([flag, value]) =>
-    value === false ? [] : [`--${flag}${value === true ? '' : `=${value}`}`],
-  );
-  const args = [fileURLToPath(import.meta.url), '--here', name, ...flags];
+  const args = [fileURLToPath(import.meta.url), '--here', name, ...flagsOf(options)];
   const minutes = options.quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
   const { status, signal } = spawnSync(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
@@ -73,6 +74,7 @@ async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     options: {
       quick: { type: 'boolean', default: false },
+      save: { type: 'boolean', default: false },
       here: { type: 'boolean', default: false },
       pairs: { type: 'string' },
       concurrency: { type: 'string' },
@@ -90,19 +92,19 @@ async function main(): Promise<number> {
     },
     allowPositionals: true,
   });
-  const names = benchNames();
+  const names = [...benchmarks.keys()];
   const unknown = positionals.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, here, fault, service, interrupt, rows, chart, install, ...texts } = values;
+  const { quick, save, here, fault, service, interrupt, rows, chart, install, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
     err('--pairs, --concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
   const selections = Object.fromEntries(Object.entries({ fault, service, interrupt, rows, chart, install }).filter(([, value]) => value));
-  const options = { quick, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
+  const options = { quick, save, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
   if (first === undefined) return list(names);
   if (here) return runInProcess(first, options);

@@ -27,17 +27,17 @@ const presentKeys = (input: object, kinds: readonly string[]): string[] => kinds
 /** One assertion on a response. */
 export const checkSchema = z
   .strictObject({
-    name: z.string().max(80).optional().describe('Value of the `check` tag on its samples. Default: a description of the check.'),
-    status: statusesSchema.optional(),
-    header: headerNameSchema.optional().describe('Response header to test with equals, contains, matches or exists.'),
-    json: jsonPathSchema.optional().describe('JSON path of the value to test with equals, contains, matches or exists.'),
-    bodyContains: z.string().min(1).optional(),
-    bodyMatches: regexSchema.optional(),
-    durationBelow: durationSchema.optional(),
-    equals: jsonSchema.optional(),
-    contains: z.string().optional(),
-    matches: regexSchema.optional(),
-    exists: z.boolean().optional(),
+    name: z.string().max(80).optional().describe('Value of the `check` tag. The default is a description of the check.'),
+    status: statusesSchema.optional().describe('Expected statuses.'),
+    header: headerNameSchema.optional().describe('Response header to check. Without a comparison, it must exist.'),
+    json: jsonPathSchema.optional().describe('JSON path of the value to check. Without a comparison, it must exist.'),
+    bodyContains: z.string().min(1).optional().describe('Substring that the body must contain.'),
+    bodyMatches: regexSchema.optional().describe('Pattern that the body must match.'),
+    durationBelow: durationSchema.optional().describe('Upper limit for the duration of the request.'),
+    equals: jsonSchema.optional().describe("Expected value. The comparison respects JSON types, so `'5'` does not equal 5."),
+    contains: z.string().optional().describe('Substring that the value must contain.'),
+    matches: regexSchema.optional().describe('Pattern that the value must match.'),
+    exists: z.boolean().optional().describe('With `false`, the value must be absent.'),
   })
   .refine((check) => presentKeys(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
   .refine((check) => 'header' in check || 'json' in check || presentKeys(check, COMPARISONS).length === 0, {
@@ -54,20 +54,23 @@ const responseCaptureSchema = z.union([
   jsonPathSchema.describe('Short for {json: ...}.'),
   z
     .strictObject({
-      json: jsonPathSchema.optional(),
-      header: headerNameSchema.optional(),
+      json: jsonPathSchema.optional().describe('Captures the value at this JSON path.'),
+      header: headerNameSchema.optional().describe('Captures this response header.'),
       regex: regexSchema
         .optional()
-        .describe('Matched against the body, or against `header`. Captures the first group, or else the whole match.'),
-      text: z.literal(true).optional().describe('The whole body.'),
+        .describe('Searches the body, or `header` if it is set. Captures the first group, or the whole match if there is no group.'),
+      text: z.literal(true).optional().describe('Captures the whole body.'),
       status: z.literal(true).optional().describe('Captures the status code. List the statuses that the journey handles under `expect`.'),
       where: z
         .record(z.string().min(1), z.union([z.string(), z.number(), z.boolean(), z.null()]))
         .optional()
-        .describe('Keeps the items of the list at `json` that match all of these conditions: `status: open`, `owner.id: ${data.id}`.'),
-      pick: z.enum(['first', 'last', 'random']).optional().describe('Which list item or regex match to use. Default: first.'),
+        .describe("Filters the array at `json` by field values: `{ state: open, owner.id: '${data.id}' }`."),
+      pick: z.enum(['first', 'last', 'random']).optional().describe('Which array item or `regex` match to use. The default is the first.'),
       value: jsonPathSchema.optional().describe('Part of the item to capture, such as $.id. Default: the whole item.'),
-      optional: z.boolean().optional().describe('A missing value is not a failure, such as the next-page link on the last page.'),
+      optional: z
+        .boolean()
+        .optional()
+        .describe('A missing value is not a failure. Use it, for example, for a "next" link that the last page lacks.'),
       secret: secretSchema,
     })
     .refine((capture) => presentKeys(capture, CAPTURE_SOURCES).length === 1 || isHeaderWithRegex(capture), {
@@ -117,25 +120,30 @@ const formSchema = z.record(z.string(), z.union([z.string(), z.array(z.string())
 const partSchema = z.union([
   z.string(),
   z.strictObject({
-    file: fileSchema,
+    file: fileSchema.describe('File to send, relative to the scenario.'),
     name: z.string().min(1).optional().describe('File name to send. Default: the name of the file. May contain ${...}.'),
     type: z.string().min(1).optional().describe('Content type. Default: derived from the file extension.'),
   }),
   z.strictObject({
-    text: z.string(),
-    type: z.string().min(1).describe('Content type of the part.'),
-    name: z.string().min(1).optional().describe('File name to send, so that the part is treated as a file. May contain ${...}.'),
+    text: z.string().describe('Text to send instead of a file.'),
+    type: z.string().min(1).describe('With `text`, it is the type of that text.'),
+    name: z.string().min(1).optional().describe('With `text`, it makes the part a file.'),
   }),
 ]);
 
-const loginSchema = z.strictObject({ user: z.string(), password: z.string() });
+const loginSchema = z.strictObject({ user: z.string().describe('User name.'), password: z.string().describe('Password.') });
 
 /** Authentication credentials. Strings may contain ${...}. */
 export const authSchema = z
   .strictObject({
-    basic: loginSchema.optional(),
+    basic: loginSchema.optional().describe('Credentials for basic authentication.'),
     bearer: z.string().min(1).optional().describe('Bearer token, such as ${captured.token}.'),
-    digest: loginSchema.optional().describe('Responds to a 401 challenge, then sends credentials preemptively.'),
+    digest: loginSchema
+      .optional()
+      .describe(
+        'Credentials for digest authentication. The first 401 challenge counts as a request but not ' +
+          'as a failure, and later requests send the credentials preemptively.',
+      ),
   })
   .refine((auth) => Object.keys(auth).length === 1, { message: 'auth needs exactly one of: basic, bearer, digest' });
 
@@ -146,7 +154,7 @@ export const poolFields = {
     .default('per-endpoint')
     .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
   connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
-  keepAlive: z.boolean().default(true),
+  keepAlive: z.boolean().default(true).describe('Reuses connections between requests.'),
 };
 
 const certificateSchema = z
@@ -156,10 +164,10 @@ const tlsVersionSchema = z.enum(['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']);
 
 /** Connection options, shared by all endpoint types that connect to a target. */
 export const linkFields = {
-  insecureTls: z.boolean().optional().describe('Accept any certificate.'),
+  insecureTls: z.boolean().optional().describe('Skips certificate verification.'),
   tls: z
     .strictObject({
-      ca: fileSchema.optional().describe('CA certificates (PEM) to trust in addition to the system ones.'),
+      ca: fileSchema.optional().describe('CA certificates (PEM) to trust in addition to those of the system.'),
       cert: certificateSchema
         .optional()
         .describe(
@@ -167,7 +175,7 @@ export const linkFields = {
         ),
       key: certificateSchema.optional().describe('Private key of the client certificate (PEM).'),
       pfx: certificateSchema.optional().describe('Client certificate and key in one file (PKCS #12), instead of cert and key.'),
-      passphrase: z.string().optional().describe('Passphrase of the key or the pfx file.'),
+      passphrase: z.string().optional().describe('Passphrase of `key` or `pfx`.'),
       minVersion: tlsVersionSchema.optional().describe('The lowest TLS version to offer. Default: TLSv1.2.'),
       maxVersion: tlsVersionSchema.optional().describe('The highest TLS version to offer. Default: TLSv1.3.'),
       ciphers: z
@@ -178,50 +186,68 @@ export const linkFields = {
         .describe(
           'The only cipher suites to offer, by their OpenSSL names, such as TLS_AES_128_GCM_SHA256 or ECDHE-RSA-AES128-GCM-SHA256.',
         ),
-      serverName: z.string().min(1).optional().describe('Server name to send (SNI) and verify, instead of the host in the URL.'),
+      serverName: z.string().min(1).optional().describe('Name to send in SNI and to verify, instead of the host in the URL.'),
     })
     .refine((tls) => 'cert' in tls === 'key' in tls, { message: 'cert and key must be given together' })
     .refine((tls) => !('pfx' in tls && 'cert' in tls), { message: 'give the client certificate either as pfx or as cert and key' })
-    .optional(),
+    .optional()
+    .describe('A private CA and a client certificate. Paths are relative to the scenario.'),
   proxy: z
     .string()
     .refine((url) => url.includes('${') || /^https?:$/.test(URL.parse(url)?.protocol ?? ''), {
       message: 'expected a proxy such as http://user:password@host:3128',
     })
     .optional()
-    .describe('Forward proxy for all connections.'),
+    .describe('Forward proxy for HTTP and WebSocket connections: `http://user:password@host:3128`. WebRTC media does not use it.'),
 };
 
 export type LinkOptions = z.output<z.ZodObject<typeof linkFields>>;
 
 export const callFields = {
-  name: z.string().max(80).optional().describe('Value of the `name` tag on every sample. Default: the method and URL as written.'),
-  method: methodSchema.optional(),
+  name: z
+    .string()
+    .max(80)
+    .optional()
+    .describe(
+      "Value of the `name` tag on the request's samples. The default is the method and " +
+        'the path as written. Set it if the path contains `${...}`.',
+    ),
+  method: methodSchema.optional().describe('HTTP method. The default is GET, or POST for a request with a body.'),
   url: z.string().min(1).describe('May contain ${...}.'),
-  query: formSchema.optional().describe('Query parameters, encoded and appended to the URL. Values may contain ${...}.'),
-  headers: headersSchema.default({}),
-  json: jsonSchema.optional().describe('JSON body. Strings in it may contain ${...}.'),
-  text: z.string().optional().describe('Text body, sent as is. May contain ${...}.'),
-  form: formSchema.optional().describe('Body as application/x-www-form-urlencoded.'),
+  query: formSchema.optional().describe('Query parameters, which are encoded and appended to the URL.'),
+  headers: headersSchema.default({}).describe('Headers for this request.'),
+  json: jsonSchema.optional().describe('JSON body. Use only one of `json`, `text`, `form`, `multipart` and `file`.'),
+  text: z.string().optional().describe('Body that is sent as written.'),
+  form: formSchema.optional().describe('URL-encoded form body. A list repeats the field.'),
   multipart: z
     .record(z.string(), z.union([partSchema, z.array(partSchema).max(100)]))
     .optional()
-    .describe('Body as multipart/form-data. NAME: text, {file: ./a.pdf}, or a list of these.'),
+    .describe(
+      'Multipart form body. Each field is a string, `{ file: ./a.pdf }` or `{ text }` ' +
+        '(both with optional `type` and `name`), or a list of these.',
+    ),
   file: fileSchema.optional().describe('File to send as the body.'),
-  auth: authSchema.optional().describe('{basic: {user, password}}, {bearer: TOKEN} or {digest: {user, password}}.'),
+  auth: authSchema.optional().describe('Credentials for this request.'),
   retries: z
     .int()
     .min(0)
     .max(20)
     .optional()
     .describe('Maximum number of retries after 429 or 503. Waits for Retry-After, or else 1 s, 2 s, 4 s and so on.'),
-  timeout: durationSchema.optional(),
+  timeout: durationSchema.optional().describe("Overrides the journey's `timeout`."),
   expect: statusesSchema.optional().describe('Statuses that do not count as failed: 201, 2xx, [200, 404].'),
-  checks: z.array(responseCheckSchema).max(50).optional(),
+  checks: z
+    .array(responseCheckSchema)
+    .max(50)
+    .optional()
+    .describe(
+      'Assertions on the response. Each has exactly one of `status`, `header`, `json`, `bodyContains`, ' +
+        '`bodyMatches` and `durationBelow`. A failed check is counted but does not end a journey.',
+    ),
   captures: capturesSchema
     .default({})
     .describe('Values to capture from the response. NAME: $.path into the JSON body, or {json | header | regex | text | status}.'),
-  save: capturesSchema.optional().describe('Alias of captures.'),
+  save: capturesSchema.optional().describe('Alias of `captures`.'),
 };
 
 /** Keys that control a request as a step of an endpoint session. */
@@ -249,10 +275,10 @@ export const hookCallSchema = z
   .strictObject({
     ...callFields,
     ...stepFields,
-    url: absoluteUrlSchema,
-    method: methodSchema.default('POST'),
-    timeout: durationSchema.default(10_000),
-    expect: statusesSchema.default([[200, 299]]),
+    url: absoluteUrlSchema.describe('Absolute URL of the request.'),
+    method: methodSchema.default('POST').describe('HTTP method.'),
+    timeout: durationSchema.default(10_000).describe('Time limit for the request.'),
+    expect: statusesSchema.default([[200, 299]]).describe('Statuses that count as success.'),
   })
   .superRefine(validateCall);
 

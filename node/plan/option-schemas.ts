@@ -31,7 +31,7 @@ export const percentageSchema = z
   .regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a percentage such as 10%')
   .transform((text) => Number.parseFloat(text) / 100)
   .refine((ratio) => ratio <= 1, { message: 'at most 100%' })
-  .describe('A number from 0 to 100 with a percent sign, such as `25%`.');
+  .describe('A number with a percent sign, such as `25%`.');
 
 export const jsonPathSchema = z
   .string()

@@ -10,7 +10,7 @@ import { inlineYaml, VALUE_TYPES } from './schema-keys.ts';
 
 const BASIC_TYPES = [
   ['scalar', 'A string, a number or a boolean.'],
-  ['map by name', 'A map whose keys are names of your choice: up to 63 letters, digits, `_` and `-`, not starting with a digit.'],
+  ['map by name', 'A map whose keys you choose. A name has up to 63 letters, digits, `_` and `-`, and does not start with a digit.'],
 ];
 
 function stageRows(): string[][] {

@@ -121,14 +121,14 @@ function numberType(schema: ZodType): string {
 
 function listType(schema: ZodType, element: ZodType): string {
   const limit = schema.def.checks?.map(({ _zod }) => _zod.def).find((check) => 'maximum' in check);
-  return `list${limit === undefined ? '' : ` (up to ${formatLimit(Number(limit.maximum))})`}${itemType(element)}`;
+  return `list${itemType(element)}${limit === undefined ? '' : ` (up to ${formatLimit(Number(limit.maximum))})`}`;
 }
 
-/** Items that have keys are left out, because they get a table of their own. */
+/** Only simple items are named. The others have a table of their own, or the description explains them. */
 function itemType(item: ZodType): string {
   const type = typeOf([item]);
-  if (shapesOf(item).length > 0 || type === 'any') return '';
-  return type.includes(' or ') ? ` of (${type})` : ` of ${type}`;
+  if (type.startsWith('`')) return ` of ${type}`;
+  return ['string', 'scalar', 'duration'].includes(type) ? ` of ${type}s` : '';
 }
 
 function namesOfForm(form: ZodType): string[] {
@@ -139,6 +139,7 @@ function namesOfForm(form: ZodType): string[] {
   if (valueType !== undefined) return [shapesOf(valueType).length > 0 ? 'map by name' : `map${itemType(valueType)}`];
   if (type === 'enum' || type === 'literal') return [...(form._zod.values ?? [])].map((value) => `\`${String(value)}\``);
   if (type === 'number') return [numberType(form)];
+  if (type === 'string' && form.safeParse('50%').success && !form.safeParse('text').success) return ['percentage'];
   if (type === 'tuple') return [`list of ${items.length}`];
   if (type === 'object') return ['map'];
   return [type === 'unknown' ? 'any' : type];

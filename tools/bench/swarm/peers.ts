@@ -11,12 +11,13 @@ import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { describeCores } from '../media/harness/harness.ts';
 import { chartOf } from './peers/chart.ts';
 import { COMPARISONS, PACKAGES } from './peers/comparisons.ts';
-import { isMissed, type Row, tableOf } from './peers/table.ts';
+import { isMissed, publishRow, type Row, tableOf } from './peers/table.ts';
 
 export const about = 'density against SIPp, C, node-datachannel, undici, k6 and wrk, in one table';
 export const minutesMax = 60;
 
-export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, install, chart }: BenchOptions): Promise<BenchResult> {
+export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, install, chart, save }: BenchOptions): Promise<BenchResult> {
+  if (save && (quick || selection !== undefined)) throw new Error('--save replaces the whole table, so leave out --quick and --rows');
   const selected = (selection?.split(',') ?? (quick ? ['sip-calls'] : Object.keys(COMPARISONS))).map((name) => {
     const comparison = COMPARISONS[name];
     if (comparison === undefined) throw new Error(`no such row: ${name}; available: ${Object.keys(COMPARISONS).join(', ')}`);
@@ -45,6 +46,8 @@ export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, in
   out(`\n${tableOf(rows)}\n`);
   if (failures.length > 0) throw new Error(failures.join('\n'));
   if (chart !== undefined) writeFileSync(chart, chartOf(rows));
+  if (save) writeFileSync(new URL('../../../docs/peers.svg', import.meta.url), chartOf(rows));
+  for (const row of rows) publishRow(row);
   const goals = rows.filter(({ goal }) => goal !== null).length;
   return { figure: goals - rows.filter(isMissed).length, unit: 'goals reached', baseline: null, reach: goals, better: 'higher' };
 }

@@ -1,6 +1,6 @@
 // The rows of the `peers` benchmark, and their Markdown table.
 
-import { quantile } from '../../../bench-helpers.ts';
+import { publish, quantile } from '../../../bench-helpers.ts';
 
 export interface Row {
   /** What was measured, with its unit. */
@@ -28,6 +28,13 @@ export const formatValue = (value: number): string => (value < 10 ? value.toFixe
 
 const withRange = (values: readonly number[]): string =>
   `${formatValue(median(values))} (${formatValue(Math.min(...values))} to ${formatValue(Math.max(...values))})`;
+
+export function publishRow(row: Row): void {
+  const { work, ours, peer, bound } = row;
+  if (peer === null) return publish(work, withRange(ours));
+  const boundScore = bound === undefined ? '' : `; I/O only: ${withRange(scoresOf({ ...row, ours: bound }))}`;
+  publish(work, withRange(ours), `${peer.name}: ${withRange(peer.values)}`, `${withRange(scoresOf(row))}${boundScore}`);
+}
 
 /** A result that misses its goal is bold. */
 export function tableOf(rows: readonly Row[]): string {
