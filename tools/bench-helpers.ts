@@ -4,6 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import { arch, availableParallelism, cpus, freemem, loadavg, platform, release, totalmem } from 'node:os';
+import { out } from '../node/adapters/terminal.ts';
 
 export interface BenchOptions {
   /** Finishes in under 30 seconds, with a less precise result. */
@@ -84,8 +85,9 @@ export interface ResultRow {
 /** Each benchmark has its own process, so these are the rows of one. */
 const publishedRows: ResultRow[] = [];
 
-/** Adds a row to the table that `--save` stores. */
+/** Prints a result, and adds it to the table that `--save` stores. */
 export function publish(measurement: string, result: string, baseline?: string, ratio?: string): void {
+  out(`${measurement}: ${result}${baseline === undefined ? '' : ` (${baseline})`}`);
   publishedRows.push({ measurement, result, baseline, ratio });
 }
 
@@ -96,8 +98,7 @@ export const amount = (value: number, unit = ''): string =>
 /** Returns the rows that the benchmark has published, or else one row with its result. */
 export function resultRows(about: string, { figure, unit, baseline }: BenchResult): readonly ResultRow[] {
   if (publishedRows.length > 0) return publishedRows;
-  const measurement = about.charAt(0).toUpperCase() + about.slice(1);
-  return [{ measurement, result: amount(figure, unit), baseline: baseline === null ? undefined : amount(baseline, unit) }];
+  return [{ measurement: about, result: amount(figure, unit), baseline: baseline === null ? undefined : amount(baseline, unit) }];
 }
 
 /** Rounds to four significant digits, because a shared machine gives no more precision. */

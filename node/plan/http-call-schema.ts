@@ -246,7 +246,10 @@ export const callFields = {
     ),
   captures: capturesSchema
     .default({})
-    .describe('Values to capture from the response. NAME: $.path into the JSON body, or {json | header | regex | text | status}.'),
+    .describe(
+      'Values to extract from the response, by name. Each is a JSON path such as `$.token`, or a map. `${captured.NAME}` is ' +
+        'available until the iteration ends, or for the whole session if it was captured in `before`.',
+    ),
   save: capturesSchema.optional().describe('Alias of `captures`.'),
 };
 

@@ -31,7 +31,9 @@ function headerOf({ name, sourcePath }: Benchmark): string[] {
 
 function resultBlocks(benchmark: Published, machines: readonly string[]): string[] {
   const { flags, machine, commit, rows, notes = [] } = benchmark.latest;
-  const cells = rows.map(({ measurement, result, baseline = '', ratio = '' }) => [measurement, result, baseline, ratio].map(escapeText));
+  const cells = rows.map(({ measurement, result, baseline = '', ratio = '' }) =>
+    [capitalize(measurement), result, baseline, ratio].map(escapeText),
+  );
   const origin = [`Machine ${machines.indexOf(machine) + 1}`, `commit ${commit ?? 'not recorded'}`];
   if (flags !== '') origin.push(`with ${code(flags)}`);
   return [

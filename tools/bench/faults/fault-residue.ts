@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { findProcesses, isProcessStopped, readTextOrEmpty, softFileLimitOf } from '../../../node/faults/scout/processes.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { type LabHost, openNetwork } from '../../lab/network.ts';
 import { startScoutedSwarm } from '../../lab/scouted-swarm.ts';
 import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
@@ -96,6 +96,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
   });
   const baseline = kills.filter(({ wasBroken }) => wasBroken).length;
-  out(`${kills.length} scouts killed, ${baseline} of them while their host had an active fault`);
-  return { figure: kills.filter(({ isLeft }) => isLeft).length, unit: 'hosts', baseline, reach: 0, better: 'lower' };
+  const figure = kills.filter(({ isLeft }) => isLeft).length;
+  publish('Hosts with any change left after `kill -9` of their scout', `${figure} of ${kills.length}`, `${baseline} had an active fault`);
+  return { figure, unit: 'hosts', baseline, reach: 0, better: 'lower' };
 }

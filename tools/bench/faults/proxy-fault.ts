@@ -8,9 +8,8 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { isConnectionRefused } from '../../../node/adapters/connection-probe.ts';
-import { out } from '../../../node/adapters/terminal.ts';
 import { findFreePort } from '../../../node/base/programs/free-port.ts';
-import { type BenchOptions, type BenchResult, cpuSecondsOf, quantile } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, cpuSecondsOf, publish, quantile } from '../../bench-helpers.ts';
 import { type HarnessProcess, pidOf, type SwarmHarness, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about =
@@ -86,7 +85,8 @@ async function compareThroughput(contenders: readonly Contender[], rounds: numbe
     for (let round = 0; round < rounds; round++) for (const { port, rates } of runs) rates.push(await megabytesPerS(port, direction));
     const [figure = Number.NaN, baseline = Number.NaN] = runs.map(({ rates }) => quantile(rates, 0.5));
     const costs = runs.map(({ pid, cpuS }) => (((cpuSecondsOf(pid) - cpuS) * 1e9) / (rounds * BLOCKS * BLOCK.length)).toFixed(2));
-    out(`${direction}: ${figure.toFixed(0)} MB/s, haproxy ${baseline.toFixed(0)} MB/s; CPU seconds per GB: ${costs.join(', haproxy ')}`);
+    publish(`Throughput of one connection, ${direction}`, amount(figure, 'MB/s'), `haproxy: ${amount(baseline, 'MB/s')}`);
+    publish(`CPU time per GB, ${direction}`, `${costs[0]} s`, `haproxy: ${costs[1]} s`);
     results.push({ figure, baseline });
   }
   return results.reduce((worst, each) => (each.figure / each.baseline < worst.figure / worst.baseline ? each : worst));
@@ -103,7 +103,7 @@ async function measureDelays(harness: SwarmHarness, runFolder: string, port: num
     const appliedMs = (await medianRoundTripMs(port, 2000 / delayMs)) - baseMs;
     await command('heal');
     const error = (100 * (appliedMs / delayMs - 1)).toFixed(1);
-    out(`delay of ${delayMs} ms: ${appliedMs.toFixed(2)} ms applied at p50, ${error} % off (goal: within 5 %)`);
+    publish(`Applied delay for ${delayMs} ms, p50`, `${appliedMs.toFixed(2)} ms, ${error} % off`);
   }
 }
 
@@ -127,7 +127,11 @@ async function measure(harness: SwarmHarness, upstreamPort: number, rounds: numb
     const directMs = await medianRoundTripMs(upstreamPort, 5000);
     const proxiedMs = await medianRoundTripMs(port, 5000);
     const haproxyMs = await medianRoundTripMs(haproxyPort, 5000);
-    out(`no fault: ${(proxiedMs - directMs).toFixed(3)} ms added at p50 (goal: 0.5 ms), haproxy ${(haproxyMs - directMs).toFixed(3)} ms`);
+    publish(
+      'Added round-trip time without a fault, p50',
+      amount(proxiedMs - directMs, 'ms'),
+      `haproxy: ${amount(haproxyMs - directMs, 'ms')}`,
+    );
     await measureDelays(harness, runFolder, port, proxiedMs);
     const ours = { port, pid: pidOf(join(runFolder, 'nodes', 'scout-1')) };
     const throughput = await compareThroughput([ours, { port: haproxyPort, pid: haproxy.pid ?? 0 }], rounds);

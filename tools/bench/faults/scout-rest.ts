@@ -6,11 +6,10 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { out } from '../../../node/adapters/terminal.ts';
 import { numberAfter } from '../../../node/faults/scout/meters/proc-text.ts';
 import { sum } from '../../../node/stats/numbers.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { kill, pidOf, type SwarmHarness, sleep, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'CPU and memory of a scout that monitors its host and injects no faults';
@@ -77,8 +76,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startTarget({});
   const [scout, node] = await withSwarmHarness((harness) => measure(harness, target.url, quick ? 20 : 60)).finally(() => target.stop());
   for (const [name, { percent, residentMb, ownMb }] of Object.entries({ scout, node }))
-    out(
-      `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, of which ${ownMb.toFixed(1)} MB anonymous`,
+    publish(
+      `CPU and resident memory of a ${name}`,
+      `${amount(percent)} % of a core; ${amount(residentMb)} MB, of which ${amount(ownMb)} MB are anonymous`,
     );
   if (scout.percent / PERCENT_GOAL > scout.residentMb / MEMORY_MB_GOAL)
     return { figure: scout.percent, unit: '%', baseline: node.percent, reach: PERCENT_GOAL, better: 'lower' };

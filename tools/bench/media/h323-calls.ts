@@ -4,7 +4,7 @@
 // the first row.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import type { Signalling } from './harness/call-party.ts';
 import { type BenchHarness, describeCores, withBenchHarness } from './harness/harness.ts';
 import { resultOf, startParty } from './harness/parties.ts';
@@ -49,7 +49,10 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms; ${describeCores()}`);
   return withBenchHarness(async (harness) => {
     const contenders = Object.entries(VARIANTS).map(([name, signalling]) => contender(harness, name, signalling, seconds));
-    const [figure, baseline] = (await alternate(contenders.slice(0, variantCount), rounds, 'calls/core-second')) as [number, number];
+    const medians = await alternate(contenders.slice(0, variantCount), rounds, 'calls/core-second');
+    const [figure, baseline] = medians as [number, number];
+    for (const [index, median] of medians.entries())
+      publish(`Calls per CPU-second of both ends, ${contenders[index]!.name}`, amount(median));
     out(`a call uses ${(baseline / figure).toFixed(2)} times the CPU of a SIP call; the goal is at most 2`);
     return { figure, unit: 'calls/core-second', baseline, reach: GOAL, better: 'higher' };
   });

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { type Impairment, impairmentOf } from '../../../node/plan/impairment.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { METRICS, startEngineLoad } from './harness/engine-load.ts';
 import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
@@ -102,11 +102,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       figure += impaired / rounds;
     }
     await echo.stop('SIGKILL');
+    publish(`Packets per CPU-second on \`bad-wifi\` (${ENDPOINTS} ran)`, amount(figure), `No impairment: ${amount(baseline)}`);
     const measured = await measureAtReceiver(harness, 6);
     const mismatches: string[] = [];
     for (const key of ['loss', 'delay', 'jitter'] as const) {
       const ratio = measured[key] / CONFIGURED[key];
-      out(`  ${key}: configured ${CONFIGURED[key]}, measured ${measured[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
+      publish(`Measured ${key}, relative to the configured ${CONFIGURED[key]}`, amount(ratio));
       if (!(Math.abs(ratio - 1) <= ERROR_MAX)) mismatches.push(key);
     }
     if (mismatches.length > 0) throw new Error(`measurements differ from the configured values: ${mismatches.join(', ')}`);

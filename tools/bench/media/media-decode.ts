@@ -8,7 +8,6 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { out } from '../../../node/adapters/terminal.ts';
 import { BUILTIN_HEIGHTS, builtinFileName } from '../../../node/protocols/media/clip/builtin.ts';
 import { loadClip } from '../../../node/protocols/media/clip/load.ts';
 import { BUILTIN_CLIP } from '../../../node/protocols/media/clip/options.ts';
@@ -16,7 +15,7 @@ import { resolveClip } from '../../../node/protocols/media/clip/resolve.ts';
 import { CLIP_VIDEO_CODECS, type Clip, type ClipVideoCodec } from '../../../node/protocols/media/clip/types.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../../../node/protocols/media/codec/video/formats.ts';
 import { type FrameHeight, VIDEO_PAYLOAD_BYTES } from '../../../node/protocols/media/codec/video/types.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { type Encoding, encodeVideo, FRAMES_PER_SECOND, KEY_INTERVAL_FRAMES } from '../../clip-encoder.ts';
 import { derivedFilesIn } from '../shared/derived-files.ts';
 import { stillFrameOf } from '../shared/still-frames.ts';
@@ -74,8 +73,8 @@ function measure(folder: string, codec: ClipVideoCodec, height: number, rounds: 
     ),
   );
   const rates = `${Math.round(builtin.rateBps / 1000)} and ${Math.round(recorded.rateBps / 1000)} kbit/s`;
-  const costs = `clip ${clip.toFixed(1)}, footage ${footage.toFixed(1)}, still ${still.toFixed(1)} millicores`;
-  out(`${codec} ${height}p (${rates}): ${costs}; clip/footage ${(clip / footage).toFixed(2)}, clip/still ${(clip / still).toFixed(1)}`);
+  const costs = `Footage: ${amount(footage)}; still picture: ${amount(still)}`;
+  publish(`Millicores to decode the clip, ${codec} ${height}p (${rates})`, amount(clip), costs, amount(clip / footage));
   return { clip, footage };
 }
 

@@ -4,7 +4,7 @@
 // WebRTC participants are compared in the same way, and the result is that of the pair with the lower ratio.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { METRICS, type Profile, startEngineLoad } from './harness/engine-load.ts';
 import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
@@ -58,5 +58,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(`${PARTICIPANTS} WebRTC participants with audio and video at the Janus EchoTest`);
   const participants = (await alternate(webrtcContenders(seconds), rounds, 'endpoints/core')) as [number, number];
   const [figure, baseline] = streams[0] / streams[1] < participants[0] / participants[1] ? streams : participants;
+  publish(`RTP endpoints per core with a video file (${ENDPOINTS} ran)`, amount(streams[0]), `Synthetic frames: ${amount(streams[1])}`);
+  publish(
+    `WebRTC participants per core with a file (${PARTICIPANTS} ran)`,
+    amount(participants[0]),
+    `Synthetic frames: ${amount(participants[1])}`,
+  );
   return { figure, unit: 'endpoints/core', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
 }

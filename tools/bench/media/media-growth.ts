@@ -6,7 +6,7 @@
 // result that looks right.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeCores, withBenchHarness } from './harness/harness.ts';
 import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './harness/ladder.ts';
 import { fitLine } from './harness/parse.ts';
@@ -25,9 +25,10 @@ function printLinearFit(sustained: readonly LadderStep[]): void {
   if (sustained.length < 2) return;
   const cpu = fitLine(sustained.map(({ endpoints, cores }) => [endpoints, cores]));
   const memory = fitLine(sustained.map(({ endpoints, span }) => [endpoints, span.residentBytes]));
-  out(
-    `before saturation: ${(cpu.slope * 1e6).toFixed(0)} us of CPU per second and endpoint (R2 ${cpu.rSquared.toFixed(4)}), ` +
-      `${(memory.slope / 1000).toFixed(1)} kB per endpoint (R2 ${memory.rSquared.toFixed(4)}) above ${(memory.intercept / 1e6).toFixed(0)} MB`,
+  publish('CPU time per second and endpoint before saturation', `${amount(cpu.slope * 1e6, 'µs')} (R² ${cpu.rSquared.toFixed(4)})`);
+  publish(
+    `Memory per endpoint above ${amount(memory.intercept / 1e6, 'MB')}`,
+    `${amount(memory.slope / 1000, 'kB')} (R² ${memory.rSquared.toFixed(4)})`,
   );
 }
 

@@ -7,7 +7,7 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { ROOM } from '../../lab/janus/configuration.ts';
 import { measureCounter, measureDeltas } from './harness/deltas.ts';
 import { describeCores, root, sleep } from './harness/harness.ts';
@@ -81,6 +81,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
   const seconds = quick ? 5 : 15;
   const subscribers = quick ? [] : [{ name: 'subscribers to 1.4 Mbit/s', run: () => measureSubscribers(seconds) }];
-  const [figure, baseline] = (await alternate([...contendersOf(seconds), ...subscribers], 1, 'per core')) as [number, number];
+  const medians = await alternate([...contendersOf(seconds), ...subscribers], 1, 'per core');
+  const [figure, baseline] = medians as [number, number];
+  if (!quick) publish(`Subscribers to 1.4 Mbit/s per core (${SUBSCRIBER_LOAD.count} ran)`, amount(medians.at(-1)!));
   return { figure, unit: 'participants/core', baseline, reach: 4, reachIs: 'ratio', better: 'higher' };
 }

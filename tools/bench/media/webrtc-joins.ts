@@ -4,7 +4,7 @@
 // collection.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { describeCores, root, sleep } from './harness/harness.ts';
 import { groupOf, startParticipants, withJanus } from './webrtc/janus-participants.ts';
@@ -14,8 +14,8 @@ export const about = 'WebRTC joins at Janus per CPU second, and the memory per p
 const PER_S = 60;
 const FEW = 180;
 const MANY = 1_200;
-const publish = { audio: false, video: { height: 180, rate: '10kbit', frameRate: 1, adaptive: false } };
-const behaviorAt = (url: string): object => ({ janus: { url, plugin: 'echotest' }, publish });
+const PUBLISHED = { audio: false, video: { height: 180, rate: '10kbit', frameRate: 1, adaptive: false } };
+const behaviorAt = (url: string): object => ({ janus: { url, plugin: 'echotest' }, publish: PUBLISHED });
 
 const joinsPerCoreSecond = (seconds: number): Promise<number> =>
   withJanus(async (harness, janus) => {
@@ -47,9 +47,10 @@ const residentBytes = (count: number): Promise<number> =>
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
   const figure = await joinsPerCoreSecond(quick ? 8 : 15);
+  publish(`Joins per CPU-second, including leaving (${PER_S} per second ran)`, amount(figure));
   if (!quick) {
     const bytes = ((await residentBytes(MANY)) - (await residentBytes(FEW))) / (MANY - FEW);
-    out(`memory: ${(bytes / 1000).toFixed(1)} kB per participant (goal 60)`);
+    publish('Memory per participant, including signaling', amount(bytes / 1000, 'kB'));
   }
   return { figure, unit: 'joins/core-second', baseline: null, reach: 200, better: 'higher' };
 }

@@ -2,7 +2,7 @@
 // packets per second to the EchoTest of a Janus that offers both transports, and receives them back.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { describeCores, sleep } from './harness/harness.ts';
 import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/janus-participants.ts';
@@ -38,5 +38,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [count, seconds] = quick ? [COUNT.quick, 5] : [COUNT.full, 15];
   const baseline = await measure('udp', count, seconds);
   const figure = await measure('tcp', count, seconds);
+  publish(`Participants per core over ICE-TCP, relative to UDP (${count} ran)`, amount(figure / baseline));
   return { figure, unit: 'participants/core', baseline, reach: 0.6, reachIs: 'ratio', better: 'higher' };
 }

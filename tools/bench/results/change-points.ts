@@ -7,7 +7,7 @@
 import { out } from '../../../node/adapters/terminal.ts';
 import { createRng, type Rng } from '../../../node/base/rng.ts';
 import { fitTrendModel, type TrendModel } from '../../../node/results/trend/drift.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { detectSyntheticChanges, type GroupColumns, noiseOf } from '../shared/planted-steps.ts';
 
 export const about = 'injected steps of 20 % that are detected within 5 s in autocorrelated noise, and false alarms';
@@ -56,7 +56,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [detectionRate = 0] = NOISES.map((noise) => {
     const found = percent(() => isDetected(rng, noise));
     const alarms = percent(() => detectSyntheticChanges([stationaryColumns(rng, SECONDS, noise)]).length > 0);
-    out(`noise ${100 * noise[0]} %, correlation ${noise[1]}: found ${found} %, false alarms in ${alarms} % of ${trials} runs`);
+    publish(
+      `Steps of 20 % located within 5 s, in ${100 * noise[0]} % noise with an autocorrelation of ${noise[1]}`,
+      `${found} %`,
+      `False alarms: ${alarms} % of ${trials} runs`,
+    );
     return found;
   });
   const wide = Array.from({ length: 400 }, () => stationaryColumns(rng, 3600, NOISES[0]!));
@@ -68,15 +72,15 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     [20, 1.2],
     [RUNS - 1, 1.2],
   ] as const)
-    out(
-      `trend: step of ${factor}x at run ${at + 1} of ${RUNS}: that run identified in ${percent(() => detectedSteps(rng, at, factor).includes(at))} %`,
+    publish(
+      `\`trend\` identifies a step of ${factor} times at run ${at + 1} of ${RUNS}`,
+      `${percent(() => detectedSteps(rng, at, factor).includes(at))} %`,
     );
   for (const factor of [1.1, 1.2, 1.5]) {
     const found = percent(() => fitTrend(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
-    out(`trend: gradual change of ${factor}x over ${RUNS} runs: reported as a drift in ${found} %`);
+    publish(`\`trend\` reports a gradual change of ${factor} times over ${RUNS} runs as a drift`, `${found} %`);
   }
-  out(
-    `trend: false alarms in ${percent(() => Array.from({ length: METRICS }, () => fitTrend(rng, () => 1)).some(hasFinding))} % of histories`,
-  );
+  const trendAlarms = percent(() => Array.from({ length: METRICS }, () => fitTrend(rng, () => 1)).some(hasFinding));
+  publish('Histories in which `trend` raises a false alarm', `${trendAlarms} %`);
   return { figure: detectionRate, unit: '% found', baseline: null, reach: 90, better: 'higher' };
 }

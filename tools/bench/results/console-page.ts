@@ -1,6 +1,6 @@
 // Benchmarks the console page in Chromium with a simulated run of 700 nodes, ten groups and three hours. The result is
 // the frame rate while panning the charts, with an empty page as the baseline. Bundle size, first paint, first data and
-// memory are printed with their targets.
+// memory are measured too.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,9 +11,8 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { chromium, type Page } from 'playwright-core';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { out } from '../../../node/adapters/terminal.ts';
 import { chromiumProgram, findExecutable } from '../../../node/app/doctor/checks.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { buildPage } from '../../build-page.ts';
 
 export const about =
@@ -138,10 +137,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     await page.waitForTimeout(2000);
     const { perS, worstMs } = await framesWhile(page, () => drag(page, seconds));
     const { all, first } = bundleSize(pageFolder);
-    out(`bundle size ${(all / 1000).toFixed(0)} kB gzip, ${(first / 1000).toFixed(0)} kB without the editor (under 300)`);
-    out(`first paint ${paintMs.toFixed(0)} ms (under 1000), first data ${dataMs.toFixed(0)} ms (under 2000)`);
-    out(`memory of the tab ${rendererMb(profile).toFixed(0)} MB private (under 200)`);
-    out(`worst frame while panning ${worstMs.toFixed(0)} ms`);
+    publish('Size of the page with gzip; without the editor', `${amount(all / 1000, 'kB')}; ${amount(first / 1000, 'kB')}`);
+    publish('Time to first paint; to first data', `${amount(paintMs, 'ms')}; ${amount(dataMs, 'ms')}`);
+    publish('Private memory of the tab', amount(rendererMb(profile), 'MB'));
+    publish(
+      'Frames per second while panning',
+      `${amount(perS)} (worst frame ${amount(worstMs, 'ms')})`,
+      `An empty page: ${amount(baseline)}`,
+    );
     return { figure: perS, unit: 'frames/s', baseline, reach: TARGET_FPS, better: 'higher' };
   } finally {
     await context.close();

@@ -5,12 +5,11 @@
 // about 700 samples per request are compared and gated at 5%, on a steady and on a drifting target. Finally, it checks
 // the coverage of the intervals on a slowly drifting target (tools/bench/results/regression-power/coverage.ts).
 
-import { out } from '../../../node/adapters/terminal.ts';
 import { evaluateBudgets } from '../../../node/results/compare/evaluate.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../../node/results/compare/runs.ts';
 import { isDifferent } from '../../../node/results/render/view/differences.ts';
 import { requestPairs } from '../../../node/results/render/view/run-pairs.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { coverageOf } from './regression-power/coverage.ts';
 import { syntheticRun, TYPES } from './regression-power/synthetic-run.ts';
 
@@ -35,7 +34,7 @@ const isDetected = (pair: Pair): boolean =>
 function rateOf(label: string, pairs: readonly Pair[], predicate: (pair: Pair) => boolean): number {
   const { length } = pairs.filter(predicate);
   const fromSummaries = pairs.filter(([first, second]) => predicate([{ ...first, profile: null }, second]));
-  out(`${label}: ${length} of ${pairs.length}; from summaries alone ${fromSummaries.length}`);
+  publish(label, `${length} of ${pairs.length}`, `From summaries alone: ${fromSummaries.length}`);
   return length / pairs.length;
 }
 
@@ -44,8 +43,9 @@ function checkCoverage(quick: boolean): void {
   for (const { seconds, least: minCoverage } of COVERAGES_MIN) {
     const coverages = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
     const percentages = coverages.map((coverage) => (100 * coverage).toFixed(1)).join(', ');
-    out(
-      `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${percentages} % of ${pairs} pairs`,
+    publish(
+      `Coverage of a 95 % confidence interval in ${seconds} s, at autocorrelations of ${CORRELATIONS.join(', ')}`,
+      `${percentages} % of ${pairs} pairs`,
     );
     if (!quick && Math.min(...coverages) < minCoverage) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
   }

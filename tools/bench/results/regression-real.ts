@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { type SwarmHarness, sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { startShop } from './regression-real/shop.ts';
 
@@ -78,7 +78,10 @@ export async function bench({ quick, pairs: count = quick ? 1 : 20, concurrency 
   const countOf = (slowdown: number, outcome: string): number =>
     pairs.filter((pair) => pair.slowdown === slowdown && pair.outcome === outcome).length;
   for (const slowdown of SLOWDOWNS)
-    out(`factor ${slowdown}: ${[...OUTCOMES.values()].map((outcome) => `${countOf(slowdown, outcome)} ${outcome}`).join(', ')}`);
+    publish(
+      `A gate of 5 % on a build that takes ${slowdown} times as long`,
+      [...OUTCOMES.values()].map((outcome) => `${countOf(slowdown, outcome)} ${outcome}`).join(', '),
+    );
   out(`${pairs.reduce((total, { repetitions }) => total + repetitions, 0)} tainted runs were repeated`);
   if (countOf(1.25, 'fail') + countOf(1.25, 'tainted') < count) throw new Error('a build that is 25% slower did not fail');
   if (countOf(1, 'fail') > Math.ceil(count / 20)) throw new Error('more than 1 in 20 pairs of the same build failed');

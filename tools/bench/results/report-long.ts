@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { formatBytes } from '../../../node/stats/units.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { sourceEntry } from '../../lab/swarm-harness.ts';
 import { coordinate, printLine } from './report-long/coordinator.ts';
 import { SIMULATED_NODES, simulate } from './report-long/simulated.ts';
@@ -72,5 +72,10 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const goal = { unit: 's', reach: 60, better: 'lower' } as const;
   if (quick) return { ...goal, figure: short.wallS, baseline: raw.wallS };
   const full = await runAndReport(fullFolder, SECONDS, () => report('report after a coordinator crash', fullFolder));
+  publish(
+    `\`report\` from a checkpoint, for ${NODES} nodes and ${SECONDS / 3600} hours: time, memory and page size`,
+    `${amount(full.wallS, 's')}, ${formatBytes(full.memoryBytes)}, ${formatBytes(full.page.length)}`,
+    `\`--raw\`, extrapolated from 1 %: ${amount((raw.wallS * SECONDS) / shortSeconds / 60, 'minutes')}`,
+  );
   return { ...goal, figure: full.wallS, baseline: (raw.wallS * SECONDS) / shortSeconds };
 }

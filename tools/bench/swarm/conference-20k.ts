@@ -6,7 +6,7 @@
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { type SwarmHarness, sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { describeCores } from '../media/harness/harness.ts';
 import { describeOutcome, ENDPOINTS_PER_MEETING, SCENARIO, startConference, variableFlags } from './conference/conference-run.ts';
@@ -66,8 +66,9 @@ async function printCosts(harness: SwarmHarness): Promise<void> {
     const { totalUsd = 0, lines = [] } = (await planOf(harness, MEETINGS_ALL, ['--mix', region])).cost ?? {};
     const instances = lines.map(({ count, machineType }) => `${count} x ${machineType}`).join(' and ');
     const egressUsd = lines.reduce((sum, line) => sum + line.egressUsd, 0);
-    out(
-      `one hour in ${region}: ${(totalUsd - egressUsd).toFixed(2)} USD for ${instances}, and ${egressUsd.toFixed(0)} USD for internet egress`,
+    publish(
+      `Cost of one hour in ${region}`,
+      `${amount(totalUsd - egressUsd, 'USD')} for ${instances}; ${amount(egressUsd, 'USD')} for internet egress`,
     );
   }
 }
@@ -82,8 +83,12 @@ export const bench = ({ quick, minutes = 10, meetings: firstSize }: BenchOptions
       const { cores, isSustained } = await runShare(harness, meetings, quick ? 5 : minutes * 60);
       if (!isSustained) continue;
       const planned = (await planOf(harness, meetings, ['--nodes', '1'])).nodes.reduce((sum, node) => sum + node.millicores, 0) / 1000;
-      out(`plan predicts ${planned.toFixed(3)} cores, ${(planned / cores).toFixed(2)} times the measured value`);
-      out(`${MEETINGS_ALL * ENDPOINTS_PER_MEETING} endpoints need ${((cores * MEETINGS_ALL) / meetings).toFixed(1)} such cores`);
+      publish(
+        `Cores for the ${meetings * ENDPOINTS_PER_MEETING} endpoints that ran`,
+        amount(cores),
+        `Predicted by plan: ${amount(planned)}`,
+      );
+      publish(`Cores for ${amount(MEETINGS_ALL * ENDPOINTS_PER_MEETING)} endpoints`, amount((cores * MEETINGS_ALL) / meetings));
       await printCosts(harness);
       return { figure: 100 * Math.abs(planned / cores - 1), unit: '% error of the plan', baseline: null, reach: 20, better: 'lower' };
     }

@@ -12,7 +12,7 @@ import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import { WITNESS_WAIT_MS } from '../../../node/core/exit-conditions.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import {
   type HarnessProcess,
   kill,
@@ -213,7 +213,8 @@ async function measureAll(harness: SwarmHarness, target: RecordingTarget, quick:
 function worstOf(label: string, each: readonly (number | undefined)[], limitS: number): number {
   const values = each.filter((value) => value !== undefined);
   const worstS = Math.max(...values) / 1000;
-  out(`${label}: worst ${worstS.toFixed(2)} s, median ${(quantile(values, 0.5) / 1000).toFixed(2)} s, limit ${limitS} s`);
+  publish(`Time after the kill, ${label}`, `${amount(quantile(values, 0.5) / 1000, 's')} (worst ${amount(worstS, 's')})`);
+  out(`  the limit is ${limitS} s`);
   return worstS;
 }
 

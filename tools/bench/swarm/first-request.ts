@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { rootPath, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'time from the command to the first request, and from the end of the load to the exit, compared with k6';
@@ -54,7 +54,8 @@ async function measure(name: string, runs: number, time: () => Promise<Timing>):
   for (let run = 0; run < runs; run++) timings.push(await time());
   const firsts = timings.map(({ firstRequestMs }) => firstRequestMs);
   const text = (values: readonly number[]): string => `${quantile(values, 0.5).toFixed(0)} ms (worst ${Math.max(...values).toFixed(0)})`;
-  out(`${name}: first request after ${text(firsts)}, exit ${text(timings.map(({ exitMs }) => exitMs))} after the load`);
+  publish(`Time from the command to the first request, ${name}`, text(firsts));
+  publish(`Time from the end of the load to exit, ${name}`, text(timings.map(({ exitMs }) => exitMs)));
   return quantile(firsts, 0.5);
 }
 

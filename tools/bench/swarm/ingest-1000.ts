@@ -14,7 +14,7 @@ import { isLargeSwarm } from '../../../node/core/config.ts';
 import { isJoint } from '../../../node/core/quorum.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import {
   type HarnessProcess,
   kill,
@@ -239,6 +239,11 @@ async function measure(harness: SwarmHarness, fleet: SenderFleet, voters: readon
     console.log(`${isMet ? 'met   ' : 'MISSED'}  ${goal}: ${result}`);
   const missed = required.find(({ isMet }) => !isMet);
   if (missed !== undefined) throw new Error(`missed the goal "${missed.goal}"; the machine may be too busy for this size`);
+  publish(
+    `CPU use of the coordinator's event loop with ${voters.length} voters and ${nodes} senders`,
+    amount(costs.get(coordinator)!.loopPercent, '% of a core'),
+  );
+  for (const { goal, result } of required) publish(goal, result);
   return costs.get(coordinator)!.loopPercent;
 }
 

@@ -11,7 +11,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { pollFor } from '../../lab/kubernetes/api.ts';
 import { type Cluster, type Namespace, startCluster } from '../../lab/kubernetes/cluster.ts';
 import { type HarnessProcess, kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
@@ -104,7 +104,7 @@ async function killLaunches(lab: Lab, { trials = KILLS, seed = 1, concurrency = 
   const listLeft = async (): Promise<string[]> => (await Promise.all(namespaces.map((each) => each.objects()))).flat();
   for (const untilMs = monotonicNowMs() + REMOVAL_MS_MAX; monotonicNowMs() < untilMs && (await listLeft()).length > 0; ) await sleep(2_000);
   const left = await listLeft();
-  out(`${left.length} objects were left after ${trials} kills`);
+  publish(`Objects left after the deadline, with the launcher killed at ${trials} moments`, amount(left.length));
   if (left.length > 0) throw new Error(`Kubernetes did not remove ${left.join(', ')}`);
 }
 
@@ -117,7 +117,7 @@ export async function bench(options: BenchOptions): Promise<BenchResult> {
       const lab = { cluster, harness, scenario: harness.writeScenario(scenarioText(address)) };
       const baseline = await plainJobS(lab);
       const figure = await timeToLoadS(lab, target);
-      out(`the load started after ${figure.toFixed(1)} s`);
+      publish('Time from the command to load', amount(figure, 's'), `A plain Job: ${amount(baseline, 's')}`);
       if (!options.quick) await killLaunches(lab, options);
       return { figure, unit: 's', baseline, reach: 20, better: 'lower' };
     });

@@ -47,7 +47,7 @@ export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, in
   if (failures.length > 0) throw new Error(failures.join('\n'));
   if (chart !== undefined) writeFileSync(chart, chartOf(rows));
   if (save) writeFileSync(new URL('../../../docs/peers.svg', import.meta.url), chartOf(rows));
-  for (const row of rows) publishRow(row);
+  if (save) for (const row of rows) publishRow(row);
   const goals = rows.filter(({ goal }) => goal !== null).length;
   return { figure: goals - rows.filter(isMissed).length, unit: 'goals reached', baseline: null, reach: goals, better: 'higher' };
 }

@@ -4,7 +4,7 @@
 
 import { availableParallelism } from 'node:os';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { runSeeds } from '../../sim/run-seeds.ts';
 import { describeFailure } from '../../sim/summary.ts';
 
@@ -24,5 +24,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     onFailure: (failure) => out(describeFailure(failure, false)),
   });
   if (seeds !== count) throw new Error(`only ${seeds} of ${count} seeds were run`);
+  publish('Simulated swarms that violate a guarantee or misreport what ran', `${failures.length} of seeds 1 to ${amount(count)}`);
   return { figure: failures.length, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
 }

@@ -6,7 +6,7 @@
 // samples relative to the median of the middle third. The result is the largest growth of any process.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { describeOutcome, ENDPOINTS_PER_MEETING, type ProcessSample, startConference } from './conference/conference-run.ts';
 
@@ -30,7 +30,7 @@ function growthOf(samples: readonly ProcessSample[], key: 'residentBytes' | 'des
   const percent = 100 * (last / middle - 1);
   const change =
     key === 'descriptors' ? `${middle} to ${last} descriptors` : `${(middle / 1e6).toFixed(1)} to ${(last / 1e6).toFixed(1)} MB`;
-  out(`${samples[0]?.role} ${samples[0]?.pid}: ${change}, ${percent.toFixed(1)} %`);
+  publish(`Growth of a ${samples[0]?.role}`, `${change}, ${percent.toFixed(1)} %`);
   return percent;
 }
 

@@ -10,7 +10,7 @@
 import { availableParallelism } from 'node:os';
 import { environmentVariable } from '../../../node/adapters/environment.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeSwarm, missedGoals, SWARM_1000, type SwarmResult } from '../../sim/swarm-run.ts';
 import { runSwarmInThread } from '../../sim/swarm-thread.ts';
 
@@ -28,21 +28,43 @@ function integerFromEnv(name: string, fallback: number, min: number): number {
   return Number(text);
 }
 
-function describeRanges(results: readonly SwarmResult[]): string {
+function publishRanges(results: readonly SwarmResult[]): void {
   const range = (pick: (result: SwarmResult) => number | null, scale: number, unit: string): string => {
     const values = results.map((result) => (pick(result) ?? Number.POSITIVE_INFINITY) * scale);
     return `${Number(Math.min(...values).toFixed(1))} to ${Number(Math.max(...values).toFixed(1))}${unit}`;
   };
-  return [
-    `the load runs after the last join: ${range((result) => result.startMs, 1e-3, ' s')}`,
-    `the load runs after the last boot: ${range((result) => result.startAfterBootMs, 1e-3, ' s')}`,
-    `a successor leads after: ${range((result) => result.successorMs, 1e-3, ' s')}`,
-    `connections of a load node, median: ${range((result) => result.connectionsMedian, 1, '')}`,
-    `connections of a load node, maximum: ${range((result) => result.connectionsMax, 1, '')}`,
-    `the seed sends while the swarm forms: ${range((result) => result.seedSentBytes, 1e-6, ' MB')}`,
-    `utilization of the coordinator's event loop: ${range((result) => result.loopUtilization, 100, ' %')}`,
-    `utilization of the busiest statistics thread: ${range((result) => result.statisticsUtilization, 100, ' %')}`,
-  ].join('\n');
+  publish(
+    'The load runs after the last join',
+    range((result) => result.startMs, 1e-3, ' s'),
+  );
+  publish(
+    'The load runs after the last boot',
+    range((result) => result.startAfterBootMs, 1e-3, ' s'),
+  );
+  publish(
+    'A successor leads after',
+    range((result) => result.successorMs, 1e-3, ' s'),
+  );
+  publish(
+    'Connections of a load node, median',
+    range((result) => result.connectionsMedian, 1, ''),
+  );
+  publish(
+    'Connections of a load node, maximum',
+    range((result) => result.connectionsMax, 1, ''),
+  );
+  publish(
+    'The seed sends while the swarm forms',
+    range((result) => result.seedSentBytes, 1e-6, ' MB'),
+  );
+  publish(
+    "Utilization of the coordinator's event loop",
+    range((result) => result.loopUtilization, 100, ' %'),
+  );
+  publish(
+    'Utilization of the busiest statistics thread',
+    range((result) => result.statisticsUtilization, 100, ' %'),
+  );
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
@@ -60,7 +82,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
   };
   await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, runSeeds));
-  out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters\n${describeRanges(results)}`);
+  out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters`);
+  publishRanges(results);
   const failedSeeds = results.filter((result) => missedGoals(result).length > 0).length;
+  publish(`Simulated swarms of ${amount(loadNodes)} nodes that fail a check or exceed a time limit`, `${failedSeeds} of ${results.length}`);
   return { figure: failedSeeds, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
 }

@@ -14,10 +14,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { childEnvironment } from '../../../node/adapters/environment.ts';
-import { out } from '../../../node/adapters/terminal.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { createRuntimeClock, wait } from '../../../node/runtime/runtime-clock.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import type { UploadCost } from '../shared/upload-node.ts';
 
 export const about = "CPU and memory for collecting 1 GB of growing logs into an S3 store, against the system's gzip and cp";
@@ -122,10 +121,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const percent = (cost.cpuS / cost.wallS) * 100;
   const toolsPercent = (toolsS / cost.wallS) * 100;
   const sent = `${(written / 1e6).toFixed(0)} MB of logs, ${(cost.sentBytes / 1e6).toFixed(0)} MB compressed in ${cost.files} files`;
-  out(
-    `${sent}; ${cost.cpuS.toFixed(2)} s of CPU in ${cost.wallS.toFixed(1)} s: ${percent.toFixed(1)} % of a core; at most ${cost.residentMbMax.toFixed(0)} MB resident`,
-  );
-  out(`gzip -1 and cp take ${toolsS.toFixed(2)} s of CPU for the same bytes`);
+  publish(`CPU use for ${sent}`, `${amount(percent)} % of a core`, `gzip -1 and cp: ${amount(toolsPercent, '%')}`);
+  publish('Peak resident memory', amount(cost.residentMbMax, 'MB'));
   if (cost.gaps > 0) throw new Error(`${cost.gaps} gaps in the manifest`);
   if (percent / CPU_PERCENT_GOAL < cost.residentMbMax / MEMORY_MB_GOAL) {
     return { figure: cost.residentMbMax, unit: 'MB', baseline: null, reach: MEMORY_MB_GOAL, better: 'lower' };

@@ -15,7 +15,7 @@
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { environmentVariable } from '../../../node/adapters/environment.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
 import { missingForNetwork } from '../../lab/network.ts';
 import { sleep, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type History, makeHistory, type WindowSize } from './wan-failover/history.ts';
@@ -66,10 +66,9 @@ async function runAndReport(
 }
 
 function printTimes(times: ReadonlyMap<string, readonly number[]>): void {
-  out(`${'seconds'.padEnd(60)} median  longest  count`);
   for (const [label, values] of times) {
-    const [median, longest] = [0.5, 1].map((fraction) => (quantile(values, fraction) / 1000).toFixed(1).padStart(7));
-    out(`${label.padEnd(60)}${median}  ${longest}  ${String(values.length).padStart(5)}`);
+    const [median, longest] = [0.5, 1].map((fraction) => (quantile(values, fraction) / 1000).toFixed(1));
+    publish(label, `${median} s (longest of ${values.length}: ${longest} s)`);
   }
 }
 
@@ -111,6 +110,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     });
     await Promise.all(lanes);
   });
+  publish(`Repetitions that pass, with ${voters} voters and ${loadNodes} load nodes`, `${repetitions - failed.size} of ${repetitions}`);
   printTimes(times);
   return {
     figure: repetitions - failed.size,

@@ -4,7 +4,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { CONNECTIONS, compareGenerators, type RequestRate, root, roundsOf, runCommand, runWorker, startServer } from './http-rate/rate.ts';
 
 export const about = 'requests per core-second of the http endpoint over HTTP/2, compared with h2load';
@@ -26,7 +26,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       runCommand(server, forMs, process.execPath, [join(root, 'tools/bench/web/http-rate/client-h2.ts'), String(CONNECTIONS)], 'https'),
   };
   try {
-    const { 'quilt http': figure = 0, h2load: baseline = 0 } = await compareGenerators(generators, rounds);
+    const rates = await compareGenerators(generators, rounds);
+    for (const [name, rate] of Object.entries(rates)) publish(`HTTP/2 requests per CPU-second, ${name}`, amount(rate));
+    const { 'quilt http': figure = 0, h2load: baseline = 0 } = rates;
     return { figure, unit: 'requests/core-second', baseline, reach: 0.5, reachIs: 'ratio', better: 'higher' };
   } finally {
     server.close();

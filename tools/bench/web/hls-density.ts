@@ -4,7 +4,7 @@
 // counted.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { measureCounter, measureDeltas } from '../media/harness/deltas.ts';
 import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from '../media/harness/harness.ts';
 import { startLoadedWorker } from '../media/harness/loaded-worker.ts';
@@ -87,7 +87,10 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
   return withContenders(seconds, async (contenders, harness, { httpsPort }) => {
     const secure = quick ? [] : [false, true].map((http2) => players(harness, seconds, `https://${HOST}:${httpsPort}`, http2));
-    const [figure, baseline] = (await alternate([...contenders, ...secure], rounds, 'viewers/core')) as [number, number];
+    const medians = await alternate([...contenders, ...secure], rounds, 'viewers/core');
+    const [figure, baseline] = medians as [number, number];
+    for (const [index, median] of medians.slice(contenders.length).entries())
+      publish(`Viewers of a 1 Mbit/s stream per core, over ${index === 0 ? 'HTTPS' : 'HTTP/2'}`, amount(median));
     return { figure, unit: 'viewers/core', baseline, reach: 3, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { CONNECTIONS, compareGenerators, type RequestRate, root, roundsOf, runCommand, runWorker, startServer } from './http-rate/rate.ts';
 
 export const about = 'requests per core-second of the http endpoint, compared with autocannon and wrk';
@@ -25,6 +25,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   else out('wrk is not installed (apt-get install wrk), so it is skipped');
   try {
     const { 'quilt http': figure = 0, autocannon: baseline = 0 } = await compareGenerators(generators, rounds);
+    publish('Requests per CPU-second of a worker, relative to autocannon', amount(figure / baseline));
     return { figure, unit: 'requests/core-second', baseline, reach: 1, reachIs: 'ratio', better: 'higher' };
   } finally {
     server.close();

@@ -13,7 +13,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { k6Environment } from '../../../node/endpoints/k6/command.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { type BenchOptions, type BenchResult, cpuSecondsOf, quantile } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, cpuSecondsOf, publish, quantile } from '../../bench-helpers.ts';
 import { type SwarmHarness, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = "CPU that supervising k6 on three nodes costs, relative to k6's own; iterations and percentiles against plain k6";
@@ -98,11 +98,12 @@ async function compare(harness: SwarmHarness, installed: string, iterations: num
     `iterations: ${plain.requests} with plain k6, ${merged.requests} on three nodes; ${observed('count>0')} of ${raw.length} copied ones reported`,
   );
   out(`error against the raw samples: ${PERCENTILES.map((each, at) => `p${each} ${(errors[at]! * 100).toFixed(3)} %`).join(', ')}`);
-  out(
-    `CPU: plain k6 ${plain.k6.toFixed(2)} s, three k6 that write their samples ${merged.k6.toFixed(2)} s, quilt-swarm ${merged.swarm.toFixed(2)} s`,
-  );
+  publish('CPU time of the three k6 processes, which write their samples', amount(merged.k6, 's'), `Plain k6: ${amount(plain.k6, 's')}`);
+  publish('CPU time of all quilt-swarm processes', amount(merged.swarm, 's'));
   if (plain.requests !== merged.requests || observed('count>0') !== raw.length) throw new Error('the iteration counts differ');
   if (!errors.every((error) => error <= PERCENTILE_ERROR_MAX)) throw new Error('a percentile is off by more than 1 %');
+  publish('Iterations of one k6 script on three nodes', amount(merged.requests), `Plain k6: ${amount(plain.requests)}`);
+  publish('Largest error of a percentile against the raw samples', amount(100 * Math.max(...errors), '%'));
   return { figure: (100 * merged.swarm) / merged.k6, unit: "% of k6's CPU", baseline: null, reach: 20, better: 'lower' };
 }
 

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { kill, pidOf, type SwarmHarness, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'startup time and memory with a CSV of a million unique rows on two nodes, compared with 1,000 rows';
@@ -82,7 +82,8 @@ async function measure(swarm: SwarmHarness, url: string, count: number): Promise
   }
   const seedMb = peakMb(pidOf(folderOf('seed')));
   const nodeMb = Math.max(...nodes);
-  out(`${count} rows: the load began after ${formedS.toFixed(1)} s; the seed used ${seedMb.toFixed(0)} MB, a node ${nodeMb.toFixed(0)} MB`);
+  publish(`Time until the load begins, with ${amount(count)} rows`, amount(formedS, 's'));
+  publish('Peak memory of the seed; of a node with its workers', `${amount(seedMb, 'MB')}; ${amount(nodeMb, 'MB')}`);
   kill(run.pid, 'SIGINT');
   await run.ended;
   return { formedS, seedMb, nodeMb };

@@ -4,7 +4,7 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { startStandaloneWorker } from '../shared/one-worker.ts';
 import { withK6 } from './http-rate/k6.ts';
 import { CONNECTIONS, compareGenerators, measure, type RequestRate, roundsOf, startServer } from './http-rate/rate.ts';
@@ -58,6 +58,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   try {
     const { script: figure = 0, yaml: baseline = 0, k6 } = await compareGenerators(generators, rounds);
     if (k6 !== undefined) out(`  ${(figure / k6).toFixed(1)} times k6, which makes ${k6.toFixed(0)}; the goal is ${GOAL.timesK6} times`);
+    const ofK6 = k6 === undefined ? '' : `; k6: ${amount(k6)}`;
+    publish('Requests per CPU-second of a script', amount(figure), `The same journey in YAML: ${amount(baseline)}${ofK6}`);
     return { figure, unit: 'requests/core-second', baseline, reach: GOAL.ofYaml, reachIs: 'ratio', better: 'higher' };
   } finally {
     server.close();

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { zipSync } from 'fflate';
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 
 export const about = 'peak memory and CPU time of validate for the costliest tables within the limits, and for tables beyond them';
 
@@ -167,6 +167,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const results = CASES.filter(({ isQuick }) => isQuick || !quick).map((each) => ({ ...each, ...measure(folder, each) }));
     const memoryMb = Math.max(...results.map((each) => each.memoryMb));
     const refusalS = Math.max(...results.map(({ refusal, cpuS }) => (refusal === undefined ? 0 : cpuS)));
+    publish('Peak memory of `validate` for the costliest table', amount(memoryMb, 'MB'), `One row: ${amount(results[0]!.memoryMb, 'MB')}`);
+    publish('Most CPU time to refuse a table', amount(refusalS, 's'), `One row: ${amount(results[0]!.cpuS, 's')}`);
     if (refusalS / REFUSAL_S_GOAL > memoryMb / MEMORY_MB_GOAL)
       return { figure: refusalS, unit: 's', baseline: results[0]!.cpuS, reach: REFUSAL_S_GOAL, better: 'lower' };
     return { figure: memoryMb, unit: 'MB', baseline: results[0]!.memoryMb, reach: MEMORY_MB_GOAL, better: 'lower' };

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { type SwarmHarness, sleep, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type BenchHarness, residentBytesOf, withBenchHarness } from '../media/harness/harness.ts';
 import { lastCounts } from './websocket/audience.ts';
@@ -59,9 +59,9 @@ async function measure(harness: BenchHarness, swarm: SwarmHarness, viewers: numb
     bytesEach: (residentBytesOfWorkers(after) - workers * emptyBytes) / viewers,
     controlBytesPerS: (sentBytes(after) - sentBytes(before)) / watchS,
   };
-  out(
-    `  ${step.held} of ${viewers} viewers held by ${workers} workers: ${(step.bytesEach / 1000).toFixed(1)} kB each, ` +
-      `control traffic ${(step.controlBytesPerS / 1000).toFixed(1)} kB/s`,
+  publish(
+    `Memory per viewer and traffic between nodes, with ${amount(step.held)} of ${amount(viewers)} viewers on ${workers} workers`,
+    `${amount(step.bytesEach / 1000, 'kB')}; ${amount(step.controlBytesPerS / 1000, 'kB/s')}`,
   );
   await run.ended;
   await server.stop('SIGKILL');

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type BenchProcess, withBenchHarness } from '../media/harness/harness.ts';
 import { countsOf, type WebcastCounts } from './websocket/audience.ts';
@@ -42,6 +42,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const last = seconds.at(-1) as WebcastCounts;
       const joins = Math.max(...seconds.map((sample, index) => sample.accepted - (seconds[index - 1]?.accepted ?? 0)));
       out(`server: ${JSON.stringify(last)}; ${peakCounts.open} concurrent, ${joins} joined in the busiest second`);
+      publish('Concurrent viewers with one connection each', `${amount(peakCounts.open - 1)}, with ${amount(last.lost)} lost`);
+      publish('Verdict of the run', summary.verdict.verdict);
       for (const { message } of summary.verdict.reasons) out(message);
       // Subtract lost viewers, because they reconnected and would be counted twice.
       return {

@@ -4,7 +4,7 @@
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeCores, withBenchHarness } from '../media/harness/harness.ts';
 import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
 import { holdByTsung } from './websocket/tsung.ts';
@@ -29,13 +29,13 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       joinPerS: JOIN_PER_S,
     });
     const figure = growthKb(await holdByWorker(harness, audienceOf(few), 1), await holdByWorker(harness, audienceOf(many), 1), many - few);
-    out(`  a worker, ${few} to ${many} viewers: ${figure.toFixed(2)} kB each`);
+    publish(`Memory per viewer, from ${amount(few)} to ${amount(many)}`, amount(figure, 'kB'));
     const baseline = growthKb(await holdByWs(harness, audienceOf(few), 1), await holdByWs(harness, audienceOf(manyWs), 1), manyWs - few);
-    out(`  bare ws, ${few} to ${manyWs} connections: ${baseline.toFixed(2)} kB each`);
+    publish(`The same for a bare \`ws\` client, up to ${amount(manyWs)}`, amount(baseline, 'kB'));
     if (quick || findExecutable('tsung') === undefined) out('  tsung: measured only in a full run, if it is installed');
     else {
       const tsung = growthKb(await holdByTsung(harness, audienceOf(few)), await holdByTsung(harness, audienceOf(manyWs)), manyWs - few);
-      out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);
+      publish(`The same for Tsung, up to ${amount(manyWs)}`, amount(tsung, 'kB'));
     }
     return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };
   });
