@@ -35,7 +35,7 @@ import { escapedUser, formatUri, parseUri, type SipUri, unescaped } from '../../
 import { isSameUri } from '../../node/protocols/sip/codec/uri-compare.ts';
 import { isMisrouted, parseVia, responseTarget, viaParametersOf } from '../../node/protocols/sip/codec/via.ts';
 import { viaText, writeRequest, writeResponse } from '../../node/protocols/sip/codec/write.ts';
-import { createDestinationResolver } from '../../node/protocols/sip/transport/destinations.ts';
+import { destinationOf } from '../../node/protocols/sip/transport/destinations.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { sipBytes, sipSamples, sipText } from '../support/sip/sip-samples.ts';
 import { invalidCases } from '../support/sip/torture/invalid.ts';
@@ -206,8 +206,6 @@ const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar', '
   schemes: ['sip', 'sips', 'tel'],
 }));
 
-const destinations = createDestinationResolver((host) => Promise.resolve(host), 'udp');
-
 /** Calls every accessor and parser on a message and its values. None may throw. */
 function callAllParsers(message: SipMessage): void {
   for (const { name, value } of message.headers) {
@@ -215,7 +213,7 @@ function callAllParsers(message: SipMessage): void {
       const address = parseAddress(one);
       const uri = parseUri(address?.uri ?? one);
       if (uri !== null) isSameUri(uri, uri);
-      destinations.resolve(one, () => {});
+      destinationOf(one, 'udp');
       if (uri?.kind === 'sip') unescaped(uri.user ?? '');
     }
     for (const parse of [parseVia, parseChallenge, parseAuthenticationInfo, parseRAck, parseSessionExpires]) parse(value);

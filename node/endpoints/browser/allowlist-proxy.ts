@@ -5,6 +5,8 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connectByName } from '../../protocols/dns/connect-by-name.ts';
+import type { Resolver } from '../../protocols/dns/resolver.ts';
 
 const NO_AUTHENTICATION = Buffer.of(5, 0);
 const CONNECT_BY_NAME = Buffer.of(5, 1, 0, 3);
@@ -23,14 +25,14 @@ export interface AllowlistProxy {
   readonly close: () => void;
 }
 
-function relay(browser: Socket, request: Buffer, { isAllowed, onFailed }: AllowlistProxyInit): void {
+function relay(browser: Socket, request: Buffer, { isAllowed, onFailed }: AllowlistProxyInit, resolver: Resolver | null): void {
   const portOffset = 5 + (request[4] ?? 0);
   if (request.length !== portOffset + 2 || !CONNECT_BY_NAME.equals(request.subarray(0, 4))) return void browser.destroy();
   const host = request.toString('latin1', 5, portOffset);
   const port = request.readUInt16BE(portOffset);
   const hostPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-  if (!/^[\w.:-]+$/.test(host) || !isAllowed(hostPort)) return void browser.destroy();
-  const target = connect({ host, port, noDelay: true });
+  if (resolver === null || !/^[\w.:-]+$/.test(host) || !isAllowed(hostPort)) return void browser.destroy();
+  const target = connectByName(resolver, { host, port }, (to) => connect({ ...to, noDelay: true }));
   let isConnected = false;
   target.once('connect', () => {
     isConnected = true;
@@ -44,7 +46,8 @@ function relay(browser: Socket, request: Buffer, { isAllowed, onFailed }: Allowl
   browser.once('close', () => target.destroy());
 }
 
-export async function startAllowlistProxy(init: AllowlistProxyInit): Promise<AllowlistProxy> {
+/** A proxy that allows nothing needs no resolver. */
+export async function startAllowlistProxy(init: AllowlistProxyInit, resolver: Resolver | null): Promise<AllowlistProxy> {
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (browser) => {
     sockets.add(browser);
@@ -52,7 +55,7 @@ export async function startAllowlistProxy(init: AllowlistProxyInit): Promise<All
     browser.on('error', () => browser.destroy());
     browser.once('data', () => {
       browser.write(NO_AUTHENTICATION);
-      browser.once('data', (request: Buffer) => relay(browser, request, init));
+      browser.once('data', (request: Buffer) => relay(browser, request, init, resolver));
     });
   });
   server.maxConnections = CONNECTIONS_MAX;

@@ -4,6 +4,7 @@
 import type { BrowserContext, Page } from 'playwright-core';
 import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { Trace } from '../../base/trace.ts';
+import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { type AllowlistProxy, startAllowlistProxy } from './allowlist-proxy.ts';
 import { type Chromium, NO_BYPASS } from './chromium.ts';
@@ -52,7 +53,7 @@ export class BrowserEndpoint implements Endpoint {
   }
 
   async run(): Promise<void> {
-    const proxy = await startAllowlistProxy(this.#observer);
+    const proxy = await startAllowlistProxy(this.#observer, resolverOf(this.#components.group.clock));
     if (this.#context.leaving !== null) return proxy.close();
     const browserContext = this.#openSession(proxy);
     browserContext

@@ -96,7 +96,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
   // Loaded with require so that the package stays outside the bundle, and during preparation because loading blocks the
   // worker for half a second.
   const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
-  const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false });
+  const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false }, null);
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
   let running: { program: Program; browser: Promise<Browser>; cleanedUp: Promise<void> } | null = null;
 

@@ -2,37 +2,20 @@
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
 import type { GroupContext } from '../../api/endpoint.ts';
-import { hostOf, uriHost } from '../../base/host-port.ts';
 import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
-import { prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
+import { prepareMedia } from '../../protocols/calls/media-group.ts';
 import { createCallSeries, createRequestSeries, recordStackCount } from '../../protocols/calls/metrics.ts';
+import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
 import { createH323Stack } from '../../protocols/h323/stack.ts';
-import type { H323Address, H323Timers } from '../../protocols/h323/types.ts';
+import type { H323Timers } from '../../protocols/h323/types.ts';
 import { createOffers } from './channels.ts';
 import { compileH323, h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import type { H323HostPort } from './dial-string.ts';
 import type { H323Options } from './options.ts';
 import { type H323Group, RoomSystem } from './room-system.ts';
-
-/** H.323 signals only IP addresses. An address that was resolved from a hostname is checked against the allowed targets under that name. */
-function createAddressBook(admitTarget: (url: string) => void) {
-  const names = new Map<string, string>();
-  return {
-    async resolve(target: H323HostPort): Promise<H323Address> {
-      admitTarget(addressText(target));
-      const host = await resolveHost(target.host);
-      names.set(host, target.host);
-      return { host, port: target.port };
-    },
-    admit(hostPort: string): void {
-      const name = names.get(hostOf(hostPort));
-      admitTarget(name === undefined ? hostPort : `${uriHost(name)}${hostPort.slice(hostPort.lastIndexOf(':'))}`);
-    },
-  };
-}
 
 function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Timers> {
   const configured = Object.entries(timeouts).map(([name, ms]) => [`${name}Ms`, ms]);
@@ -47,13 +30,13 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<C
   const streams = h323StreamsOf(options);
   const addresses = parseServerAddresses(options);
   const configuredServer = addresses.server as H323HostPort;
-  const { resolve, admit } = createAddressBook(context.admitTarget);
-  const server = await resolve(configuredServer);
-  const gatekeeper = addresses.gatekeeper === null ? null : await resolve(addresses.gatekeeper);
+  const server = await NamedServer.resolve(context, configuredServer);
+  const gatekeeper = addresses.gatekeeper === null ? null : await NamedServer.resolve(context, addresses.gatekeeper);
+  const admit = admitUnderNames(context.admitTarget, gatekeeper === null ? [server] : [server, gatekeeper]);
   const series = { ...createCallSeries(recorder, 'h323'), ...createRequestSeries(recorder, 'h323') };
   const media = await prepareMedia(
     { ...context, admitTarget: admit },
-    { prefix: 'h323', server, isMuxed: false, media: { ...options.media, ...streams, ports: portModeOf(options) } },
+    { prefix: 'h323', server: server.first, isMuxed: false, media: { ...options.media, ...streams, ports: portModeOf(options) } },
   );
   const stack = createH323Stack({
     clock,

@@ -6,11 +6,11 @@ import type { Clock } from '../../base/clock.ts';
 import type { Template } from '../../plan/template.ts';
 import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
+import type { NamedServer } from '../../protocols/calls/named-server.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import { CallStreams } from '../../protocols/calls/streams.ts';
 import type { CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import type {
-  H323Address,
   H323Alias,
   H323IncomingCall,
   H323Procedures,
@@ -31,10 +31,10 @@ const parseUserName = (text: string): string | null => (text === '' || text.leng
 export interface H323Group extends CompiledH323, H323CallGroup {
   readonly clock: Clock;
   readonly stack: H323Stack;
-  /** The server as written in the scenario, and its resolved address. */
+  /** The server as written in the scenario, and its addresses. */
   readonly configuredServer: H323HostPort;
-  readonly server: H323Address;
-  readonly gatekeeper: H323Address | null;
+  readonly server: NamedServer;
+  readonly gatekeeper: NamedServer | null;
   readonly procedures: H323Procedures;
 }
 
@@ -101,7 +101,8 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     if (user === null || password === null) return null;
     const { id = null, discover, expires } = options.register!;
     return this.#terminal!.register({
-      gatekeeper: gatekeeper!,
+      gatekeeper: gatekeeper!.first,
+      nextFailover: (current) => gatekeeper!.nextFailover(current),
       gatekeeperId: id,
       isDiscovering: discover,
       timeToLiveS: Math.max(1, Math.round(expires / 1000)),
@@ -132,12 +133,16 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
 
   dial(dueMs: number): H323CallAdapter | null {
     const { call, configuredServer, server, gatekeeper, offers } = this.#group;
-    const callee = call && this.#renderAndParse(call, (text) => parseCallee(text, configuredServer, server.host));
+    const serverFailover = server.nextFailover();
+    const serverAddress = serverFailover === undefined ? server.first : { ...server.first, host: serverFailover.address };
+    const callee = call && this.#renderAndParse(call, (text) => parseCallee(text, configuredServer, serverAddress.host));
     if (callee === null) return null;
-    const address = callee.address ?? (gatekeeper === null ? server : null);
+    const address = callee.address ?? (gatekeeper === null ? serverAddress : null);
+    const isToServer = address?.host === serverAddress.host && address.port === serverAddress.port;
+    const failover = isToServer && gatekeeper === null ? serverFailover : undefined;
     const media = offers.forPorts(this.#ports!);
     return new H323CallAdapter(this.#group, this.#createStreams(), dueMs, callee.to[0]?.text ?? null, (onEvent) =>
-      this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, onEvent }),
+      this.#terminal!.call({ to: callee.to, address, failover, media, bitsPerSecond: offers.bitsPerSecond, onEvent }),
     );
   }
 

@@ -1,13 +1,12 @@
 // Endpoint type `rtp`: plain RTP streams without signaling, to and from addresses given by the scenario or returned by
 // meeting provisioning. options.ts has the schema, and participant.ts runs a session.
 
-import { lookup as resolve } from 'node:dns/promises';
-import { isIP } from 'node:net';
 import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createRng } from '../../base/rng.ts';
 import { compileTemplate } from '../../plan/template.ts';
+import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
@@ -88,7 +87,7 @@ async function prepare({
       runId,
       admitTarget,
       openPort: () => (sharedPortHandle === null ? open() : Promise.resolve(sharedPortHandle)),
-      lookup: async (host) => (isIP(host) === 0 ? (await resolve(host)).address : host),
+      lookup: (host) => resolverOf(clock).addressesOf(host),
       countFailure(cause) {
         const counter = failures.get(cause) ?? recorder.counter('rtp_failures', { cause });
         failures.set(cause, counter);

@@ -7,6 +7,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Template } from '../../plan/template.ts';
 import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
+import { preferFamily } from '../../protocols/dns/resolver.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
@@ -32,7 +33,7 @@ export interface RtpGroup {
   /** Opens a port for one stream. Closing a shared port has no effect. */
   readonly openPort: () => Promise<MediaPort>;
   /** Resolves a hostname to an IP address. */
-  readonly lookup: (host: string) => Promise<string>;
+  readonly lookup: (host: string) => Promise<readonly string[]>;
   readonly countFailure: (cause: string) => void;
 }
 
@@ -139,7 +140,9 @@ export class RtpParticipant implements Endpoint {
       return null;
     }
     this.#group.admitTarget(address);
-    const host = await this.#group.lookup(match[1] ?? (match[2] as string));
+    const addresses = preferFamily(await this.#group.lookup(match[1] ?? (match[2] as string)), 4).toSorted();
+    // The endpoints are spread by their index, so that all streams of one go to the same address.
+    const host = addresses[this.#context.endpointIndex % addresses.length] as string;
     return { host, port, rtcpPort, ssrc: null };
   }
 

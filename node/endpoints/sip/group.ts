@@ -5,8 +5,9 @@ import { isIP } from 'node:net';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../protocols/calls/conversation.ts';
-import { type MediaGroup, prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
+import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
+import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
@@ -27,13 +28,17 @@ export interface SipGroup extends CallGroup<SipCallAdapter> {
 }
 
 export async function prepareSipGroup(context: GroupContext<SipOptions>): Promise<SipGroup> {
-  const { options, recorder, clock, admitTarget } = context;
+  const { options, recorder, clock } = context;
   const compiled = compileSip(options);
   const { server, behavior } = compiled;
   const serverUri = `${server.scheme}:${uriHost(server.host)}:${server.port};transport=${server.transport};lr`;
-  admitTarget(`${uriHost(server.host)}:${server.port}`);
+  const namedServer = await NamedServer.resolve(context, server);
+  const admitTarget = admitUnderNames(context.admitTarget, [namedServer]);
   const series = createSipSeries(recorder);
-  const media = await prepareMedia(context, { prefix: 'sip', server, isMuxed: options.media.rtcpMux, media: options.media });
+  const media = await prepareMedia(
+    { ...context, admitTarget },
+    { prefix: 'sip', server: namedServer.first, isMuxed: options.media.rtcpMux, media: options.media },
+  );
   try {
     const stack = await createSipStack({
       clock,
@@ -46,7 +51,6 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       timers: { t1Ms: options.t1 },
       // The server was checked above. Redirects, routes and contacts are checked against the allowed targets at each hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
-      lookup: resolveHost,
       trace: context.trace,
       onCount: (kind, count) => recordStackCount(series, kind, count),
     });

@@ -2,7 +2,7 @@
 // sdp-negotiate.ts; this file keeps the last local description and applies the result to the streams.
 
 import type { Rng } from '../../base/rng.ts';
-import { type MediaGroup, type MediaPorts, resolveHost } from '../../protocols/calls/media-group.ts';
+import type { MediaGroup, MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type CallOwner, CallStreams, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { CallError } from '../../protocols/calls/types.ts';
 import type { SrtpKey } from '../../protocols/media/engine/engine-types.ts';
@@ -56,7 +56,7 @@ export class SdpMedia {
   constructor({ group, ports, owner, isMuxed, isSecure }: SdpMediaInit) {
     const { rng } = owner;
     this.streams = new CallStreams(group, ports, owner);
-    this.resolveHost = resolveHost;
+    this.resolveHost = group.resolveHost;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
     for (const kind of ['audio', 'video'] as const) {

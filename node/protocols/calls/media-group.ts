@@ -2,10 +2,10 @@
 // and local ports (one pair for the group, or one per participant). They are created before the run and closed after
 // it.
 
-import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { createRng } from '../../base/rng.ts';
+import { familyOf } from '../dns/address-rotation.ts';
+import { preferFamily, resolverOf } from '../dns/resolver.ts';
 import type { ClipSummary } from '../media/clip/types.ts';
 import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
@@ -33,6 +33,8 @@ export interface MediaPorts {
 }
 
 export interface MediaGroup {
+  /** Resolves a media host in SDP. It does not rotate, because a repeated offer must not move a running stream. */
+  readonly resolveHost: (name: string) => Promise<string>;
   /** Shared by all groups in the worker. */
   readonly engine: MediaEngine;
   readonly nowMs: () => number;
@@ -56,6 +58,7 @@ export interface MediaGroup {
 export interface MediaGroupInit {
   /** Prefix of the endpoint type's metric names. */
   readonly prefix: string;
+  /** Its host is an IP literal. */
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
   readonly isMuxed: boolean;
@@ -66,14 +69,11 @@ export interface MediaGroupInit {
   };
 }
 
-/** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
-export const resolveHost = async (host: string): Promise<string> => (isIP(host) === 0 ? (await lookup(host)).address : host);
-
 /** Creates the group's media resources. Rejects with a network error, or with a descriptive error if a media file cannot be played. */
 export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit): Promise<MediaGroup> {
   const { clock, health, admitTarget } = context;
   const { server, isMuxed, media } = init;
-  const host = await localAddressToward(await resolveHost(server.host), server.port);
+  const host = await localAddressToward(server.host, server.port);
   // Seeded with the time and the process ID, so that two workers on a node draw different values.
   const random = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid).float;
   const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
@@ -96,6 +96,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       expectsReports: media.expectReports,
       whenMuted: media.whenMuted,
       admitTarget,
+      resolveHost: async (name) => preferFamily(await resolverOf(clock).addressesOf(name), familyOf(host)).toSorted()[0] as string,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
       close() {
         shared?.close();

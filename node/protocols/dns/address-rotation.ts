@@ -29,20 +29,19 @@ export class AddressRotation {
     this.#turn = firstTurn;
   }
 
-  next(all: readonly string[]): AddressOrder {
+  /** `current` stays first while it works, without taking a turn. */
+  next(all: readonly string[], current?: string): AddressOrder {
     for (const address of this.#failures.keys()) if (!all.includes(address)) this.#failures.delete(address);
-    const working = this.#rotate(all.filter((address) => !this.hasFailed(address)));
+    const usable = all.filter((address) => !this.#failures.has(address));
+    const isKept = current !== undefined && usable.includes(current);
+    const working = isKept ? [current, ...usable.filter((address) => address !== current)] : this.#rotate(usable);
     const failedBy = (kind: AddressFailure): string[] => all.filter((address) => this.#failures.get(address)?.kind === kind);
     // A silent address may only be slow, so it gets the last attempt, which has no limit.
     const failed = [...failedBy('refused'), ...failedBy('silent')];
-    const retried = working.length === 0 ? undefined : this.#takeRetry();
+    const retried = isKept || working.length === 0 ? undefined : this.#takeRetry();
     if (retried !== undefined) return { addresses: [retried, ...working], attemptMsMax: this.#attemptMsMax };
     if (working.length > 1) return { addresses: working, attemptMsMax: this.#attemptMsMax };
     return { addresses: [...working, ...failed], attemptMsMax: working.length === 1 ? Infinity : this.#attemptMsMax };
-  }
-
-  hasFailed(address: string): boolean {
-    return this.#failures.has(address);
   }
 
   recordFailure(address: string, kind: AddressFailure): void {

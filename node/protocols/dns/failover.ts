@@ -16,8 +16,9 @@ export class Failover {
   /** The address of the current attempt. */
   address: string;
 
-  constructor(resolver: Resolver, name: string, port: number, addresses: readonly string[]) {
-    const order = resolver.rotationOf(name, port).next(addresses);
+  /** A client that already uses the address `current` keeps it, unless it has failed or left the name. */
+  constructor(resolver: Resolver, name: string, port: number, addresses: readonly string[], current?: string) {
+    const order = resolver.rotationOf(name, port).next(addresses, current);
     this.#resolver = resolver;
     this.#name = name;
     this.#port = port;
@@ -35,7 +36,7 @@ export class Failover {
   /** Records the failure and moves to the next address. Returns false if there is none. */
   advance(failure: AddressFailure): boolean {
     this.#resolver.recordFailure(this.#name, this.#port, this.address, failure);
-    const next = this.#untried.shift() ?? this.#firstSilent;
+    const next = this.#untried.shift() ?? (failure === 'refused' ? this.#firstSilent : undefined);
     if (next === undefined || next === this.address) return false;
     if (failure === 'silent') this.#firstSilent ??= this.address;
     this.#resolver.observer?.onFailover(this.address);

@@ -88,13 +88,7 @@ export class Resolver {
     );
   }
 
-  /** Resolves to the next address in the rotation, of `family` if there is one. Rejects with a `LookupError`. */
-  async nextAddress(host: string, port: number, family: 4 | 6): Promise<string> {
-    const addresses = preferFamily(await this.addressesOf(host), family);
-    return (addresses.length === 1 ? addresses : this.rotationOf(host, port).next(addresses).addresses)[0] as string;
-  }
-
-  /** Looks up names that stay cached until `clear`. Resolves when all have a result, or after `waitMsMax`. */
+  /** Looks up names that stay cached for good. Resolves when all have a result, or after `waitMsMax`. */
   async prefetch(hosts: readonly string[], waitMsMax: number): Promise<void> {
     const names = hosts.filter((host) => isIP(host) === 0).slice(0, NAMES_MAX / 2);
     if (names.length === 0) return;
@@ -131,11 +125,6 @@ export class Resolver {
   /** Returns the error for a connection that times out now, if it is still waiting for the host's lookup. */
   pendingError(host: string): LookupError | null {
     return this.#entries.get(host)?.wait ? new LookupError(host, 'EAI_AGAIN') : null;
-  }
-
-  /** Forgets all names, which stops their refreshes. */
-  clear(): void {
-    this.#entries.clear();
   }
 
   #entryOf(name: string): Entry {

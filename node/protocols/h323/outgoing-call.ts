@@ -2,20 +2,24 @@
 // Connect, and forwarding. The gatekeeper decides whether the Setup goes directly to the callee or is routed through
 // it.
 
+import type { AddressFailure } from '../dns/address-rotation.ts';
+import type { Failover } from '../dns/failover.ts';
 import { createGuid } from './addresses.ts';
 import { BaseH323Call } from './call.ts';
 import type { H323Destination, TerminalContext } from './core.ts';
-import { releaseReasons, targetFailure } from './failure.ts';
+import { type ReleaseReason, releaseReasons, targetFailure } from './failure.ts';
 import { H323CallLeg } from './leg.ts';
 import type { Grant } from './ras/types.ts';
 import type { CallForward, IncomingSignal } from './signal.ts';
-import type { H323CallInit } from './types.ts';
+import type { H323CallInit, H323Failure } from './types.ts';
 
 /** Breaks forwarding loops. */
 const FORWARDS_MAX = 5;
 
 export class OutgoingCall extends BaseH323Call {
   #destination: H323Destination;
+  /** Set until a connection to a host name has opened. */
+  #failover: Failover | undefined;
   #forwardCount = 0;
   #isJoining = false;
   #isFastConnectOffered = false;
@@ -26,6 +30,7 @@ export class OutgoingCall extends BaseH323Call {
     this.listener = init.onEvent;
     this.media = init.media;
     this.#destination = { aliases: init.to, address: init.address };
+    this.#failover = init.failover;
     if (!this.rejectIfOverloaded()) this.#begin();
   }
 
@@ -35,7 +40,29 @@ export class OutgoingCall extends BaseH323Call {
   }
 
   onOpen(): void {
+    this.#failover?.succeed();
+    this.#failover = undefined;
     this.waitFor(this.terminal.core.timers.setupMs);
+  }
+
+  override onWake(nowMs: number): void {
+    const isSilent = nowMs >= (this.#failover?.deadlineMs ?? Infinity);
+    if (!isSilent || !this.#failOver('silent')) super.onWake(nowMs);
+  }
+
+  override end(by: string, failure: H323Failure, release: ReleaseReason | null): void {
+    const isUnreachable = by === 'transport' && failure.side === 'target';
+    if (!isUnreachable || !this.#failOver(failure.cause.includes('timeout') ? 'silent' : 'refused')) super.end(by, failure, release);
+  }
+
+  /** Places the call again at the next address of the host name. Returns false if there is none. */
+  #failOver(failure: AddressFailure): boolean {
+    const { aliases, address } = this.#destination;
+    if (this.state === 'over' || address === null || !this.#failover?.advance(failure)) return false;
+    this.releaseLeg(null);
+    this.#destination = { aliases, address: { ...address, host: this.#failover.address } };
+    this.#begin();
+    return true;
   }
 
   override onSignal(signal: IncomingSignal): void {
@@ -71,6 +98,7 @@ export class OutgoingCall extends BaseH323Call {
     const hasVideo = this.media.video !== null || this.media.content !== null;
     const invitation = { to, bitsPerSecond, endpointId, tokens, hasVideo, isJoining: this.#isJoining };
     leg.send({ kind: 'setup', invitation, fastStart: this.#isFastConnectOffered ? offers : undefined });
+    if (this.#failover !== undefined) this.waitFor(this.#failover.deadlineMs - this.terminal.core.nowMs());
     leg.dial(address);
   }
 

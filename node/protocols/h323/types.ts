@@ -5,6 +5,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Trace } from '../../base/trace.ts';
+import type { Failover } from '../dns/failover.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { H323Address, H323Alias } from './addresses.ts';
 import type { H245Event, H323LocalMedia, LogicalChannel } from './control/types.ts';
@@ -141,6 +142,8 @@ export interface H323Failure {
 
 export interface H323RegisterInit {
   readonly gatekeeper: H323Address;
+  /** For a gatekeeper with a host name: returns the addresses for a full registration, given the one in use. */
+  readonly nextFailover?: (current: string | undefined) => Failover | undefined;
   readonly gatekeeperId: string | null;
   /** Sends a GRQ first. */
   readonly isDiscovering: boolean;
@@ -176,6 +179,8 @@ export interface H323CallInit {
   readonly to: readonly H323Alias[];
   /** Null lets the gatekeeper resolve the destination. */
   readonly address: H323Address | null;
+  /** Set if `address` is one of a host name's. The others are tried if no connection can be opened. */
+  readonly failover?: Failover | undefined;
   readonly media: H323LocalMedia;
   /** Call rate in one direction, excluding content. The ARQ requests twice this. */
   readonly bitsPerSecond: number;

@@ -12,6 +12,7 @@ import type { SipCore, SipStackCall } from './core.ts';
 import { contactUri, type SipDialog } from './dialog.ts';
 import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
+import { withPath } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
 import { ReferNotifier, ReferSubscription, referLines, referTargetOf } from './refer.ts';
@@ -30,7 +31,7 @@ import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/c
 import { NEVER } from './transaction/machine.ts';
 import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
-import { transmit, withPath } from './transmit.ts';
+import { transmit } from './transmit.ts';
 import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener, SipIncomingCall } from './types.ts';
 
 /** Options for a session timer that the peer required and the local side did not request. */
@@ -230,7 +231,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   #transmit(request: SipOutgoingRequest): void {
     const dialog = this.dialog as SipDialog;
     const credentials = this.identity.credentials(request.method, dialog.requestUri, request.body);
-    transmit(this.core, this.identity.port, dialog, request, credentials, this);
+    transmit(this.identity, dialog, request, credentials, this);
   }
 
   /** Sends a BYE. The 'ended' event follows when it completes. */
@@ -321,8 +322,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
       this.#ack.path.send(this.#ack.text);
       return;
     }
-    withPath(core, identity.port, dialog.hopUri, (path) => {
-      if (path === null || core.isClosed) return core.count('send-failed', 1);
+    withPath(identity, dialog, (path) => {
+      if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
       const credentials = identity.credentials('ACK', dialog.requestUri, '');
       const text = requestText('ACK', dialog, cseq, path, core.ids.branch(), credentials + identity.lines, '', '');
       this.#ack = { cseq, text, path };

@@ -10,7 +10,6 @@ import type { SipIdGenerator } from './ids.ts';
 import type { SipPath, SipPort } from './path.ts';
 import type { ClientTransactions } from './transaction/client-transactions.ts';
 import type { ServerTransaction, ServerTransactions } from './transaction/server-transactions.ts';
-import type { DestinationResolver } from './transport/destinations.ts';
 import type { PathCache } from './transport/path-cache.ts';
 import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './types.ts';
 
@@ -49,7 +48,6 @@ export interface SipCore {
   readonly largeByTcp: boolean;
   readonly ids: SipIdGenerator;
   readonly count: (kind: SipCountKind, count: number) => void;
-  readonly destinations: DestinationResolver;
   readonly admit: (host: string, port: number) => void;
   readonly clients: ClientTransactions;
   readonly servers: ServerTransactions;

@@ -6,9 +6,10 @@ import { formatRAck, numberHeader } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
 import { callerDialog, type SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
+import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import { type SipHop, transmit } from './transmit.ts';
+import { transmit } from './transmit.ts';
 
 interface EarlyDialog {
   readonly dialog: SipDialog;
@@ -54,7 +55,7 @@ export class EarlyDialogs {
 
   #send(dialog: SipDialog, request: SipOutgoingRequest): void {
     const identity = this.#identity;
-    transmit(identity.core, identity.port, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
+    transmit(identity, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
   }
 
   /** Handles the response to a PRACK. Only a challenge needs action. */

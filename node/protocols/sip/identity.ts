@@ -132,7 +132,7 @@ export class AgentIdentity implements ClientTransactionOwner {
    * BYE, and both are built from the response alone.
    */
   terminateUnwantedDialog(response: SipResponse): void {
-    const { core, port, lines } = this;
+    const { core, lines } = this;
     core.count('forked-answer', 1);
     const invite = {
       requestUri: '',
@@ -144,8 +144,8 @@ export class AgentIdentity implements ClientTransactionOwner {
     };
     const dialog = callerDialog(invite, response, this.init.aor);
     const ackLines = this.credentials('ACK', dialog.requestUri, '') + lines;
-    transmitStatelessly(core, port, dialog, (path) => requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, '', ''));
+    transmitStatelessly(this, dialog, (path) => requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, '', ''));
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
-    transmit(core, port, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
+    transmit(this, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }
 }

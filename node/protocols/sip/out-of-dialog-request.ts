@@ -4,10 +4,11 @@ import { SDP_TYPE } from './body.ts';
 import type { SipResponse } from './codec/message.ts';
 import { noResponseFailure } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
+import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLines } from './request-text.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import { type SipHop, transmit } from './transmit.ts';
+import { transmit } from './transmit.ts';
 import type { SipRequestInit } from './types.ts';
 
 export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequestInit): void {
@@ -25,7 +26,7 @@ export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequest
   const body = init.body ?? '';
   const first = newRequest(init.method, 1, lines, init.contentType ?? 'text/plain', body, init.dueMs ?? core.clock.nowMs());
   const send = (request: SipOutgoingRequest): void =>
-    transmit(core, identity.port, hop, request, identity.credentials(init.method, init.target, body), owner);
+    transmit(identity, hop, request, identity.credentials(init.method, init.target, body), owner);
   const owner: ClientTransactionOwner = {
     onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
       const { status, reason } = response;

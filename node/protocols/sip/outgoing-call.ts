@@ -15,12 +15,13 @@ import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
 import { EarlyDialogs } from './early-dialogs.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
+import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLine, headerLines } from './request-text.ts';
 import { sessionTimerLines, sessionTimerOfResponse } from './session-timer.ts';
 import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
-import { type SipHop, transmit } from './transmit.ts';
+import { transmit } from './transmit.ts';
 import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 
 const REDIRECTS_MAX = 5;
@@ -87,9 +88,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   #send(): void {
-    const { identity, core } = this;
+    const { identity } = this;
     const credentials = identity.credentials('INVITE', this.requestUri, this.localSdp);
-    transmit(core, identity.port, this, this.#invite, credentials, this);
+    transmit(identity, this, this.#invite, credentials, this);
   }
 
   /** Retries the INVITE with the next CSeq in a new transaction (8.1.3.5). */

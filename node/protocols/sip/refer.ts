@@ -141,7 +141,7 @@ export class ReferNotifier implements ClientTransactionOwner {
     const identity = this.#identity;
     const dialog = this.#dialog;
     request.cseq = ++dialog.localSeq;
-    transmit(identity.core, identity.port, dialog, request, identity.credentials('NOTIFY', dialog.requestUri, request.body), this);
+    transmit(identity, dialog, request, identity.credentials('NOTIFY', dialog.requestUri, request.body), this);
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse): void {

@@ -10,10 +10,11 @@ import { isSameUri } from './codec/uri-compare.ts';
 import type { PathBinding } from './core.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
+import type { SipHop } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import { type SipHop, transmit } from './transmit.ts';
+import { transmit } from './transmit.ts';
 import { AgentKeepAlive, startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
 import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
 
@@ -142,7 +143,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', startedAtMs);
     request.challenges = challenges;
     this.#pending = request;
-    transmit(identity.core, identity.port, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
+    transmit(identity, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {

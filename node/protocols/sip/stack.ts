@@ -11,7 +11,6 @@ import { ClientTransactions } from './transaction/client-transactions.ts';
 import { defaultTimers } from './transaction/machine.ts';
 import { ServerTransactions } from './transaction/server-transactions.ts';
 import { SipConnectionPool } from './transport/connection-pool.ts';
-import { createDestinationResolver } from './transport/destinations.ts';
 import { StreamPort } from './transport/stream-port.ts';
 import { UdpPort } from './transport/udp-port.ts';
 import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
@@ -108,7 +107,6 @@ function createCore(init: SipStackInit): SipCore {
     ids: createSipIdGenerator(random),
     count: onCount,
     admit: init.admit ?? (() => {}),
-    destinations: createDestinationResolver(init.lookup, init.local.transport),
     clients: new ClientTransactions(transactions),
     servers: new ServerTransactions(transactions),
     wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),

@@ -1,77 +1,58 @@
 // Sends a request: resolves the path to the next hop, builds the text with a new branch, and starts the transaction.
 // The owner is never called back synchronously. Requests over 1300 bytes use TCP if that is enabled (RFC 3261, 18.1.1).
 
+import type { AddressFailure } from '../dns/address-rotation.ts';
 import type { SipCore } from './core.ts';
-import type { SipPath, SipPort } from './path.ts';
-import { type RequestAddressing, requestText } from './request-text.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import { PathCache } from './transport/path-cache.ts';
+import { type Alternatives, cachedPath, type NoPath, type SipHop, type SipSender, withPath } from './next-hop.ts';
+import type { SipPath } from './path.ts';
+import { requestText } from './request-text.ts';
+import type { ClientTransaction, ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { NoResponseCause } from './types.ts';
-
-export interface SipHop extends RequestAddressing {
-  /** URI of the next hop: a route, the proxy or the target. */
-  readonly hopUri: string;
-}
 
 /** Larger requests risk fragmentation. The limit is the MTU minus 200 bytes, or 1300 if the MTU is unknown. */
 const LARGE_BYTES = 1300;
-
-/** Calls back with the path to a hop, synchronously if it is cached, or with an error. */
-export function withPath(
-  core: SipCore,
-  port: SipPort,
-  hopUri: string,
-  done: (path: SipPath | null, detail: string, cause?: NoResponseCause) => void,
-): void {
-  const cached = cachedPath(core, port, hopUri);
-  if (cached !== null) return done(cached, '');
-  core.destinations.resolve(hopUri, (destination, detail) => {
-    if (destination === null) return done(null, detail);
-    let path: SipPath;
-    let cause: NoResponseCause = 'not-admitted';
-    try {
-      core.admit(destination.host, destination.port);
-      cause = 'transport';
-      path = port.pathTo(destination.transport, destination.host, destination.port);
-    } catch (error) {
-      // The address is not an allowed target, the address table is full, or the family does not match the socket.
-      return done(null, error instanceof Error ? error.message : String(error), cause);
-    }
-    cachePath(core, port, hopUri, path);
-    done(path, '');
-  });
-}
-
-function cachedPath(core: SipCore, port: SipPort, hopUri: string): SipPath | null {
-  const path = core.paths.get(port)?.get(hopUri);
-  return path?.isOpen ? path : null;
-}
-
-function cachePath(core: SipCore, port: SipPort, hopUri: string, path: SipPath): void {
-  let paths = core.paths.get(port);
-  if (paths === undefined) {
-    paths = new PathCache();
-    core.paths.set(port, paths);
-  }
-  paths.set(hopUri, path);
-}
+/** A request moves to another address after this many T1 without any response, in which it is sent three times. */
+const FAILOVER_T1S = 4;
 
 /** `credentials` has the Authorization lines for this attempt. `owner` receives the result. */
 export function transmit(
-  core: SipCore,
-  port: SipPort,
+  sender: SipSender,
   hop: SipHop,
   request: SipOutgoingRequest,
   credentials: string,
   owner: ClientTransactionOwner,
 ): void {
-  const cached = cachedPath(core, port, hop.hopUri);
+  const { core } = sender;
+  const cached = cachedPath(sender, hop.hopUri);
   if (cached !== null) return start(core, cached, hop, request, credentials, owner);
-  withPath(core, port, hop.hopUri, (path, detail, cause = 'transport') => {
+  const send = (path: SipPath | NoPath, alternatives?: Alternatives): void => {
     if (core.isClosed || request.isDropped) return;
-    if (path === null) failLater(core, request, cause, detail, owner);
-    else start(core, path, hop, request, credentials, owner);
-  });
+    if ('cause' in path) return failLater(core, request, path.cause, path.detail, owner);
+    const previous = request.transaction;
+    start(core, path, hop, request, credentials, owner);
+    const { transaction } = request;
+    if (alternatives === undefined || transaction === null || transaction === previous) return;
+    watchAttempt(core, transaction, alternatives, () => send(alternatives.openPath(), alternatives));
+  };
+  withPath(sender, hop, send);
+}
+
+/** Calls `resend` if the transaction's address fails before any response, and there is another. */
+function watchAttempt(core: SipCore, transaction: ClientTransaction, { failover }: Alternatives, resend: () => void): void {
+  const { owner } = transaction;
+  const failOver = (failure: AddressFailure): boolean => {
+    transaction.attempt = null;
+    // A call that has ended has handed its transaction over, and must not be placed again.
+    const isWanted = transaction.owner === owner;
+    if (!failover.advance(failure) || !isWanted) return false;
+    core.clients.abandon(transaction);
+    resend();
+    return true;
+  };
+  transaction.attempt = { onResponse: () => failover.succeed(), failOver };
+  if (failover.deadlineMs === Infinity) return;
+  const silentAtMs = Math.max(failover.deadlineMs, core.clock.nowMs() + FAILOVER_T1S * core.timers.t1Ms);
+  core.clock.at(silentAtMs, () => core.isClosed || transaction.attempt?.failOver('silent'));
 }
 
 function start(
@@ -115,8 +96,9 @@ function failLater(
 }
 
 /** Sends a message outside any transaction: the ACK for a 2xx. A failure is only counted, because the 2xx will be retransmitted. */
-export function transmitStatelessly(core: SipCore, port: SipPort, hop: SipHop, write: (path: SipPath) => string): void {
-  withPath(core, port, hop.hopUri, (path) => {
-    if (path === null || core.isClosed || !path.send(write(path))) core.count('send-failed', 1);
+export function transmitStatelessly(sender: SipSender, hop: SipHop, write: (path: SipPath) => string): void {
+  const { core } = sender;
+  withPath(sender, hop, (path) => {
+    if ('cause' in path || core.isClosed || !path.send(write(path))) core.count('send-failed', 1);
   });
 }

@@ -85,8 +85,6 @@ export interface SipStackInit {
   readonly largeByTcp?: boolean;
   /** Interval for CRLF CRLF keep-alives on idle connections (RFC 5626, 3.5.1). 0 or absent disables them. */
   readonly keepAliveMs?: number;
-  /** Resolves a hostname to an IP address. Results are cached for the lifetime of the stack. */
-  readonly lookup: (host: string) => Promise<string>;
   /**
    * Called once for each next hop (target, redirect, route, a peer's Contact) before anything is sent to it. It throws
    * if the hop is not an allowed target, and the request then fails with 'not-admitted'. Responses are not checked. If

@@ -21,6 +21,7 @@ import { closeParts, type GroupInit, type LevelCounts, prepareGroup, type Worker
 import type { ToWorker } from './protocol.ts';
 import { SetupData } from './setup-data.ts';
 import { createAdmission } from './target-allowlist.ts';
+import { resolveTargetNames } from './target-names.ts';
 
 export interface WorkerSetupDependencies {
   readonly types: EndpointRegistry;
@@ -88,6 +89,7 @@ export async function setUpWorker(
     scenarioFolder,
     onGeneratorError,
   });
+  await resolveTargetNames(targets, clock, statistics.tagged({}));
   for (const group of parsed.value.groups) {
     const type = dependencies.types.get(runnerTypeOf(group));
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });

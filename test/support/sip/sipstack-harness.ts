@@ -137,7 +137,6 @@ export function createSipHarness(seed = 1): SipHarness {
         random: rng.float,
         network,
         local: { host: ip, port: 5060, transport: 'udp' },
-        lookup: (host) => Promise.reject(new Error(`no such name: ${host}`)),
         onCount: (kind, count) => counts.set(kind, (counts.get(kind) ?? 0) + count),
         ...overrides,
       });

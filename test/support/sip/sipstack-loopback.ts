@@ -75,7 +75,6 @@ export async function startEndpoint({
     random: createRng(closers.length + 1).float,
     network,
     local: { host: HOST, transport },
-    lookup: (host) => Promise.reject(new Error(`no such name: ${host}`)),
     onCount: (kind, count) => void counts.set(kind, (counts.get(kind) ?? 0) + count),
     ...overrides,
   });

@@ -4,11 +4,12 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import { networkCause } from '../../../base/network-cause.ts';
+import type { Failover } from '../../dns/failover.ts';
 import { fromTransport } from '../addresses.ts';
 import { H235Signer } from '../codec/h235-auth.ts';
 import type { PerCallInfo, RasBody, RasMessage } from '../codec/ras.ts';
 import { bitsEachWay, reasonName } from '../codec/ras-messages.ts';
-import type { H323RegisterInit } from '../types.ts';
+import type { H323Address, H323RegisterInit } from '../types.ts';
 import { type AdmissionOwner, CallAdmission, type RasBinding, type RasCallId } from './admission.ts';
 import { type ConfirmOf, RasChannel, type RasChannelListener, type RasRequestName } from './channel.ts';
 import { isTransientRasFailure, type RasFailure, rasTargetFailure } from './failure.ts';
@@ -36,6 +37,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   #state: ReturnType<Ras['state']> = 'registering';
   #binding: RasBinding | null = null;
   #gatekeeperId: string | undefined;
+  #failover: Failover | undefined;
   #isDiscovering: boolean;
   #wasRegistered = false;
   /** Scheduled time of the current attempt. */
@@ -164,7 +166,13 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.signer.senderId = binding?.endpointId ?? this.#init.auth.user;
   }
 
-  #start(dueMs: number): void {
+  get #gatekeeper(): H323Address {
+    const { host, port } = this.#init.gatekeeper;
+    return { host: this.#failover?.address ?? host, port };
+  }
+
+  #start(dueMs: number, failover = this.#init.nextFailover?.(this.#failover?.address)): void {
+    this.#failover = failover;
     this.#enter('registering');
     this.#setIdentity(this.#init.gatekeeperId ?? undefined, null);
     this.#dueMs = dueMs;
@@ -177,7 +185,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
       else this.#register();
     };
     this.channel.open().then(
-      () => onOpened(this.channel.setGatekeeper(this.#init.gatekeeper)),
+      () => onOpened(this.channel.setGatekeeper(this.#gatekeeper)),
       (error: Error) =>
         onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `cannot open a RAS socket: ${error.message}` }),
     );
@@ -188,7 +196,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     this.#requestNumber = this.channel.request('GRQ', discoveryRequest(this.#identity(), this.signer !== null), (outcome) => {
       if (!outcome.ok) return this.#fail(outcome.failure);
       const { rasAddress, gatekeeperIdentifier } = outcome.confirm;
-      const failure = this.channel.setGatekeeper(fromTransport(rasAddress) ?? this.#init.gatekeeper);
+      const failure = this.channel.setGatekeeper(fromTransport(rasAddress) ?? this.#gatekeeper);
       if (failure !== null) return this.#fail(failure);
       this.#setIdentity(gatekeeperIdentifier ?? this.#gatekeeperId, null);
       this.#register();
@@ -216,6 +224,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   }
 
   #onRegistered(confirm: ConfirmOf<'RRQ'>, atMs: number): void {
+    if (this.#state === 'registering') this.#failover?.succeed();
     const { clock, random } = this.components;
     this.#enter('registered');
     this.#wasRegistered = true;
@@ -245,6 +254,8 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   }
 
   #fail(failure: RasFailure): void {
+    const isSilent = this.#state === 'registering' && failure.cause === 'timeout';
+    if (isSilent && this.#failover?.advance('silent')) return this.#start(this.#dueMs, this.#failover);
     const { side, cause, detail, fields } = failure;
     const atMs = this.components.clock.nowMs();
     this.#enter('failed');

@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../base/timer-wheel.ts';
+import type { AddressFailure } from '../../dns/address-rotation.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
 import { IdMap } from '../id-map.ts';
@@ -54,6 +55,13 @@ export interface SipOutgoingRequest {
   isDropped: boolean;
 }
 
+/** The use of one of a host name's addresses. */
+interface AddressAttempt {
+  readonly onResponse: () => void;
+  /** Returns true if a transaction to another address has replaced this one. */
+  readonly failOver: (failure: AddressFailure) => boolean;
+}
+
 export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   readonly machine: 'invite-client' | 'other-client';
   state: MachineState = 'calling';
@@ -74,6 +82,8 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   request: SipOutgoingRequest | null;
   /** Why the request could not be sent. Reported at the next tick. */
   sendError: string | null = null;
+  /** Set until the first response, if the request can fail over. */
+  attempt: AddressAttempt | null = null;
 
   constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
     this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
@@ -143,6 +153,8 @@ export class ClientTransactions {
     const transaction = this.#byKey.get(keyOf(response.branch, response.cseqMethod));
     if (transaction === undefined) return this.#receiveLate(response, atMs);
     if (transaction.method !== response.cseqMethod) return false;
+    transaction.attempt?.onResponse();
+    transaction.attempt = null;
     const { status } = response;
     const event = status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure';
     this.#step(transaction, event, atMs, response, '');
@@ -208,6 +220,7 @@ export class ClientTransactions {
     const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
     const wasFinal = isLingering(transaction);
     const effects = step(transaction, event, atMs, timers);
+    if ((effects & (TIMEOUT | TRANSPORT)) !== 0 && transaction.attempt?.failOver(event === 'timer' ? 'silent' : 'refused')) return;
     const isMoved =
       transaction.machine === 'other-client' && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
     if (!isMoved) this.#wheel.schedule(transaction, wakeAtMs(transaction));

@@ -6,6 +6,8 @@ import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
 import { networkCause, TLS_CODES, tlsFields } from '../../../base/network-cause.ts';
+import { Failover } from '../../dns/failover.ts';
+import { preferFamily, resolverOf } from '../../dns/resolver.ts';
 import {
   formatIceAddress,
   type IceAddress,
@@ -41,6 +43,8 @@ export interface AddressGateInit extends Pick<LinkInit, 'toward' | 'admitTarget'
 
 export interface AdmittedServer extends IceServer, IceServerAddress {
   readonly address: string;
+  /** Set if the server's name has several addresses. */
+  readonly failover?: Failover;
 }
 
 export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
@@ -243,8 +247,11 @@ export class AddressGate {
     if (!this.#isListed(remoteAddress, remoteAddress.host))
       return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [formatIceAddress(remoteAddress)]));
     try {
-      const [address] = await this.#init.routes.addressesOf(remoteAddress.host);
-      return { ...server, ...remoteAddress, address: address as string };
+      const { host, port } = remoteAddress;
+      const addresses = preferFamily(await this.#init.routes.addressesOf(host), 4);
+      if (addresses.length === 1) return { ...server, ...remoteAddress, address: addresses[0] as string };
+      const failover = new Failover(resolverOf(this.#init.clock), host, port, addresses);
+      return { ...server, ...remoteAddress, address: failover.address, failover };
     } catch (error) {
       return this.note(linkFailureOfError(phase, server.url, error));
     }

@@ -24,6 +24,8 @@ export interface GatherContext
 
 /** Timeout for a server that the link can do without. Without trickle ICE, the description waits this long. */
 const OPTIONAL_WAIT_MS = 3_000;
+/** The least time for one address of a server that has others. An allocation over TLS takes four round trips. */
+const ADDRESS_WAIT_MS = 1_500;
 /** RFC 8656, 7.4. */
 const ALLOCATE_ATTEMPTS_MAX = 3;
 
@@ -35,10 +37,7 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   const servers = (await gate.servers(iceServers)).filter(({ isRelay }) => isRelay || !isRelayOnly);
   const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
     const type = server.isRelay ? 'relay' : 'srflx';
-    const gathered = await (server.isRelay ? gatherRelayed : gatherReflexive)(server, waitMs, context).catch((error) => {
-      gate.note(linkFailureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
-      return null;
-    });
+    const gathered = await gatherWithFailover(server, waitMs, context);
     if (gathered === null || emitted.has(formatIceAddress(gathered))) return;
     emitted.add(formatIceAddress(gathered));
     onCandidate(formatCandidate(type, { ...gathered, priority: candidatePriority(type, rank) }));
@@ -46,7 +45,26 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   await Promise.all(servers.map(gatherFrom));
 }
 
-async function gatherReflexive(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+async function gatherWithFailover(server: AdmittedServer, waitMs: number, context: GatherContext): Promise<IceAddress | null> {
+  const { clock, gate } = context;
+  const { failover, isRelay } = server;
+  const limitMs = Math.min(waitMs, Math.max(ADDRESS_WAIT_MS, (failover?.deadlineMs ?? Infinity) - clock.nowMs()));
+  const gathered = await (isRelay ? gatherRelayed : gatherReflexive)(server, limitMs, context).catch((error) => {
+    gate.note(linkFailureOfError(isRelay ? 'turn' : 'ice', server.url, error));
+    return null;
+  });
+  if (gathered !== null) failover?.succeed();
+  else if (!gate.signal.aborted && failover?.advance('silent'))
+    return gatherWithFailover({ ...server, address: failover.address }, waitMs, context);
+  return gathered === 'redundant' ? null : gathered;
+}
+
+/** A mapped address that equals the host candidate is redundant (RFC 8445, 5.1.3). */
+async function gatherReflexive(
+  server: AdmittedServer,
+  timeoutMs: number,
+  context: GatherContext,
+): Promise<IceAddress | 'redundant' | null> {
   const { clock, network, ports, routes, gate, paths } = context;
   const socket = await paths.socketAt(await routes.sourceToward(server.address));
   const to = network.address(server.address, server.port);
@@ -60,7 +78,7 @@ async function gatherReflexive(server: AdmittedServer, timeoutMs: number, contex
   const mapped = response === null ? null : stunAddressOf(response, ATTRIBUTE.mappedAddress);
   if (mapped === null) gate.note(linkTargetFailure('ice-no-answer', `${server.url} returned no mapped address within ${timeoutMs} ms`));
   const isHostCandidate = mapped?.host === gate.source && mapped.port === socket.local.port;
-  return isHostCandidate ? null : mapped;
+  return isHostCandidate ? 'redundant' : mapped;
 }
 
 async function gatherRelayed(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {

@@ -1,8 +1,9 @@
-// Caches the system lookups that links share: the addresses of a hostname, and the local address that routes to a host.
-// Results are cached for a limited time, and failures are not cached.
+// The system lookups that links share: the addresses of a hostname, from the worker's resolver, and the local address
+// that routes to a host, which is cached for a limited time.
 
-import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../../base/clock.ts';
+import { familyOf } from '../../dns/address-rotation.ts';
+import { resolverOf } from '../../dns/resolver.ts';
 import { localAddressToward } from '../../media/udp/local-address.ts';
 
 const CACHE_MS = 30_000;
@@ -31,6 +32,6 @@ function withCache<T>(clock: Clock, load: (key: string) => Promise<T>): (key: st
 }
 
 export const createRouteCache = (clock: Clock): RouteCache => ({
-  addressesOf: withCache(clock, async (host) => (await lookup(host, { all: true, order: 'ipv4first' })).map(({ address }) => address)),
+  addressesOf: async (host) => (await resolverOf(clock).addressesOf(host)).toSorted((one, other) => familyOf(one) - familyOf(other)),
   sourceToward: withCache(clock, (address) => localAddressToward(address, ANY_PORT)),
 });

@@ -62,7 +62,7 @@ const sdp = [
 
 async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyConfig): Promise<Dial> {
   const local = { host: HOST, port: rate === null ? port : 0, transport };
-  const stack = await createSipStack({ ...components, local, lookup: async (host) => host });
+  const stack = await createSipStack({ ...components, local });
   const user = rate === null ? 'service' : 'bench';
   const agent = await stack.createAgent({
     aor: `sip:${user}@${HOST}`,

@@ -15,7 +15,7 @@ import {
   unescaped,
 } from '../../../../../node/protocols/sip/codec/uri.ts';
 import { isSameUri } from '../../../../../node/protocols/sip/codec/uri-compare.ts';
-import { createDestinationResolver } from '../../../../../node/protocols/sip/transport/destinations.ts';
+import { destinationOf } from '../../../../../node/protocols/sip/transport/destinations.ts';
 import { inviteOk, sipBytes } from '../../../../support/sip/sip-samples.ts';
 
 function uriOf(text: string): Uri {
@@ -149,12 +149,7 @@ it.each([
   ['sip:h.example;maddr=[2001:db8::7]', { host: '2001:db8::7', port: 5060, transport: 'udp' }],
   ['sip:10.0.0.7;transport=ws', 'unsupported transport: ws'],
 ])('%s resolves to %j', (text, expected) => {
-  let found: unknown = null;
-  const noLookup = (): Promise<string> => Promise.reject(new Error('not needed'));
-  createDestinationResolver(noLookup, 'udp').resolve(text, (destination, detail) => {
-    found = destination ?? detail;
-  });
-  expect(found).toEqual(expected);
+  expect(destinationOf(text, 'udp')).toEqual(expected);
 });
 
 describe('addresses', () => {

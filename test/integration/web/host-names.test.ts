@@ -1,0 +1,101 @@
+// Tests that every client resolves host names through the shared resolver, with a mock lookup and real sockets.
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocketServer } from 'ws';
+import { startTarget } from '../../../node/target/target.ts';
+import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
+
+vi.mock(import('../../../node/protocols/dns/system-lookup.ts'), async (importOriginal) => {
+  const original = await importOriginal();
+  const systemLookup = async (name: string): Promise<string[]> => {
+    if (name === 'hangs.test') await new Promise(() => {});
+    if (name !== 'pool.test') throw new original.LookupError(name, 'ENOTFOUND');
+    return ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
+  };
+  return { ...original, systemLookup };
+});
+
+const ENDPOINTS = 6;
+
+async function start(group: { readonly type: string }, target = 'pool.test:*'): Promise<WorkerHarness> {
+  const load = { endpoints: ENDPOINTS, shape: [{ step: '100%', for: '50s' }] };
+  const scenario = JSON.stringify({ name: 'names', groups: { users: { ...group, load } } });
+  const harness = await startWorkerHarness({ scenario, targets: [target], typeNames: [group.type] });
+  onTestFinished(harness.close);
+  void harness.runAll();
+  return harness;
+}
+
+/** `served` gets the local address of each request and WebSocket. */
+async function listen(hosts: readonly string[]): Promise<{ port: number; served: unknown[] }> {
+  const served: unknown[] = [];
+  let port = 0;
+  for (const host of hosts) {
+    const server = createServer((_, response) => response.end(String(served.push(host))));
+    new WebSocketServer({ server }).on('connection', () => served.push(host));
+    await once(server.listen(port, host), 'listening');
+    port = (server.address() as AddressInfo).port;
+    onTestFinished(() => void server.close());
+  }
+  return { port, served };
+}
+
+const http = (host: string, timeout = '20s') => ({
+  type: 'http',
+  behavior: { repeat: 1, timeout, requests: [{ url: `http://${host}/` }] },
+});
+const websocket =
+  (compression: boolean) =>
+  (host: string, connectTimeout = '20s') => ({ type: 'websocket', behavior: { url: `ws://${host}/`, connectTimeout, compression } });
+
+describe.each([
+  ['HTTP', http],
+  ['impaired HTTP', (host: string, timeout?: string) => ({ ...http(host, timeout), impairment: { delay: '1ms' } })],
+  ['the lightweight WebSocket client', websocket(false)],
+  ['the full WebSocket client', websocket(true)],
+])('%s', (_, groupFor) => {
+  it.each([
+    ['spreads its connections over the addresses', ['127.0.0.1', '127.0.0.2', '127.0.0.3']],
+    ['fails over from addresses that refuse', ['127.0.0.2']],
+  ])('%s', async (_, hosts) => {
+    const { port, served } = await listen(hosts);
+    const harness = await start(groupFor(`pool.test:${port}`));
+    await until('all endpoints are served', () => served.length === ENDPOINTS, 15_000);
+    expect([[...new Set(served)].sort(), harness.errors()]).toEqual([hosts, []]);
+  });
+
+  it.each([
+    ['missing.test', 'no such name'],
+    ['hangs.test', 'the name server is not responding'],
+  ])('reports why %s does not resolve', async (name, reason) => {
+    const harness = await start(groupFor(name, '300ms'), '*.test:*');
+    await until('an error is reported', () => harness.errors().length > 0, 15_000);
+    expect(harness.errors()[0]?.cause).toBe('dns');
+    expect(JSON.stringify(harness.errors()[0])).toContain(`cannot resolve ${name}: ${reason}`);
+  });
+});
+
+type Target = Awaited<ReturnType<typeof startTarget>>;
+
+it.each<[string, string, (target: Target) => object]>([
+  ['sip', 'over UDP', ({ sipPort }) => ({ server: `sip:pool.test:${sipPort}`, t1: '100ms' })],
+  ['sip', 'over TCP', ({ sipPort }) => ({ server: `sip:pool.test:${sipPort};transport=tcp` })],
+  ['h323', 'directly', ({ h323Port }) => ({ server: `h323:pool.test:${h323Port}` })],
+])(
+  '%s calls %s find the one address of a name that works',
+  async (type, _, behaviorFor) => {
+    const target = await startTarget({ sipPort: 0, h323Port: 0, sipAnswerDelayMs: 0 });
+    onTestFinished(async () => void (await target.stop()));
+    const group = { type, behavior: { call: type === 'sip' ? 'sip:echo@pool.test' : 'echo', ...behaviorFor(target) } };
+    const harness = await start(group);
+    const joined = (): number => (harness.metric('ep_join_duration') === undefined ? 0 : trendOf(harness.metric('ep_join_duration')).count);
+    await until('all calls are answered', () => joined() === ENDPOINTS || harness.errors().length > 0, 20_000);
+    expect(harness.errors()).toEqual([]);
+    expect(counterOf(harness.metric('dns_failovers'))).toBeGreaterThan(0);
+  },
+  30_000,
+);
