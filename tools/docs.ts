@@ -3,6 +3,7 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { err } from '../node/adapters/terminal.ts';
 import { generateFiles, REFERENCE_FOLDER } from './docs/files.ts';
 
 const root = dirname(import.meta.dirname);
@@ -14,6 +15,6 @@ for (const [path, text] of files) {
   writeFileSync(join(root, path), text);
 }
 if (undescribedKeys.length > 0) {
-  console.error(`These keys have no description. Add .describe() to their schemas:\n${undescribedKeys.join('\n')}`);
+  err(`These keys have no description. Add .describe() to their schemas:\n${undescribedKeys.join('\n')}`);
   process.exitCode = 1;
 }

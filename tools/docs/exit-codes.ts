@@ -1,4 +1,4 @@
-// Renders the exit codes.
+// Renders the table of exit codes, with the meaning of each and advice for it.
 
 import { EXIT, type ExitName } from '../../node/base/errors.ts';
 import { EXIT_HELP } from '../../node/cli/exit-help.ts';

@@ -6,15 +6,22 @@ import { durationSchema, headersSchema, percentageSchema, thinkSchema } from '..
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
 
-const infoStep = z.strictObject({ info: z.strictObject({ type: z.string(), body: z.string() }) });
-const optionsStep = z.strictObject({ options: z.literal(true).describe('Send OPTIONS and wait for the response.') });
+const infoStep = z.strictObject({
+  info: z
+    .strictObject({ type: z.string().describe('Content type of the body.'), body: z.string().describe('Body of the request.') })
+    .describe('Sends an in-dialog INFO request.'),
+});
+const optionsStep = z.strictObject({ options: z.literal(true).describe('Sends an in-dialog OPTIONS request and waits for the response.') });
 const transferStep = z.strictObject({
   transfer: z
     .strictObject({
       to: z.string().min(1).describe('URI of the transfer target.'),
       consult: thinkSchema.optional().describe('Makes the transfer attended: first talk to the target for this long.'),
     })
-    .describe('Transfer the peer with REFER, which ends the call if it succeeds.'),
+    .describe(
+      'Holds the call and transfers the peer with REFER (RFC 3515). Each stage must finish within `answerTimeout`. After a ' +
+        'success, the session ends unless the next step is `rejoin`. After a failure, the call resumes with the next step.',
+    ),
 });
 export type SipStep = z.output<typeof infoStep> | z.output<typeof optionsStep> | z.output<typeof transferStep>;
 
@@ -22,58 +29,93 @@ const rejectionSchema = z.union([z.int().min(400).max(699), z.literal('no-answer
 
 const mediaSchema = z.strictObject({
   ...callMediaOptions,
-  rtcpMux: z.boolean().default(true).describe('Offer RTCP on the RTP port (RFC 5761).'),
-  srtp: z.enum(['off', 'sdes']).default('off').describe('sdes: RTP/SAVP with AES_CM_128_HMAC_SHA1_80 (RFC 4568).'),
+  rtcpMux: z.boolean().default(true).describe('Offers RTCP on the RTP port (RFC 5761).'),
+  srtp: z.enum(['off', 'sdes']).default('off').describe('`sdes` uses RTP/SAVP with AES_CM_128_HMAC_SHA1_80 and exchanges the keys in SDP.'),
 });
 
 export const optionsSchema = z.strictObject({
-  server: z.string().min(1).describe('Registrar, proxy or bridge that receives all requests: sip:HOST[:PORT][;transport=udp|tcp|tls].'),
-  from: z.string().optional().describe("Address of record. Default: sip:${endpoint.id}@HOST, with the server's host."),
-  displayName: z.string().optional(),
+  server: z
+    .string()
+    .min(1)
+    .describe('Registrar, proxy or bridge through which all requests are sent: `sip:HOST[:PORT][;transport=udp|tcp|tls]`.'),
+  from: z.string().optional().describe("The phone's own address. The default is `sip:${endpoint.id}@` followed by the server's host."),
+  displayName: z.string().optional().describe('Display name in the From header.'),
   auth: z
-    .strictObject({ user: z.string().min(1), password: z.string() })
+    .strictObject({ user: z.string().min(1).describe('User name.'), password: z.string().describe('Password.') })
     .optional()
-    .describe('Digest credentials for 401 and 407 challenges (MD5 or SHA-256).'),
+    .describe('Credentials for digest challenges with status 401 or 407, using MD5 or SHA-256 (RFC 8760).'),
   register: z
     .strictObject({
       registrar: z.string().optional().describe('Request-URI; default: sip:DOMAIN of `from`.'),
-      expires: durationSchema.default(600_000),
+      expires: durationSchema
+        .default(600_000)
+        .describe('Lifetime of the registration to request. The endpoint renews it before it expires.'),
       keepAlive: z
         .strictObject({
-          method: z.enum(['crlf', 'options', 'stun']).default('crlf'),
-          every: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).default(29_000),
+          method: z
+            .enum(['crlf', 'options', 'stun'])
+            .default('crlf')
+            .describe(
+              '`crlf` expects no response. `options` sends OPTIONS to the registrar, and `stun` sends a binding request to the SIP ' +
+                'port, which needs UDP. Any response to these counts, and is measured with the tag `method:keep-alive`.',
+            ),
+          every: durationSchema
+            .refine((ms) => ms >= 100, { message: 'at least 100ms' })
+            .default(29_000)
+            .describe('Keep-alives are sent at 80 to 100% of this interval. The first comes at a random time within it.'),
         })
         .optional()
-        .describe('Keep-alives that each phone sends. Default: over UDP, CRLF CRLF once for each socket.'),
+        .describe(
+          'Keep-alives that each phone sends, as phones behind NAT do. By default, each UDP ' +
+            'socket with a registration sends CRLF CRLF every 24 to 29 s.',
+        ),
     })
     .optional()
-    .describe('Register first, refresh the registration, and unregister on leaving.'),
+    .describe(
+      'Registers before calling, refreshes the registration, and unregisters on leaving. A failed ' +
+        'registration is retried after 15 to 30 s, with exponential backoff up to 30 minutes (RFC 5626). If ' +
+        'its TCP or TLS connection breaks, the phone registers again within 2 s.',
+    ),
   call: z.string().optional().describe('URI to call, e.g. sip:${meeting.id}@HOST. If omitted, the endpoint waits for calls.'),
   ...callOptions,
   reject: z
-    .array(z.strictObject({ share: percentageSchema, status: rejectionSchema.default(486) }))
+    .array(
+      z.strictObject({
+        share: percentageSchema.describe('Percentage of the incoming calls that get this outcome.'),
+        status: rejectionSchema.default(486).describe('The final status, or `no-answer` to ring until the caller gives up.'),
+      }),
+    )
     .min(1)
     .optional()
-    .describe('Shares of the incoming calls to reject with a status, or to let ring (no-answer).'),
+    .describe('Percentages of the incoming calls to reject. Each call is drawn at random. `run --once` ignores this key.'),
   expectRejections: z
     .array(rejectionSchema)
     .min(1)
     .optional()
-    .describe('Final statuses of an outgoing call, or no-answer, that do not count as failures.'),
-  do: stepsSchema(infoStep, optionsStep, transferStep).default(DEFAULT_CALL_STEPS),
-  media: mediaSchema.prefault({}),
-  headers: headersSchema.default({}).describe('Additional INVITE headers. Values may contain ${...}.'),
-  sessionExpires: durationSchema.optional().describe('Session interval to request (RFC 4028), at least 90 s.'),
-  reliableProvisional: z.boolean().default(false).describe('Offer and use 100rel (RFC 3262).'),
+    .describe(
+      'Final statuses, or `no-answer`, that do not count as failures of outgoing calls. `no-answer` ' +
+        'requires that the call rang until `answerTimeout`. The phone then calls again if it has a `rejoin` ' +
+        'step. A group still fails the run if all of its calls are rejected.',
+    ),
+  do: stepsSchema(infoStep, optionsStep, transferStep)
+    .default(DEFAULT_CALL_STEPS)
+    .describe('Steps that run in order after the call is answered and the PIN has been sent. Each step has one key.'),
+  media: mediaSchema.prefault({}).describe('The media that the endpoint sends and expects.'),
+  headers: headersSchema.default({}).describe('Additional headers of the INVITE.'),
+  sessionExpires: durationSchema.optional().describe('Session timer to request (RFC 4028). The minimum is 90 s.'),
+  reliableProvisional: z.boolean().default(false).describe('Enables reliable provisional responses (100rel, RFC 3262).'),
   localPort: z
     .enum(['shared', 'own'])
     .default('shared')
-    .describe('Use one local SIP port for all endpoints of a worker (shared), or one per endpoint (own).'),
-  insecureTls: z.boolean().default(false),
+    .describe('Whether the SIP socket or connection is shared within a worker or dedicated to each endpoint.'),
+  insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
   t1: durationSchema
     .default(500)
-    .describe('Round-trip estimate T1 (RFC 3261, 17.1.1.1). Retransmissions start after T1 and stop after 64 times T1.'),
-  userAgent: z.string().default('quilt-swarm'),
+    .describe(
+      'Timer T1 of RFC 3261, the round-trip estimate. The first retransmission is ' +
+        'sent after T1, and a transaction times out after 64 × T1.',
+    ),
+  userAgent: z.string().default('quilt-swarm').describe('Value of the User-Agent header.'),
 });
 
 export type SipOptions = z.output<typeof optionsSchema>;

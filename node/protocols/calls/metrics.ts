@@ -65,6 +65,11 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
       kind: 'counter',
       unit: 'count',
       help: 'messages that were malformed, unmatched, forged or out of order',
+      details:
+        'These do not fail a call. In H.323, the kinds include `audio-declined` and `video-declined` (the peer did ' +
+        'not accept the stream), `video-not-returned` (it opened no video channel), `audio-channel-rejected` and ' +
+        'the same for video and content (the endpoint rejected its channel), and `bandwidth-reduced` and ' +
+        '`rate-above-limit` (less bandwidth is allowed than the endpoint sends).',
       tags: ['kind'],
     },
   ];

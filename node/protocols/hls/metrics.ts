@@ -8,8 +8,22 @@ export const hlsMetrics = [
   { name: 'hls_first_frame', kind: 'trend', unit: 'ms', help: "startup time: from a viewer's scheduled start to the first frame" },
   { name: 'hls_stalled', kind: 'rate', unit: 'percent', help: 'rebuffering ratio: fraction of the viewing time spent stalled' },
   { name: 'hls_stall_duration', kind: 'trend', unit: 'ms', help: 'duration of each stall' },
-  { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'distance of the frame on the screen from the live edge' },
-  { name: 'hls_date_latency', kind: 'trend', unit: 'ms', help: 'age of the frame on the screen, by EXT-X-PROGRAM-DATE-TIME' },
+  {
+    name: 'hls_latency',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'distance of the frame on the screen from the live edge',
+    details:
+      'It grows while the picture is frozen or the encoder falls behind. It cannot show a ' +
+      'delay that the playlist already had when the viewer arrived.',
+  },
+  {
+    name: 'hls_date_latency',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'age of the frame on the screen, by EXT-X-PROGRAM-DATE-TIME',
+    details: "It compares the packager's clock with the generator's, so synchronize both. A date in the future counts as 0.",
+  },
   { name: 'hls_bitrate', kind: 'trend', unit: 'bps', help: 'bit rate of the rendition of each loaded segment' },
   {
     name: 'hls_switches',
@@ -25,11 +39,18 @@ export const hlsMetrics = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a request to the end of its response',
+    details: 'Requests named `playlist, held` are blocking reloads, to which the server responds only when there is new content.',
     tags: ['name'],
     requests: { by: 'name', failed: 'hls_req_failed' },
   },
   { name: 'hls_req_failed', kind: 'rate', unit: 'percent', help: 'fraction of requests that failed', tags: ['name'] },
-  { name: 'hls_cache_hits', kind: 'rate', unit: 'percent', help: 'cache hit ratio, among responses that report a cache status' },
+  {
+    name: 'hls_cache_hits',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'cache hit ratio, among responses that report a cache status',
+    details: 'It is derived from the headers `x-cache`, `cf-cache-status` and `age`.',
+  },
   { name: 'hls_stale_playlists', kind: 'counter', unit: 'count', help: 'live playlist reloads without new segments when some were due' },
   {
     name: 'hls_fell_out',

@@ -14,16 +14,42 @@ const rtpPrefix = (prefix: string): string => (prefix === 'rtp' ? prefix : `${pr
 export function mediaMetrics(prefix: string): MetricDeclaration[] {
   const rtp = rtpPrefix(prefix);
   const metrics: MetricDeclaration[] = [
-    { name: `${prefix}_mos`, kind: 'trend', unit: 'mos', help: 'mean opinion score from the E-model (G.107), per stream and interval' },
-    { name: `${rtp}_lost`, kind: 'rate', unit: 'percent', help: 'rate of expected packets that never arrived' },
-    { name: `${rtp}_loss`, kind: 'trend', unit: 'percent', help: 'packet loss per stream and interval' },
+    {
+      name: `${prefix}_mos`,
+      kind: 'trend',
+      unit: 'mos',
+      help: 'mean opinion score from the E-model (G.107), per stream and interval',
+      details:
+        "It uses loss, jitter, delay and the codec's Ie and Bpl (G.113). Above 4.0 is good, and G.711 reaches " +
+        '4.4. G.722 has no MOS, except in H.323 calls, which score it and G.722.1 as G.711.',
+    },
+    {
+      name: `${rtp}_lost`,
+      kind: 'rate',
+      unit: 'percent',
+      help: 'rate of expected packets that never arrived',
+      details: 'It includes the packets of outages. Below 0.5% is good.',
+    },
+    {
+      name: `${rtp}_loss`,
+      kind: 'trend',
+      unit: 'percent',
+      help: 'packet loss per stream and interval',
+      details: 'Its distribution shows whether a few calls lose many packets or all lose a few.',
+    },
     {
       name: `${rtp}_sent_loss`,
       kind: 'trend',
       unit: 'percent',
       help: 'loss of sent packets since the previous RTCP report, as reported by the peer',
     },
-    { name: `${rtp}_jitter`, kind: 'trend', unit: 'ms', help: "interarrival jitter (RFC 3550, A.8) at the end of each stream's interval" },
+    {
+      name: `${rtp}_jitter`,
+      kind: 'trend',
+      unit: 'ms',
+      help: "interarrival jitter (RFC 3550, A.8) at the end of each stream's interval",
+      details: "Below 20 ms is good. Select `{media:audio}` in thresholds, because video jitter includes the sender's pacing.",
+    },
     { name: `${rtp}_rtt`, kind: 'trend', unit: 'ms', help: 'round-trip time, from RTCP reports' },
     {
       name: `${rtp}_delay`,
@@ -38,10 +64,24 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
       unit: 'percent',
       percentScale: 'factor',
       help: 'received bitrate relative to the expected bitrate, per stream and interval',
+      details: 'For a file, the mean bitrate is expected. In a threshold, `max<1.2` means 120%.',
     },
-    { name: `${rtp}_gap`, kind: 'trend', unit: 'ms', help: 'gaps between packets longer than both three packet times and 60 ms' },
+    {
+      name: `${rtp}_gap`,
+      kind: 'trend',
+      unit: 'ms',
+      help: 'gaps between packets longer than both three packet times and 60 ms',
+      details: 'A gap at the end of a call counts if it lasts at least 1 s.',
+    },
     { name: `${rtp}_first_packet`, kind: 'trend', unit: 'ms', help: 'time from the start of a stream to its first received packet' },
-    { name: `${rtp}_send_lateness`, kind: 'trend', unit: 'ms', help: 'how late the generator sent its packets' },
+    {
+      name: `${rtp}_send_lateness`,
+      kind: 'trend',
+      unit: 'ms',
+      help: 'how late the generator sent its packets',
+      details:
+        'Its p(99) should be below 5 ms. If it is high, the generator was overloaded, and the other metrics do not describe the target.',
+    },
     { name: `${rtp}_packets_sent`, kind: 'counter', unit: 'count', help: 'RTP packets sent' },
     { name: `${rtp}_packets_received`, kind: 'counter', unit: 'count', help: 'RTP packets received, excluding duplicates' },
     { name: `${rtp}_bytes_sent`, kind: 'counter', unit: 'bytes', help: 'RTP bytes sent, IP and UDP headers included' },

@@ -21,6 +21,7 @@ export const FAULT_METRICS: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the end of the fault until all metrics were back in their normal range',
+    details: 'A service that never recovers exceeds every limit.',
     tags,
   },
   {
@@ -38,7 +39,14 @@ export const FAULT_METRICS: readonly MetricDeclaration[] = [
     tags,
   },
   { name: FAULT_METRIC.failedStarts, kind: 'rate', unit: 'percent', help: 'fraction of call or session attempts that failed', tags },
-  { name: FAULT_METRIC.reconnect, kind: 'trend', unit: 'ms', help: 'time from a drop until the endpoint had reconnected', tags },
+  {
+    name: FAULT_METRIC.reconnect,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from a drop until the endpoint had reconnected',
+    details: 'A threshold fails if sessions were dropped and none reconnected.',
+    tags,
+  },
   { name: FAULT_METRIC.errors, kind: 'counter', unit: 'count', help: 'target errors from the start of the fault until the recovery', tags },
 ];
 
