@@ -61,7 +61,7 @@ export function benchmarksText(benchmarks: readonly Benchmark[] = findBenchmarks
   const blocks = [
     'This page has the latest result of each benchmark, with its method. To repeat one, use a checkout of the source:',
     fenced('sh', USAGE),
-    `Each benchmark measures its baseline in the same run, and its server runs on the same machine as the generator. Timings on a virtual
+    `A baseline is measured in the same run as its result, and servers run on the same machine as the generator. Timings on a virtual
     machine vary by a third between runs, so ratios say more than absolute values.`,
     `**Results per core are extrapolated.** They are the load divided by the CPU time of the generator process. "(200 ran)" means that the
     result was measured with 200 endpoints.`,

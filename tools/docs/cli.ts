@@ -4,7 +4,7 @@ import { type Command, Help, type Option } from 'commander';
 import { OLDER_FLAGS } from '../../node/app/options/flag-aliases.ts';
 import { commandTable } from '../../node/cli/command-table.ts';
 import { command as completionCommand } from '../../node/cli/commands/completion.ts';
-import { capitalize, code, codeList, escapeText, fenced, type Page, sentence, table } from './markdown.ts';
+import { anchorOf, capitalize, code, codeList, escapeText, fenced, type Page, sentence, table } from './markdown.ts';
 
 const help = new Help();
 
@@ -41,6 +41,16 @@ function sharedFlagsOf(commands: readonly Command[]): SharedFlag[] {
     .sort((left, right) => left.options[0]!.name().localeCompare(right.options[0]!.name(), 'en'));
 }
 
+/** A flag that `--help` shows under a heading keeps that heading. */
+const headingOf = ({ helpGroupHeading }: Option): string => helpGroupHeading?.replace(/:$/, '') ?? 'Shared flags';
+
+function sharedFlagBlocks(sharedFlags: readonly SharedFlag[]): string[] {
+  return [...Map.groupBy(sharedFlags, ({ options }) => headingOf(options[0]!))].flatMap(([heading, flags]) => {
+    const rows = flags.map(({ row, commands }) => [...row, commands.join(', ')]);
+    return [`## ${heading}`, table(['Flag', 'Description', 'Commands'], rows)];
+  });
+}
+
 /** Returns the text that `addHelpText` appends to the help of a command, such as examples. */
 function helpEpilogue(command: Command): string {
   let text = '';
@@ -53,10 +63,10 @@ function flagBlocks(command: Command, sharedFlags: readonly SharedFlag[]): strin
   const { own = [], shared = [] } = Object.groupBy(visibleOptions(command), (option) =>
     sharedFlags.some(({ options }) => options.includes(option)) ? 'shared' : 'own',
   );
-  return [
-    table(['Flag', 'Description'], own.map(optionRow)),
-    shared.length === 0 ? '' : `[Shared flags](#shared-flags): ${codeList(shared.map(({ long, flags }) => long ?? flags))}.`,
-  ];
+  const links = [...Map.groupBy(shared, headingOf)].map(
+    ([heading, options]) => `[${heading}](#${anchorOf(heading)}): ${codeList(options.map(({ long, flags }) => long ?? flags))}.`,
+  );
+  return [table(['Flag', 'Description'], own.map(optionRow)), ...links];
 }
 
 function commandBlocks(command: Command, sharedFlags: readonly SharedFlag[]): string[] {
@@ -82,15 +92,13 @@ export async function cliPage(): Promise<Page> {
     const name = command.name();
     return [`[${code(name)}](#${name})`, capitalize(commandTable[name]?.about ?? command.description())];
   });
-  const sharedRows = sharedFlags.map((flag) => [...flag.row, flag.commands.join(', ')]);
   const olderRows = [...OLDER_FLAGS].map((names) => names.map(code));
   const blocks = [
     `\`--help\` after a command prints the same information. Flags override \`QUILT_*\` environment variables, which override the scenario
     and the defaults. A URL in place of a command is short for \`run URL\`. All commands use the same [exit codes](exit-codes.md).`,
     table(['Command', 'Purpose'], overview),
     ...commands.flatMap((command) => commandBlocks(command, sharedFlags)),
-    '## Shared flags',
-    table(['Flag', 'Description', 'Commands'], sharedRows),
+    ...sharedFlagBlocks(sharedFlags),
     '## Older names',
     'The older names keep working. Giving a flag under both names is an error.',
     table(['Name', 'Older name'], olderRows),

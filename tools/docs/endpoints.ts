@@ -59,13 +59,16 @@ async function endpointPage(endpointType: EndpointType, types: readonly Endpoint
   const summary = sentence(endpointType.summary);
   const components = types.filter((other) => COMPONENTS[type]?.includes(other.type));
   const linkedNames = new Set(components.flatMap(declaredMetrics).map(({ name }) => name));
-  const componentLinks = (anchor: string): string =>
-    components.map((other) => ` and those of [${code(other.type)}](${other.type}.md#${anchor})`).join('');
+  const componentLinks = (anchor: string): string => {
+    const links = components.map((other) => `[${code(other.type)}](${other.type}.md#${anchor})`);
+    return links.length === 0 ? '' : `, and those of ${links.join(' and ')}`;
+  };
   const blocks = [
     `${summary} The [guide](../../${path}) has examples.`,
     '## Options',
     `These are the keys of a group's \`behavior\`. A key with a link has keys of its own. [Value types](../scenario.md#value-types) explains
     the second column.`,
+    type === 'webrtc' ? 'The first keys select the signaling protocol. Set exactly one of them.' : '',
     ...tables.render(options, { page: path, heading: 'Options', path: 'behavior' }),
     ...(type === 'webrtc' ? publishingProfiles() : []),
     '## Metrics',

@@ -142,7 +142,9 @@ function namesOfForm(form: ZodType): string[] {
   if (type === 'string' && form.safeParse('50%').success && !form.safeParse('text').success) return ['percentage'];
   if (type === 'tuple') return [`list of ${items.length}`];
   if (type === 'object') return ['map'];
-  return [type === 'unknown' ? 'any' : type];
+  // A schema that rejects every value exists only to give a better error than an unknown key would.
+  if (type === 'unknown') return form.safeParse('text').success ? ['any'] : [];
+  return [type];
 }
 
 /** Returns the type in words, such as "integer from 1 to 16 or `all`". */
@@ -165,7 +167,7 @@ function inputsFor(value: unknown): unknown[] {
 
 /** Returns the default as a user would write it, or null if it is absent or empty. Throws if no known input produces it. */
 export function defaultOf({ name, schemas }: Key): string | null {
-  const schema = schemas[0]!;
+  const schema = schemas.find((each) => each.safeParse(undefined).data !== undefined) ?? schemas[0]!;
   const value = layersOf(schema)
     .map((layer) => definitionOf(layer).defaultValue)
     .find((found) => found !== undefined);

@@ -101,11 +101,25 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     help: 'attempts that gave up on one address of a host name and tried another',
     tags: ['address'],
   },
-  { name: METRIC.active, kind: 'gauge', unit: 'count', help: 'endpoints active now, over all nodes' },
+  {
+    name: METRIC.active,
+    kind: 'gauge',
+    unit: 'count',
+    help: 'endpoints active now, over all nodes',
+    details:
+      'In a threshold, `max` is the peak concurrency, `min` excludes the time before and ' +
+      'after the load, and `value` is the number that remains at the end.',
+  },
   { name: METRIC.planned, kind: 'gauge', unit: 'count', help: 'endpoints that the owned shards plan for now, over all nodes' },
   { name: METRIC.started, kind: 'counter', unit: 'count', help: 'endpoint sessions started' },
   { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended as planned' },
-  { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended with an error' },
+  {
+    name: METRIC.failed,
+    kind: 'counter',
+    unit: 'count',
+    help: 'endpoint sessions that ended with an error',
+    details: 'These had an error and never joined, or the target disconnected them.',
+  },
   {
     name: METRIC.errors,
     kind: 'counter',
