@@ -11,6 +11,7 @@ import type { Problem, Result } from '../base/errors.ts';
 import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
+import type { LivePlan } from '../plan/live-plan.ts';
 import type { ClientFaultKind, ExpectedUse, HeldConnections } from '../plan/scenario-types.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
@@ -172,6 +173,8 @@ export interface GroupContext<Options> {
   readonly runId?: string | undefined;
   /** Returns the number of endpoint indexes that the plan gives the group on all nodes. It is slow, so call it once. */
   readonly countEndpoints?: () => number;
+  /** The sessions of all groups on all nodes. Undefined outside a swarm. */
+  readonly plan?: LivePlan | undefined;
   /**
    * Returns the result of the group's `setup`, parsed once per worker. It is known before the first `create` and before
    * `teardown`, but not during `prepare`. Undefined if there is no result.

@@ -83,6 +83,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  plan,
 }: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
@@ -97,7 +98,8 @@ async function prepare({
   });
   const group: ViewerGroup = {
     hlsGroup,
-    socketGroup: socket === undefined ? null : createSocketGroup(socket, { ...shared, link: loadConnectionSettings(socket, readFile) }),
+    socketGroup:
+      socket === undefined ? null : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };

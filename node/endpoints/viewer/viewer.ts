@@ -119,6 +119,7 @@ export class ViewerEndpoint implements Endpoint {
       tcpLink,
       joined: () => {},
       expect: (stream, options) => context.expect(stream, options),
+      streamPolicy: (stream) => context.streamPolicy?.(stream === 'connection' ? 'data' : stream),
       session: (event) => connection.set(event === 'up'),
       get leaving() {
         return leaving();

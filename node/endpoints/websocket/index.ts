@@ -52,6 +52,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  plan,
 }: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const link = loadConnectionSettings(options, readFile);
@@ -67,7 +68,7 @@ async function prepare({
     metrics: null,
     trace,
   });
-  const socketGroup = createSocketGroup(options, { recorder, clock, link, admitTarget, trace });
+  const socketGroup = createSocketGroup(options, { recorder, clock, link, admitTarget, trace, plan });
   const group: WebSocketEndpointGroup = {
     socketGroup,
     transport,

@@ -5,14 +5,15 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
-import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
+import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
 import type { SplitUrl } from '../http/types.ts';
 import { splitUrl } from '../http/url.ts';
 import {
   type ConnectFailure,
-  pendingText,
+  handshakeLookupMs,
+  unansweredFailure,
   type WebSocketClose,
   type WebSocketConnection,
   type WebSocketConnector,
@@ -23,6 +24,7 @@ import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
   readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
+  readonly link: ConnectionSettings;
   readonly connect: WebSocketConnector;
   /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
@@ -43,11 +45,10 @@ export interface ConnectionAttemptOwner {
   readonly onAttemptEnd: (end: ConnectionAttemptEnd) => void;
 }
 
-/** Fraction of the grace period available for the closing handshake. The rest is for the endpoint's later work. */
+/** Fraction of the grace period in which a leaving endpoint awaits the outcome of what is in flight. */
+const DRAIN_GRACE_FRACTION = 0.4;
+/** Fraction of the grace period at which the closing handshake ends. The rest is for the endpoint's later work. */
 export const CLOSE_GRACE_FRACTION = 0.5;
-
-/** A handshake that has been pending this long when the endpoint leaves counts as unanswered. */
-export const HANDSHAKE_OVERDUE_MS = 2_000;
 
 /** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
 export const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
@@ -65,6 +66,8 @@ export class ConnectionAttempt implements WebSocketListener {
   #url = '';
   /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
   #silence: { receivedMs: number; timer: TimerEntry } | null = null;
+  /** Set from the request to leave until the closing handshake starts. */
+  #drain: { readonly leftMs: number; readonly endMs: number; timer: TimerEntry | null } | null = null;
   #hasFailed = false;
   #isOver = false;
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
@@ -88,19 +91,36 @@ export class ConnectionAttempt implements WebSocketListener {
     return this.#session !== null;
   }
 
-  /** Call this when the endpoint is asked to leave. */
+  /** Call this when the endpoint is asked to leave. It starts nothing new, but what is in flight can still succeed or time out. */
   leave(): void {
+    const { leaving, graceMs } = this.#init.context;
+    if (this.#isOver || this.#connection === null || this.#drain !== null) return;
+    const leftMs = this.#group.clock.nowMs();
+    this.#drain = { leftMs, endMs: leaving === 'now' ? leftMs : leftMs + graceMs * DRAIN_GRACE_FRACTION, timer: null };
+    this.#session?.leave(this.#drain.endMs);
+    this.#closeIfDrained();
+  }
+
+  #closeIfDrained(): void {
+    const drain = this.#drain;
+    if (drain === null) return;
     const { options, compiled, clock } = this.#group;
     const { leaving, graceMs } = this.#init.context;
-    const connection = this.#connection;
-    if (this.#isOver || connection === null) return;
-    // A connection cannot be closed gracefully during the handshake, and waiting for a hung target would exceed the
-    // grace period.
-    if (connection.isConnecting) return this.#leaveDuringHandshake(connection);
+    const connection = this.#connection as WebSocketConnection;
+    if (drain.timer !== null) clock.cancel(drain.timer);
+    const isJoinDue = this.#timer !== null && this.#timer.atMs <= drain.endMs;
+    const settledByMs = connection.isConnecting || isJoinDue ? drain.endMs : (this.#session?.settledByMs ?? drain.leftMs);
+    const untilMs = Math.min(settledByMs, drain.endMs);
+    if (untilMs > clock.nowMs()) {
+      drain.timer = clock.at(untilMs, () => this.#closeIfDrained());
+      return;
+    }
+    this.#drain = null;
+    if (connection.isConnecting) return this.#abandonHandshake(connection);
     if (leaving === 'now' || !connection.isOpen) return this.#end('left');
     for (const message of compiled.goodbye) this.#session?.send(message);
     connection.close(options.closeCode);
-    this.#setTimer(clock.nowMs() + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
+    this.#setTimer(drain.leftMs + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
   }
 
   cut(): void {
@@ -110,13 +130,10 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#end('lost');
   }
 
-  #leaveDuringHandshake({ pending }: WebSocketConnection): void {
-    const waitedMs = this.#group.clock.nowMs() - this.#init.dueMs;
-    // A shorter wait is not an error, because the endpoint may have only just started.
-    if (waitedMs >= HANDSHAKE_OVERDUE_MS) {
-      this.#group.series.connectFailed.add(true);
-      this.#fail(UNANSWERED, `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`, pending);
-    }
+  #abandonHandshake({ pending }: WebSocketConnection): void {
+    const failure = unansweredFailure(this.#group, pending, this.#init.dueMs);
+    if (failure !== null) return this.onRefused(failure);
+    this.#group.series.interrupted('handshake').add(1);
     this.#end('refused');
   }
 
@@ -130,13 +147,18 @@ export class ConnectionAttempt implements WebSocketListener {
 
   onOpen(atMs: number, response: CookieFields): void {
     const { series, compiled, options, clock } = this.#group;
+    const { dueMs, listener } = this.#init;
+    const connection = this.#connection as WebSocketConnection;
     series.connectFailed.add(false);
+    series.connecting.record(atMs - dueMs - handshakeLookupMs(this.#group, connection.pending, dueMs));
+    listener.account?.enterRoom(this.#url);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
     if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
-    this.#session = new WebSocketSession(this.#group, this.#init, this.#connection as WebSocketConnection, atMs, this);
+    this.#session = new WebSocketSession(this.#group, this.#init, connection, atMs, this);
     if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
     this.#session.begin();
+    this.#closeIfDrained();
   }
 
   onMessage(data: Buffer, atMs: number): void {
@@ -147,7 +169,12 @@ export class ConnectionAttempt implements WebSocketListener {
       this.#connection?.close(this.#group.options.closeCode);
       return this.onClosed({ code: 1000, example: `the target ended the session (${disconnectMessage})` });
     }
-    if (this.#timer !== null && this.#session?.isJoined && this.#init.context.leaving === null) this.#setTimer(null);
+    if (this.#timer !== null && this.#session?.isJoined && !this.#isClosing) this.#setTimer(null);
+    this.#closeIfDrained();
+  }
+
+  get #isClosing(): boolean {
+    return this.#init.context.leaving !== null && this.#drain === null;
   }
 
   onPong(data: Buffer, atMs: number): void {
@@ -167,9 +194,12 @@ export class ConnectionAttempt implements WebSocketListener {
 
   onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
     const { options, compiled } = this.#group;
-    if (this.#init.context.leaving !== null) return this.#end('left');
+    const { context } = this.#init;
+    const isClean = code === 1000 || code === 1001;
+    if (this.#isClosing || (isClean && context.leaving !== null)) return this.#end('left');
     const isJoined = this.#session?.isJoined || compiled.joinedWhen === null;
-    if (isJoined && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
+    const mayEnd = options.peerClose === 'ok' || context.streamPolicy?.('connection') !== undefined;
+    if (isJoined && isClean && mayEnd) return this.#end('over');
     // 1008 is a policy violation, and the codes from 3000 belong to applications (RFC 6455, 7.4).
     this.isRejected = !isJoined || code === 1008 || code >= 3000;
     if (isOutOfMemory) this.#fail('memory-exhausted', example, fields, 'generator');
@@ -177,8 +207,9 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#end('lost');
   }
 
-  /** The error has been counted. Later steps would depend on the one that failed, so the endpoint starts again or ends. */
-  onStepFailed(): void {
+  /** The error of a failed step has been counted. Later steps would depend on it, so the endpoint starts again or ends. */
+  onStepsEnd(hasFailed: boolean): void {
+    if (!hasFailed) return this.#closeIfDrained();
     this.#connection?.close(this.#group.options.closeCode);
     this.#end('lost');
   }
@@ -202,6 +233,8 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#isOver = true;
     this.#setTimer(null);
     if (this.#silence !== null) this.#group.clock.cancel(this.#silence.timer);
+    if (this.#drain?.timer) this.#group.clock.cancel(this.#drain.timer);
+    this.#drain = null;
     this.#connection?.destroy();
     this.#session?.close(end === 'left', end === 'over');
     this.#owner.onAttemptEnd(end);
@@ -223,7 +256,7 @@ export class ConnectionAttempt implements WebSocketListener {
       admitTarget(url);
       this.#url = url;
       const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, this.#group.clock.nowMs());
-      return connect({ url, headers, tcpLink: context.tcpLink }, this);
+      return connect({ url, headers, link: settingsFor(this.#group.link, context), tcpLink: context.tcpLink }, this);
     } catch (error) {
       context.reportGeneratorError(
         (error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request',

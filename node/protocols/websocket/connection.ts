@@ -9,12 +9,13 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
 import type { Trace } from '../../base/trace.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { resolverOf } from '../dns/resolver.ts';
 import type { CookieFields } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
-import { pendingLookupError } from '../http/transport/dial.ts';
+import { lookupWaitMs, pendingLookupError } from '../http/transport/dial.ts';
 import { withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
 
@@ -32,6 +33,8 @@ export interface WebSocketConnectionInit {
   readonly url: string;
   /** Headers of the upgrade request, as alternating names and values. */
   readonly headers: readonly string[];
+  /** Replaces the group's settings, for a user with its own certificate. */
+  readonly link?: ConnectionSettings;
   readonly tcpLink?: ImpairedLink | undefined;
 }
 
@@ -99,18 +102,32 @@ export const pendingAt = (address: string, isConnected: boolean): PendingHandsha
   address,
 });
 
-export const pendingText = ({ stage, address }: PendingHandshake): string =>
+const pendingText = ({ stage, address }: PendingHandshake): string =>
   `at ${address}: no ${stage === 'upgrade' ? 'response to the handshake' : 'connection'}`;
 
-export function timeoutFailure({ link, clock, options }: WebSocketConnectionGroup, pending: PendingHandshake): ConnectFailure {
+type Route = Pick<WebSocketConnectionGroup, 'link' | 'clock'>;
+
+/** Returns how much of the time since `dueMs` a handshake has waited for a name lookup, which is not the target's time. */
+export const handshakeLookupMs = ({ link, clock }: Route, { address }: PendingHandshake, dueMs: number): number =>
+  lookupWaitMs({ link, resolver: resolverOf(clock) }, `ws://${address}`, dueMs);
+
+function pendingFailure({ link, clock }: Route, pending: PendingHandshake, cause: string, waited: string): ConnectFailure {
   const lookupError = pendingLookupError({ link, resolver: resolverOf(clock) }, `ws://${pending.address}`);
   if (lookupError !== null) return networkFailure(lookupError, pending);
-  return {
-    side: 'target',
-    cause: 'connect-timeout',
-    example: `${pendingText(pending)} within ${options.connectTimeout} ms`,
-    fields: pending,
-  };
+  return { side: 'target', cause, example: `${pendingText(pending)} ${waited}`, fields: pending };
+}
+
+export const timeoutFailure = (group: WebSocketConnectionGroup, pending: PendingHandshake): ConnectFailure =>
+  pendingFailure(group, pending, 'connect-timeout', `within ${group.options.connectTimeout} ms`);
+
+/** A shorter wait is not an error, because the endpoint may have only just started. */
+const HANDSHAKE_OVERDUE_MS = 2_000;
+
+/** Judges a handshake whose endpoint has to stop before the timeout. Returns null if it is only interrupted. */
+export function unansweredFailure(route: Route, pending: PendingHandshake, dueMs: number): ConnectFailure | null {
+  const waitedMs = route.clock.nowMs() - dueMs;
+  if (waitedMs < HANDSHAKE_OVERDUE_MS) return null;
+  return pendingFailure(route, pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
 }
 
 export const networkFailure = (error: Error, pending: PendingHandshake): ConnectFailure => ({

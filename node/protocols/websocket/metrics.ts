@@ -78,6 +78,14 @@ export const websocketMetrics = [
   },
   { name: 'ws_silence', kind: 'trend', unit: 'ms', help: 'time for which no listener in a worker received a new message' },
   { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the scheduled sending of a WebSocket ping until its pong' },
+  {
+    name: 'ws_interrupted',
+    kind: 'counter',
+    unit: 'count',
+    help: 'handshakes, steps and round trips without a result, because their endpoint stopped before they were overdue',
+    tags: ['attempt', 'name'],
+    tagValues: { attempt: ['handshake', 'step', 'round-trip'] },
+  },
   { name: 'ws_errors', kind: 'counter', unit: 'count', help: 'connection and message errors, by cause', tags: ['cause'] },
   {
     name: 'ws_http_req_duration',
@@ -99,6 +107,7 @@ type Rate = ReturnType<Recorder['rate']>;
 export interface StepSeries {
   readonly duration: Trend;
   readonly failed: Rate;
+  readonly interrupted: Counter;
   readonly longest: RecentMaxLatency;
 }
 
@@ -107,6 +116,7 @@ const STEP_NAMES_MAX = 500;
 
 export interface WebsocketSeries {
   readonly step: (name: string) => StepSeries;
+  readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
   readonly dropped: Counter;
   readonly connecting: Trend;
   readonly connectFailed: Rate;
@@ -142,12 +152,14 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
         step = {
           duration: recorder.trend('ws_step_duration', tags),
           failed: recorder.rate('ws_step_failed', tags),
+          interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
           longest: new RecentMaxLatency(),
         };
         steps.set(key, step);
       }
       return step;
     },
+    interrupted: (attempt) => recorder.counter('ws_interrupted', { attempt }),
     dropped: recorder.counter('ws_msgs_dropped'),
     connecting: recorder.trend('ws_connecting'),
     connectFailed: recorder.rate('ws_connect_failed'),

@@ -14,11 +14,11 @@ type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
   readonly disconnectMessage?: string;
 };
 
-/** Engine.IO requires its version and the transport in the query. */
+/** Engine.IO requires its version and the transport in the query, and a final slash in the path, which its own client also adds. */
 export function socketIoUrl(url: string): string {
   if (/[?&]EIO=/.test(url)) return url;
   const [base = '', query] = url.split('?');
-  const path = /\/\/[^/]+\/[^/]/.test(base) ? base : `${base.replace(/\/$/, '')}/socket.io/`;
+  const path = /\/\/[^/]+\/[^/]/.test(base) ? base.replace(/[^/}]$/, '$&/') : `${base.replace(/\/$/, '')}/socket.io/`;
   return `${path}?${query === undefined ? '' : `${query}&`}EIO=4&transport=websocket`;
 }
 

@@ -10,7 +10,6 @@ import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Trace } from '../../base/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
-import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import { ackFor } from './codec/socket-io.ts';
@@ -21,7 +20,8 @@ import { GapDetector, type MessageIdParser } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
-import { LATE_MS, type SocketAccount, type SocketAccountContext } from './socket-account.ts';
+import { RoundTrips } from './round-trips.ts';
+import type { SocketAccount, SocketAccountContext } from './socket-account.ts';
 import { SocketSteps } from './steps.ts';
 
 /** State shared by all sessions of a group. */
@@ -40,7 +40,18 @@ export interface WebSocketSessionGroup {
 /** The part of an endpoint's context that a WebSocket session needs. */
 export type WebSocketSessionContext = Pick<
   EndpointContext,
-  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session' | 'tcpLink'
+  | 'values'
+  | 'rng'
+  | 'signal'
+  | 'leaving'
+  | 'graceMs'
+  | 'runStartMs'
+  | 'fail'
+  | 'reportGeneratorError'
+  | 'joined'
+  | 'session'
+  | 'tcpLink'
+  | 'streamPolicy'
 > &
   SecretKeeper &
   SocketAccountContext;
@@ -59,17 +70,14 @@ export interface WebSocketSessionInit {
 
 /** A ping carries its scheduled time, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
 const STAMP_BYTES = 8;
-/** Maximum messages awaiting a response. Beyond it, the oldest count as unanswered. */
-const PENDING_MAX = 1000;
 /** Node clocks never differ by this much, so a timestamp further ahead is not relative to T0. */
 const AHEAD_MS_MAX = 60_000;
 /** The slot of an endpoint that is not registered with the delivery tracker. */
 export const NO_SLOT = -1;
 const NO_VALUES: TemplateValues = {};
-const NONE_PENDING: ReadonlyMap<number, number> = new Map();
 
 interface SessionOwner {
-  onStepFailed(): void;
+  onStepsEnd(hasFailed: boolean): void;
 }
 
 export class WebSocketSession {
@@ -79,10 +87,8 @@ export class WebSocketSession {
   readonly #owner: SessionOwner;
   /** Null without `steps`. */
   readonly #steps: SocketSteps | null;
-  /** Sent messages that await a response. Created on first use. */
-  #pending: Map<number, number> | null = null;
-  /** Messages up to this sequence number have been answered or counted as overdue. */
-  #overdueSequence = -1;
+  /** Created with the first message that awaits a response. */
+  #roundTrips: RoundTrips | null = null;
   /** Created with the first message from another endpoint. */
   #gaps: GapDetector | null = null;
   /** Values captured by the `before` requests and by replies. */
@@ -99,8 +105,6 @@ export class WebSocketSession {
   #unscheduledCount = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
-  /** Arrival time of the last response. */
-  #lastResponseMs = Number.NEGATIVE_INFINITY;
 
   /** The connection opened at `openMs`. */
   constructor(
@@ -127,7 +131,6 @@ export class WebSocketSession {
   /** Records the connection and sends the opening messages. */
   begin(): void {
     const { series, compiled, options } = this.#group;
-    series.connecting.record(this.#openMs - this.#init.dueMs);
     series.sessions.add(1);
     this.#init.listener.account?.connected(this, this.#init.idPrefix);
     for (const message of compiled.hello) this.send(message);
@@ -150,59 +153,28 @@ export class WebSocketSession {
     return this.#isJoined;
   }
 
-  /**
-   * Ends the session and counts the pending messages as unanswered. If the endpoint left voluntarily, only overdue
-   * messages count, because the others may have just been sent. `isOver`: the target ended the session as expected.
-   */
+  /** The endpoint is leaving, and must close the connection at `byMs`. */
+  leave(byMs: number): void {
+    this.#steps?.leave(byMs);
+  }
+
+  /** The time by which everything in flight has its outcome, or null if nothing is. A step reports its own end. */
+  get settledByMs(): number | null {
+    return this.#steps?.isWaiting ? Number.POSITIVE_INFINITY : (this.#roundTrips?.deadlineMs ?? null);
+  }
+
+  /** Ends the session and whatever is in flight. `isOver`: the target ended the session as expected. */
   close(hasLeft: boolean, isOver: boolean): void {
     this.#steps?.end(hasLeft || isOver);
-    const { series, clock, compiled, options } = this.#group;
+    const { series, clock } = this.#group;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
-    const overdueMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
-    const overdue = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= overdueMs);
-    for (const sentMs of overdue) this.#recordUnanswered(nowMs - sentMs);
-    this.#init.listener.account?.countResponses(0, this.#takeSentBefore(nowMs - overdueMs));
-    this.#pending = null;
-    if (!hasLeft) return;
-    // If later messages got responses, the target is alive and the earlier ones were lost.
-    for (const sentMs of overdue.filter((each) => each < this.#lastResponseMs))
-      this.#failUnanswered(
-        'no-answer',
-        `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`,
-      );
-    const silentSinceMs = overdue.find((sentMs) => sentMs >= this.#lastResponseMs);
-    if (silentSinceMs !== undefined)
-      this.#failUnanswered(
-        UNANSWERED,
-        `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`,
-      );
+    this.#roundTrips?.close(hasLeft || isOver, nowMs);
   }
 
-  /** Returns how many messages have become overdue since the last call. They may still get a response within the timeout. */
   takeOverdue(nowMs: number): number {
-    const { compiled, options } = this.#group;
-    return this.#takeSentBefore(
-      nowMs - Math.min(compiled.roundTrip?.longest.overdueAfterMs(LATE_MS) ?? 0, options.roundTrip?.timeout ?? 0),
-    );
-  }
-
-  #takeSentBefore(atMs: number): number {
-    let count = 0;
-    for (const [sequence, sentMs] of this.#pending ?? NONE_PENDING) {
-      if (sentMs > atMs) break;
-      if (sequence <= this.#overdueSequence) continue;
-      this.#overdueSequence = sequence;
-      count++;
-    }
-    return count;
-  }
-
-  #recordUnanswered(waitedMs: number): void {
-    const { series } = this.#group;
-    series.rtt.record(waitedMs);
-    series.answered.add(false);
+    return this.#roundTrips?.takeOverdue(nowMs) ?? 0;
   }
 
   send(message: CompiledMessage): void {
@@ -255,14 +227,15 @@ export class WebSocketSession {
     this.#isJoined = true;
     const { compiled, deliveries, clock } = this.#group;
     const { listener, idPrefix } = this.#init;
-    if (deliveries !== null && listener.slot === NO_SLOT) listener.slot = deliveries.enter(clock.nowMs());
-    if (idPrefix !== null) deliveries?.registerSender(listener.slot, idPrefix.slice(0, -1));
+    const isLeaving = this.#init.context.leaving !== null;
+    if (deliveries !== null && listener.slot === NO_SLOT && !isLeaving) listener.slot = deliveries.enter(clock.nowMs());
+    if (idPrefix !== null && !isLeaving) deliveries?.registerSender(listener.slot, idPrefix.slice(0, -1));
     listener.account?.joined(clock.nowMs());
     this.#init.context.joined();
     this.#init.context.session?.('up');
     for (const message of compiled.helloAfterJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
-    void this.#steps?.run().then((isComplete) => isComplete || !this.isOpen || this.#owner.onStepFailed());
+    void this.#steps?.run().then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
   }
 
   async #sendLoop(send: NonNullable<CompiledWebsocket['send']>): Promise<void> {
@@ -290,7 +263,7 @@ export class WebSocketSession {
       text = this.render(send.message, messageValues);
     }
     if (text === undefined) return;
-    if (compiled.roundTrip !== null) this.#expectResponse(sequence, dueMs);
+    if (compiled.roundTrip !== null) this.#expectResponse(compiled.roundTrip, sequence, dueMs);
     this.transmit(text, send.message.isBinary);
   }
 
@@ -300,19 +273,16 @@ export class WebSocketSession {
     return isBlocked;
   }
 
-  #expectResponse(sequence: number, dueMs: number): void {
-    const { clock, options } = this.#group;
-    this.#pending ??= new Map();
-    this.#pending.set(sequence, dueMs);
-    const oldestMs = clock.nowMs() - (options.roundTrip?.timeout ?? 0);
-    // The map is ordered by scheduled time, so overdue messages come first.
-    for (const [pending, pendingDueMs] of this.#pending) {
-      if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
-      this.#pending.delete(pending);
-      if (pending > this.#overdueSequence) this.#init.listener.account?.countResponses(0, 1);
-      this.#recordUnanswered(clock.nowMs() - pendingDueMs);
-      this.#failUnanswered('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
-    }
+  #expectResponse({ longest }: NonNullable<CompiledWebsocket['roundTrip']>, sequence: number, dueMs: number): void {
+    const { clock, options, series } = this.#group;
+    this.#roundTrips ??= new RoundTrips({
+      series,
+      longest,
+      timeoutMs: options.roundTrip?.timeout ?? 0,
+      account: this.#init.listener.account,
+      fail: this.#failUnanswered.bind(this),
+    });
+    this.#roundTrips.add(sequence, dueMs, clock.nowMs());
   }
 
   #pingAt(dueMs: number, periodMs: number): void {
@@ -414,21 +384,12 @@ export class WebSocketSession {
   }
 
   #onResponse(message: IncomingWebSocketMessage, roundTrip: NonNullable<CompiledWebsocket['roundTrip']>, nowMs: number): void {
-    const { series } = this.#group;
     const { id } = roundTrip;
-    const pending = this.#pending;
+    const pending = this.#roundTrips;
     if (pending === null) return;
-    const sequence = id === null ? pending.keys().next().value : this.#parseOwnSequence(getAtJsonPath(message.json(), id));
-    const dueMs = sequence === undefined ? undefined : pending.get(sequence);
+    const sequence = id === null ? pending.oldestSequence : this.#parseOwnSequence(getAtJsonPath(message.json(), id));
     if (sequence === undefined && id !== null && !roundTrip.hasMatched) this.#checkIdPath(message);
-    if (sequence === undefined || dueMs === undefined) return;
-    roundTrip.hasMatched = true;
-    pending.delete(sequence);
-    this.#lastResponseMs = nowMs;
-    series.rtt.record(nowMs - dueMs);
-    series.answered.add(true);
-    this.#init.listener.account?.countResponses(1, 0);
-    roundTrip.longest.record(nowMs - dueMs, nowMs);
+    if (sequence !== undefined && pending.answer(sequence, nowMs)) roundTrip.hasMatched = true;
   }
 
   /** If the ID came back elsewhere in the message, the target has responded and the scenario is at fault. */
@@ -461,7 +422,7 @@ export class WebSocketSession {
     if (delivery === null) return;
     const id = delivery.id === null ? undefined : getAtJsonPath(message.json(), delivery.id);
     const idText = id === undefined ? '' : jsonText(id);
-    if (idPrefix !== null && idText.startsWith(idPrefix)) return;
+    if (idPrefix !== null && idText.startsWith(idPrefix)) return listener.account?.receivedOwn();
     const sentMs = context.runStartMs + Number(getAtJsonPath(message.json(), delivery.sentAt) ?? Number.NaN);
     // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
     if (!Number.isFinite(sentMs) && deliveries === null) return;

@@ -4,11 +4,18 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
+import type { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { MessageId } from './gap-detector.ts';
+import type { Room, Rooms } from './rooms.ts';
 import type { UnsentMessages } from './unsent-messages.ts';
 
 /** A response, pong or message is not overdue before it is this late. */
 export const LATE_MS = 2000;
+
+/** Returns how long a response may take before it counts as undelivered. Until the first one, only the timeout tells. */
+export const overdueAfterMs = (longest: RecentMaxLatency, timeoutMs: number): number =>
+  longest.ms === 0 ? timeoutMs : Math.min(timeoutMs, longest.overdueAfterMs(LATE_MS));
+
 /** How long listeners wait for the first message if they know no sender's schedule. */
 const FIRST_MESSAGE_MS = 15_000;
 
@@ -19,17 +26,22 @@ export interface SocketAccountGroup {
   readonly countUnsent: ((lostMs: number) => UnsentMessages) | null;
   /** Null if the endpoints do not listen for the messages of others. */
   readonly listening: {
-    readonly isBroadcast: boolean;
+    /** Null with `broadcast`, which declares that all listeners get the same messages. */
+    readonly rooms: Rooms | null;
+    /** When the first sender of the scenario starts, from T0. */
+    readonly firstSenderMs: number;
+    /** Returns when a message's sender stops, from T0. An operator can have stopped it earlier than its ID says. */
+    readonly stopMsOf: (id: MessageId | null) => number;
     /** Longest pause between two messages of the group's own endpoints, or null if they send none. */
     readonly ownPauseMs: number | null;
     /** Sequence number of the first message that any listener received. It is negative if the message had none. */
     firstNumber: number | null;
-    /** With `isBroadcast`: a message of the sender that stays longest, among those that any listener has received. */
+    /** With `broadcast`: a message of the sender that stays longest, among those that any listener has received. */
     longestSender: MessageId | null;
   } | null;
 }
 
-export type SocketAccountContext = Pick<EndpointContext, 'expect' | 'runStartMs' | 'stopAtMs' | 'partition'>;
+export type SocketAccountContext = Pick<EndpointContext, 'expect' | 'runStartMs' | 'stopAtMs' | 'partition' | 'values'>;
 
 /** Turns the messages that arrived and those that did not into one report per second. */
 class MessageTally {
@@ -90,6 +102,8 @@ export class SocketAccount {
   /** Time of the last message from another endpoint, or of the first join. */
   #receivedMs = Number.POSITIVE_INFINITY;
   #longestSender: MessageId | null = null;
+  #room: Room | null = null;
+  #hasOwnEcho = false;
 
   constructor(group: SocketAccountGroup, context: SocketAccountContext) {
     this.#group = group;
@@ -104,6 +118,15 @@ export class SocketAccount {
     for (const tally of this.#tallies) tally.expectation.set(tally.isDelivered);
   }
 
+  enterRoom(url: string): void {
+    this.#room = this.#group.listening?.rooms?.enter(url, this.#context) ?? null;
+  }
+
+  #leaveRoom(): void {
+    if (this.#room !== null) this.#group.listening?.rooms?.leave(this.#room);
+    this.#room = null;
+  }
+
   joined(nowMs: number): void {
     this.#unsent?.countUntil(nowMs, nowMs);
     this.#unsent = null;
@@ -114,6 +137,7 @@ export class SocketAccount {
   disconnected(nowMs: number): void {
     if (this.#session?.isJoined === true) this.#unsent = this.#group.countUnsent?.(nowMs) ?? null;
     this.#session = null;
+    this.#leaveRoom();
     this.#pingedMs = Number.POSITIVE_INFINITY;
     for (const tally of this.#tallies) {
       tally.report();
@@ -124,6 +148,7 @@ export class SocketAccount {
   /** `isIntended` is false if the endpoint has given up, so that the rest of its stay counts as undelivered. */
   end(isIntended: boolean, nowMs: number): void {
     if (isIntended) this.#unsent?.countUntil(nowMs, nowMs);
+    this.#leaveRoom();
     this.#hasGivenUp = !isIntended;
     this.#settleWait();
     if (isIntended || this.#unsent === null) this.#group.accounts.delete(this);
@@ -150,6 +175,10 @@ export class SocketAccount {
     this.#pongs?.set(true);
   }
 
+  receivedOwn(): void {
+    this.#hasOwnEcho = true;
+  }
+
   /** Counts a message of another endpoint. `missed` is the number of that sender's messages that it skipped. */
   received(id: MessageId | null, missed: number, nowMs: number): void {
     const { listening } = this.#group;
@@ -161,8 +190,11 @@ export class SocketAccount {
     this.#messages.arrived++;
     this.#messages.missed += missed;
     if (id === null) return;
-    if (id.untilMs > (this.#longestSender?.untilMs ?? 0)) this.#longestSender = id;
-    if (listening.isBroadcast && id.untilMs > (listening.longestSender?.untilMs ?? 0)) listening.longestSender = id;
+    const { rooms, stopMsOf } = listening;
+    const stopMs = stopMsOf(id);
+    if (stopMs > stopMsOf(this.#longestSender)) this.#longestSender = id;
+    if (rooms === null && stopMs > stopMsOf(listening.longestSender)) listening.longestSender = id;
+    if (rooms?.isAmbiguous === false) this.#room?.recordDelivery(id);
   }
 
   /** Called once per second. */
@@ -184,16 +216,13 @@ export class SocketAccount {
     const { listening } = this.#group;
     if (listening === null) return;
     if (listening.firstNumber !== null) this.#settleWait();
-    const { runStartMs, partition } = this.#context;
-    const shared = listening.longestSender;
+    const { runStartMs } = this.#context;
+    const shared = listening.longestSender ?? this.#longestSender ?? this.#room?.broadcast ?? null;
     const isOwn = this.#idPrefix !== null && shared?.text.startsWith(this.#idPrefix) === true;
     const sender = shared === null || isOwn ? this.#longestSender : shared;
     const dueMs = this.#receivedMs + LATE_MS + (sender?.pauseMs ?? listening.ownPauseMs ?? FIRST_MESSAGE_MS - LATE_MS);
     if (nowMs <= dueMs) return;
-    const isExpected =
-      sender === null
-        ? listening.firstNumber === null && (listening.ownPauseMs === null || partition.stripes * partition.endpointsMax > 1)
-        : nowMs < runStartMs + sender.untilMs;
+    const isExpected = sender === null ? this.#expectsFirstMessage(listening, nowMs) : nowMs < runStartMs + listening.stopMsOf(sender);
     if (!isExpected) return this.#messages?.expectation.suspend();
     if (sender === null) {
       this.#wait ??= this.#context.expect('messages', { withinMs: Number.POSITIVE_INFINITY });
@@ -201,6 +230,19 @@ export class SocketAccount {
     }
     this.#messages ??= this.#expect('messages');
     this.#messages.set(false);
+  }
+
+  /** Returns whether someone must be sending to this endpoint, although no listener of the worker has had a message. */
+  #expectsFirstMessage(
+    { firstNumber, firstSenderMs, ownPauseMs, rooms }: NonNullable<SocketAccountGroup['listening']>,
+    nowMs: number,
+  ): boolean {
+    const { runStartMs, partition } = this.#context;
+    if (firstNumber !== null) return false;
+    if (ownPauseMs === null) return nowMs > runStartMs + firstSenderMs + LATE_MS;
+    // Where the rooms are unknown, a sender's own messages are the only evidence that the server forwards any.
+    const mayBeAlone = (rooms?.hasOwnPaths && this.#room?.size === 1) || (rooms?.isAmbiguous && this.#hasOwnEcho);
+    return !mayBeAlone && partition.stripes * partition.endpointsMax > 1;
   }
 
   /** Counts the wait as undelivered, unless it ended with a sender's very first message. */

@@ -82,6 +82,14 @@ export class SocketSteps {
     if (!this.#waits.offer(message, atMs) && this.#keepsMessages) this.#waits.keep(message, message.text.length);
   }
 
+  get isWaiting(): boolean {
+    return this.#waits.isWaiting;
+  }
+
+  leave(byMs: number): void {
+    this.#waits.leave(byMs);
+  }
+
   end(isIntended: boolean): void {
     if (isIntended) this.#waits.interrupt();
     else this.#waits.close();

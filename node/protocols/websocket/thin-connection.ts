@@ -48,6 +48,9 @@ export interface ThinConnectionGroup extends WebSocketConnectionGroup {
 /** Time that the target has to close the TCP connection after the closing handshake (RFC 6455, 7.1.1). */
 const CLOSE_MS_MAX = 2_000;
 
+/** Any number of interim responses, such as 103 Early Hints, can precede the upgrade (RFC 9110, 15.2). */
+const isInterim = (status: number): boolean => status < 200 && status !== 101;
+
 /** State that is kept until the response to the upgrade request has arrived. */
 interface Opening {
   readonly init: WebSocketConnectionInit;
@@ -78,7 +81,8 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     this.#group = group;
     this.#listener = listener;
     const { hostname, port, host, head, accept, isSecure } = upgradeRequestFor(init, group.subprotocols);
-    const { clock, options, link } = group;
+    const { clock, options } = group;
+    const { link = group.link } = init;
     this.#host = internHost(host);
     this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
@@ -137,8 +141,12 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
   }
 
   #readResponse(bytes: Buffer, opening: Opening): void {
-    const received = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
-    const handshakeResponse = parseUpgradeResponse(received);
+    let received = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
+    let handshakeResponse = parseUpgradeResponse(received);
+    while (typeof handshakeResponse === 'object' && handshakeResponse !== null && isInterim(handshakeResponse.status)) {
+      received = received.subarray(handshakeResponse.length);
+      handshakeResponse = parseUpgradeResponse(received);
+    }
     if (handshakeResponse === null) {
       opening.head = Buffer.from(received);
       return;

@@ -10,7 +10,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { ResponseAccount } from '../http/response-account.ts';
 import type { StepSeries, WebsocketSeries } from './metrics.ts';
-import { LATE_MS } from './socket-account.ts';
+import { LATE_MS, overdueAfterMs } from './socket-account.ts';
 
 export interface MessageWaitsInit {
   readonly clock: Clock;
@@ -54,6 +54,8 @@ export class MessageWaits<Message extends { readonly text: string }> {
   readonly inbox = new Inbox<Message>();
   readonly #init: MessageWaitsInit;
   readonly #pending = new Set<PendingWait<Message>>();
+  /** The steps that only wait and have had a message. */
+  #servedSteps: Set<StepSeries | null> | null = null;
   #received = 0;
   #last: Message | null = null;
   #isClosed = false;
@@ -94,7 +96,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
       const early = isReply ? undefined : this.inbox.take(wait.matches);
       const step = name === undefined ? null : series.step(name);
       const pending: PendingWait<Message> = { wait, step, receivedBefore: this.#received, resolve, reject, timer: null };
-      const overdueMs = isReply ? Math.min(timeoutMs, step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS) : timeoutMs;
+      const overdueMs = isReply && step !== null ? overdueAfterMs(step.longest, timeoutMs) : timeoutMs;
       responses.begin(overdueMs);
       if (early !== undefined) return this.#succeed(pending, early, clock.nowMs());
       if (this.#isClosed) {
@@ -105,10 +107,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
       this.#pending.add(pending);
       pending.timer = clock.at(dueMs + overdueMs, () => {
         if (overdueMs < timeoutMs) responses.set(false);
-        pending.timer = clock.at(dueMs + timeoutMs, () => {
-          const example = this.#report(pending, 'timeout', `within ${timeoutMs} ms`);
-          this.#giveUp(pending, { end: 'timeout', example });
-        });
+        pending.timer = clock.at(dueMs + timeoutMs, () => this.#timeOut(pending));
       });
     });
   }
@@ -119,24 +118,54 @@ export class MessageWaits<Message extends { readonly text: string }> {
     for (const pending of this.#pending) this.#giveUp(pending, { end: 'closed' });
   }
 
-  /** The endpoint no longer waits. Only an overdue reply fails, because the others may have just been requested. */
-  interrupt(): void {
+  get isWaiting(): boolean {
+    return this.#pending.size > 0;
+  }
+
+  /** The endpoint is leaving. The waits for a message that the target owes continue, until `interrupt` is called at `byMs`. */
+  leave(byMs: number): void {
     const nowMs = this.#init.clock.nowMs();
-    for (const pending of this.#pending) {
-      const waitedMs = nowMs - pending.wait.dueMs;
-      if (pending.wait.isReply && waitedMs > (pending.step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
-        this.#report(pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
-        this.#giveUp(pending, { end: 'left' });
-      } else {
-        this.#remove(pending);
-        pending.resolve({ end: 'left' });
-      }
+    for (const pending of this.#pending) if (byMs <= nowMs || !this.#isOwed(pending, nowMs, byMs)) this.#interrupt(pending, nowMs);
+  }
+
+  /** The endpoint no longer waits. */
+  interrupt(): void {
+    this.leave(Number.NEGATIVE_INFINITY);
+  }
+
+  /**
+   * A message that is not a reply may come from endpoints that are leaving too. Its wait therefore continues only if it
+   * has never had a message, has used most of its timeout, and has lasted much longer than those of other endpoints.
+   */
+  #isOwed({ wait: { isReply, dueMs, timeoutMs }, step }: PendingWait<Message>, nowMs: number, byMs: number): boolean {
+    if (isReply) return true;
+    const isLate = nowMs - dueMs >= Math.max(timeoutMs / 2, step?.longest.overdueAfterMs(0) ?? 0);
+    return isLate && dueMs + timeoutMs <= byMs && this.#servedSteps?.has(step) !== true;
+  }
+
+  /** Before its timeout, only an overdue reply fails, because the others may have just been requested. */
+  #interrupt(pending: PendingWait<Message>, nowMs: number): void {
+    const { wait, step } = pending;
+    const waitedMs = nowMs - wait.dueMs;
+    if (waitedMs >= wait.timeoutMs) return this.#timeOut(pending);
+    if (wait.isReply && waitedMs > (step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
+      this.#report(pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
+      return this.#giveUp(pending, { end: 'left' });
     }
+    step?.interrupted.add(1);
+    this.#remove(pending);
+    pending.resolve({ end: 'left' });
+  }
+
+  #timeOut(pending: PendingWait<Message>): void {
+    const example = this.#report(pending, 'timeout', `within ${pending.wait.timeoutMs} ms`);
+    this.#giveUp(pending, { end: 'timeout', example });
   }
 
   #succeed(pending: PendingWait<Message>, message: Message, atMs: number): void {
     // The kernel can have received the message before the wait was due.
     const waitedMs = Math.max(0, atMs - pending.wait.dueMs);
+    if (!pending.wait.isReply) this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
     pending.step?.longest.record(waitedMs, atMs);
     this.#record(pending, waitedMs, pending.wait.judge?.(message, waitedMs) ?? true);
     pending.resolve({ end: 'matched', message, atMs });

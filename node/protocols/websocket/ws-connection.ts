@@ -75,8 +75,8 @@ export class WsConnection implements WebSocketConnection {
     this.#listenForEnds(init);
   }
 
-  #dial({ url, tcpLink }: WebSocketConnectionInit, onCreated: OnCreated): void {
-    const { link, clock, options } = this.#group;
+  #dial({ url, tcpLink, link = this.#group.link }: WebSocketConnectionInit, onCreated: OnCreated): void {
+    const { clock, options } = this.#group;
     const { origin } = new URL(url.replace(/^ws/i, 'http'));
     // The handshake's timer comes first, because it describes a timeout in the same way for both clients.
     const timeoutMs = 2 * options.connectTimeout;

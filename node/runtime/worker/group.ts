@@ -83,6 +83,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly admitTarget: TargetAllowlist;
   readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
+  readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
   readonly workFolder: string;
@@ -161,6 +162,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     health,
     log: init.log,
     runId: init.runId,
+    plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),
     workFolder,

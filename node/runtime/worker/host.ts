@@ -184,6 +184,7 @@ class WorkerHostImpl implements WorkerHost {
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
+      scalesNow: () => this.#scales,
       log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),
       onGeneratorError: (cause) => {
         if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);

@@ -11,6 +11,8 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { withholdFromPrograms } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { slotCountOf } from '../../plan/endpoint-sessions.ts';
+import { createLivePlan } from '../../plan/live-plan.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
 import { runnerTypeOf, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { createTagRedactor } from '../../stats/redact-tags.ts';
@@ -30,6 +32,8 @@ export interface WorkerSetupDependencies {
   readonly clock: Clock;
   readonly wallNowMs: () => number;
   readonly health: GeneratorHealthReporter;
+  /** Returns the operator's commands so far. Absent outside a swarm. */
+  readonly scalesNow?: () => readonly ScaleCommand[];
   readonly log?: (text: string) => void;
   readonly onGeneratorError: (cause: string) => void;
 }
@@ -65,6 +69,7 @@ export async function setUpWorker(
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
   const setupData = new SetupData(redactor, secrets.setup);
   const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
+  const plan = dependencies.scalesNow && createLivePlan(parsed.value, dependencies.scalesNow);
   const initOf = (group: ValidGroup, type: EndpointType): GroupInit => ({
     group,
     type,
@@ -81,6 +86,7 @@ export async function setUpWorker(
     health,
     workerLevels,
     admitTarget,
+    plan,
     log: dependencies.log,
     runId,
     selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),

@@ -13,12 +13,12 @@ afterEach(async () => {
 });
 
 /** Runs one endpoint until the server ends its session or it gives up. */
-async function run(server: Server, behavior: object): Promise<WorkerHarness> {
+async function run(server: Server, behavior: object, path = ''): Promise<WorkerHarness> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   cleanups.push(() => server.close());
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
-  const groups = { people: { type: 'websocket', load, behavior: { url: `ws://${host}`, peerClose: 'ok', ...behavior } } };
+  const groups = { people: { type: 'websocket', load, behavior: { url: `ws://${host}${path}`, peerClose: 'ok', ...behavior } } };
   const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups }), targets: [host] });
   cleanups.push(harness.close);
   await harness.runAll();
@@ -148,4 +148,19 @@ it.each([
   [{ text: 'a', captures: { a: '$.a' } }, 'applies only to a step that waits'],
 ])('refuses the step %j', async (step, message) => {
   await expect(run(createServer(), { steps: [step] })).rejects.toThrow(message);
+});
+
+it.each([true, false])('reaches a Socket.IO path without a final slash (addTrailingSlash: %s)', async (addTrailingSlash) => {
+  const server = createServer();
+  new SocketIo(server, { path: '/board', addTrailingSlash }).on('connection', (socket) => socket.disconnect());
+  const harness = await run(server, { protocol: 'socket.io' }, '/board');
+  expect([harness.errors(), counterOf(harness.metric('ws_sessions'))]).toEqual([[], 1]);
+});
+
+it.each([false, true])('skips interim responses before the upgrade (compression: %s)', async (compression) => {
+  const server = plainServer(() => {});
+  const interim = 'HTTP/1.1 103 Early Hints\r\nlink: </app.css>; rel=preload\r\n\r\n';
+  server.prependListener('upgrade', (_request, socket) => socket.write(interim.repeat(2)));
+  const harness = await run(server, { compression, steps: [{ text: 'bye' }] });
+  expect([harness.errors(), counterOf(harness.metric('ws_sessions'))]).toEqual([[], 1]);
 });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCookies } from '../../../protocols/http/cookies.ts';
 import { requestHeaders } from '../../../protocols/http/trace.ts';
-import { loadConnectionSettings } from '../../../protocols/http/transport/connection-settings.ts';
+import { loadConnectionSettings, settingsFor } from '../../../protocols/http/transport/connection-settings.ts';
 import { connectorFor } from '../../../protocols/websocket/connect.ts';
 import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../protocols/websocket/metrics.ts';
@@ -17,7 +17,7 @@ import type { Socket, SocketOptions } from './types.ts';
 
 /** The metrics of the `websocket` type that a script's sockets record. */
 export const socketMetrics = websocketMetrics.filter(({ name }) =>
-  /^ws_(connect|session|step|errors|msgs_(sent|received|dropped))/.test(name),
+  /^ws_(connect|session|step|errors|interrupted|msgs_(sent|received|dropped))/.test(name),
 );
 
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -63,7 +63,9 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
     clock,
     trace,
   });
-  const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url });
-  await socket.open((listener) => connect({ url, headers, tcpLink: session.context.tcpLink }, listener));
+  const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url, route: { link, clock } });
+  await socket.open((listener) =>
+    connect({ url, headers, link: settingsFor(link, session.context), tcpLink: session.context.tcpLink }, listener),
+  );
   return socket.facade;
 }

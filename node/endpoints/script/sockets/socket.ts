@@ -12,17 +12,18 @@ import { isCloseCode } from '../../../protocols/websocket/codec/websocket.ts';
 import {
   BUFFERED_BYTES_MAX,
   type ConnectFailure,
-  pendingText,
+  handshakeLookupMs,
   sendBlockedText,
+  unansweredFailure,
   type WebSocketClose,
   type WebSocketConnection,
+  type WebSocketConnectionGroup,
   type WebSocketListener,
 } from '../../../protocols/websocket/connection.ts';
-import { cookieUrlOf, HANDSHAKE_OVERDUE_MS } from '../../../protocols/websocket/connection-attempt.ts';
+import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
 import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
 import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
 import { MessageWaits } from '../../../protocols/websocket/waits.ts';
-import { UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
 import { durationMs, type Resource, type ScriptSession, userLeft } from '../session.ts';
 import { matcherOf, ScriptMessage } from './message.ts';
 import type { MessageData, MessageMatch, Socket, SocketMessage, SocketOptions, WaitOptions } from './types.ts';
@@ -39,6 +40,7 @@ export interface ScriptSocketInit {
   readonly options: SocketOptions;
   readonly timeoutMs: number;
   readonly url: string;
+  readonly route: Pick<WebSocketConnectionGroup, 'link' | 'clock'>;
 }
 
 /** How long the server's half of the closing handshake is awaited. */
@@ -128,7 +130,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const { session, series } = this.#init;
     this.#setTimer(null);
     this.#state = 'open';
-    series.connecting.record(Math.max(0, atMs - this.#dueMs));
+    const lookupMs = handshakeLookupMs(this.#init.route, this.#connection.pending, this.#dueMs);
+    series.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
     series.connectFailed.add(false);
     session.join();
     session.context.session?.('up');
@@ -149,7 +152,9 @@ export class ScriptSocket implements WebSocketListener, Resource {
   onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
     if (this.#state === 'closing') return this.#end();
     const cause = isOutOfMemory ? 'memory-exhausted' : `closed-${code}`;
-    const isAccepted = this.#state === 'open' && this.#init.options.peerClose === 'ok' && (code === 1000 || code === 1001);
+    const { options, session } = this.#init;
+    const mayEnd = options.peerClose === 'ok' || session.context.streamPolicy?.('connection') !== undefined;
+    const isAccepted = this.#state === 'open' && mayEnd && (code === 1000 || code === 1001);
     if (!isAccepted) return this.onRefused({ side: isOutOfMemory ? 'generator' : 'target', cause, example, ...(fields && { fields }) });
     this.#loss = { side: 'target', cause, example, isCounted: false };
     this.#reportOver();
@@ -272,18 +277,18 @@ export class ScriptSocket implements WebSocketListener, Resource {
     return loss.side === 'target' ? session.failed(loss.cause, loss.example) : session.counted(new Error(loss.example));
   }
 
-  /** An open socket stays open for the script's `onLeave` functions. */
-  leave(): void {
-    if (this.#state === 'opening') this.#abandonHandshake();
-    else this.#waits.interrupt();
+  /** It is called again at `byMs`. An open socket stays open for the script's `onLeave` functions. */
+  leave(byMs: number): void {
+    if (this.#state !== 'opening') this.#waits.leave(byMs);
+    else if (byMs <= this.#nowMs()) this.#abandonHandshake();
   }
 
   #abandonHandshake(): void {
-    const waitedMs = this.#nowMs() - this.#dueMs;
-    const { pending } = this.#connection;
-    if (waitedMs < HANDSHAKE_OVERDUE_MS) return this.#end();
-    const example = `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`;
-    this.onRefused({ side: 'target', cause: UNANSWERED, example, fields: pending });
+    const { route, series } = this.#init;
+    const failure = unansweredFailure(route, this.#connection.pending, this.#dueMs);
+    if (failure !== null) return this.onRefused(failure);
+    series.interrupted('handshake').add(1);
+    this.#end();
   }
 
   cut(): void {

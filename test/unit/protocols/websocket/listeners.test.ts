@@ -3,6 +3,7 @@
 
 import { expect, it } from 'vitest';
 import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
+import type { LivePlan } from '../../../../node/plan/live-plan.ts';
 import type { Credentials } from '../../../../node/protocols/http/login.ts';
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
 import type { WebSocketConnector, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
@@ -20,7 +21,7 @@ interface MockConnection {
   readonly received: unknown[];
 }
 
-function createFixture(behavior: object, login: Credentials | null = null) {
+function createFixture(behavior: object, login: Credentials | null = null, plan?: LivePlan) {
   const clock = new ManualClock(0);
   const samples: Record<string, number[]> = {};
   const note = (name: string) => (value: number) => {
@@ -54,7 +55,7 @@ function createFixture(behavior: object, login: Credentials | null = null) {
   };
   const options = optionsSchema.parse({ url: 'ws://127.0.0.1/', ...behavior });
   const link = loadConnectionSettings(options, () => Buffer.alloc(0));
-  const group = { ...createSocketGroup(options, { recorder, clock, link, admitTarget() {} }), connect };
+  const group = { ...createSocketGroup(options, { recorder, clock, link, plan, admitTarget() {} }), connect };
   const causes: string[] = [];
   const fail = (cause: string): void => void causes.push(cause);
   const accounts: ReturnType<typeof createSessionAccount>[] = [];
@@ -87,7 +88,7 @@ function createFixture(behavior: object, login: Credentials | null = null) {
         const account = createSessionAccount(clock.nowMs);
         accounts.push(account);
         const init = {
-          context: { ...context, expect: account.expect } as unknown as WebSocketSessionContext,
+          context: { ...context, values: { 'endpoint.id': prefix }, expect: account.expect } as unknown as WebSocketSessionContext,
           login,
           cookies: null,
           idPrefix: () => prefix,
@@ -333,4 +334,66 @@ it('blames the scenario if the ID comes back at another path', async () => {
   await fixture.connectListeners();
   await fixture.outcomes(15, () => fixture.deliver(0, String(fixture.lines[0]?.received.at(-1))));
   expect(fixture.causes).toEqual(['wrong-id-path']);
+});
+
+const inRooms = { ...delivery, toAll: undefined };
+const chat = { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } };
+
+it.each([
+  ['/room/${endpoint.id}', true, ''],
+  ['/room/${endpoint.id}', false, ''],
+  ['/?room=${endpoint.id}', true, ''],
+  ['/?user=${endpoint.id}', false, 'messages never'],
+  ['/lobby', true, 'messages never'],
+])('accounts for senders at %s who hear nobody else (own echo: %s)', async (path, hasEcho, outcome) => {
+  const fixture = createFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms, send: chat });
+  await fixture.connectListeners(2);
+  const serve = () => hasEcho && fixture.lines.map(({ received }, index) => fixture.deliver(index, String(received.at(-1))));
+  expect(await fixture.outcomes(10, serve)).toEqual([outcome, outcome]);
+});
+
+it.each([
+  ['the rest of its room gets every message', '/lobby', [0, 1], 'messages never'],
+  ['each message goes to one listener', '/lobby', [0], ''],
+  ['it may be in another room', '/?room=${endpoint.id}', [0, 1], ''],
+])('accounts for a listener without messages if %s', async (_, path, receivers, outcome) => {
+  const fixture = createFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms });
+  await fixture.connectListeners(3);
+  expect((await fixture.outcomes(20, (atS) => fixture.broadcast(receivers, `a.0.p1u60.${atS}`)))[2]).toBe(outcome);
+});
+
+it.each([
+  [40_000, ''],
+  [20_000, 'messages never'],
+])('accounts for a listener that leaves after 30 s if the senders start at %d ms', async (startMs, outcome) => {
+  const fixture = createFixture({ delivery }, null, { firstStartMs: () => startMs, scaledStopMs: () => Infinity });
+  await fixture.connectListeners();
+  expect(await fixture.outcomes(30, () => {})).toEqual([outcome]);
+});
+
+it.each([
+  [['stopped'], 'messages delivered'],
+  [['stopped', 'staying'], 'messages stopped'],
+])('accounts for silence after an operator has stopped one of the senders %j', async (senders, outcome) => {
+  const scaledStopMs = (id: string): number => (id.startsWith('stopped') && fixture.clock.nowMs() >= 10_000 ? 10_000 : Infinity);
+  const fixture = createFixture({ delivery }, null, { firstStartMs: () => 0, scaledStopMs });
+  await fixture.connectListeners();
+  const serve = (atS: number) => atS <= 10 && senders.map((sender) => fixture.broadcast([0], `${sender}.0.p1u60.${atS}`));
+  expect(await fixture.outcomes(30, serve)).toEqual([outcome]);
+});
+
+it('counts slow first round trips as delivered', async () => {
+  const fixture = createFixture(echo);
+  await fixture.connectListeners();
+  await fixture.outcomes(15, (atS) => atS > 6 && fixture.deliver(0, String(fixture.lines[0]!.received.shift())));
+  const { expectedMs, deliveredMs } = fixture.accounts[0]!.read().response!;
+  expect([expectedMs, deliveredMs]).toEqual([8000, 8000]);
+});
+
+it('fails a round trip whose response arrives after the timeout', async () => {
+  const fixture = createFixture({ ...echo, roundTrip: { ...echo.roundTrip, timeout: '100ms' } });
+  await fixture.connectListeners();
+  await fixture.clock.advance(700);
+  fixture.deliver(0, String(fixture.lines[0]!.received[0]));
+  expect([fixture.causes, fixture.samples['ws_rtt_answered true']]).toEqual([['no-answer'], undefined]);
 });

@@ -36,6 +36,9 @@ it('times a reply from its scheduled start, and never takes an earlier message f
 
 it('counts a reply as undelivered when it is overdue, and as failed at its timeout', async () => {
   const { clock, log, waits, wait } = createWaits();
+  void wait('first');
+  waits.offer({ text: 'first' }, 100);
+  log.length = 0;
   void wait('a');
   waits.offer({ text: 'busy' }, 100);
   await clock.advance(1900);
@@ -65,4 +68,28 @@ it('drops and counts the oldest unread messages, and keeps the others after a cl
   expect([(await wait('0', false)).end, (await wait('1', false)).end]).toEqual(['closed', 'matched']);
   waits.keep({ text: 'large' }, INBOX_LIMITS.bytes);
   expect(waits.inbox.items).toEqual([{ text: 'large' }]);
+});
+
+it('allows the first reply its whole timeout', async () => {
+  const { clock, log, wait } = createWaits();
+  void wait('a');
+  await clock.advance(9000);
+  expect(log).toEqual([]);
+});
+
+it.each([
+  ['a reply', true, 100, false, 'timeout'],
+  ['a message that is long overdue', false, 9000, false, 'timeout'],
+  ['a message that is not overdue', false, 100, false, 'left'],
+  ['a further message, whose sender may have left', false, 9000, true, 'left'],
+])('ends the wait of a leaving endpoint for %s', async (_, isReply, waitMs, wasServed, end) => {
+  const { clock, log, waits, wait } = createWaits();
+  if (wasServed) void wait('first', false);
+  waits.offer({ text: 'first' }, 100);
+  const result = wait('a', isReply);
+  await clock.advance(waitMs);
+  waits.leave(12_000);
+  await clock.advance(10_000);
+  const outcomes = log.filter((line) => line === 'ws_step_failed true' || line === 'ws_interrupted 1');
+  expect([(await result).end, outcomes]).toEqual([end, [end === 'left' ? 'ws_interrupted 1' : 'ws_step_failed true']]);
 });

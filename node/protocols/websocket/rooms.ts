@@ -1,0 +1,65 @@
+// Infers which listeners of a group share a room, which a scenario without `broadcast` does not say. Endpoints with the
+// same meeting and URL path share one, unless something else that they send on joining differs between them.
+
+import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
+import type { MessageId } from './gap-detector.ts';
+import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+
+/** The variables that cannot put the endpoints of one meeting into different rooms. */
+const SHARED_VARIABLE = /^(vars|targets|group|run|scenario|setup|meeting|message)\./;
+
+function variablesIn(value: unknown): readonly string[] {
+  if (typeof value === 'string') return compileTemplate(value).names;
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(variablesIn) : [];
+}
+
+const differsByEndpoint = (value: unknown): boolean => variablesIn(value).some((name) => !SHARED_VARIABLE.test(name));
+
+/** The listeners of one room in this worker. */
+export class Room {
+  readonly key: string;
+  size = 0;
+  /** The latest message that reached most listeners, which shows that the server broadcasts its sender's messages. */
+  broadcast: MessageId | null = null;
+  #latestId = '';
+  #receivers = 0;
+
+  constructor(key: string) {
+    this.key = key;
+  }
+
+  recordDelivery(id: MessageId): void {
+    this.#receivers = id.text === this.#latestId ? this.#receivers + 1 : 1;
+    this.#latestId = id.text;
+    if (this.#receivers > Math.max(1, this.size / 2)) this.broadcast = id;
+  }
+}
+
+export class Rooms {
+  /** The URL's path differs between endpoints. */
+  readonly hasOwnPaths: boolean;
+  /** The query, a header or an opening message differs between endpoints. It may name the user or the room. */
+  readonly isAmbiguous: boolean;
+  readonly #usesMeeting: boolean;
+  readonly #byKey = new Map<string, Room>();
+
+  constructor({ url, headers, hello, replies, steps }: WebSocketConnectionOptions & WebSocketSessionOptions) {
+    const [path, ...query] = url.split('?');
+    this.hasOwnPaths = differsByEndpoint(path);
+    this.isAmbiguous = differsByEndpoint([query, headers, hello, replies, steps]);
+    this.#usesMeeting = variablesIn([url, headers, hello, replies, steps]).some((name) => name.startsWith('meeting.'));
+  }
+
+  /** `url` is the rendered URL. An endpoint's values cost memory from their first use, so they are read only if needed. */
+  enter(url: string, endpoint: { readonly values: TemplateValues }): Room {
+    const meeting = this.#usesMeeting ? endpoint.values['meeting.index'] : '';
+    const key = `${meeting} ${url.split('?', 1)[0]}`;
+    const room = this.#byKey.get(key) ?? new Room(key);
+    if (room.size++ === 0) this.#byKey.set(key, room);
+    return room;
+  }
+
+  leave(room: Room): void {
+    if (--room.size === 0) this.#byKey.delete(room.key);
+  }
+}
