@@ -11,6 +11,7 @@ import { preferFamily } from '../../protocols/dns/resolver.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
+import { allowsSilence, type StreamPolicy } from '../../stats/delivery-account.ts';
 import type { RtpOptions } from './options.ts';
 
 export interface CompiledStream {
@@ -48,6 +49,7 @@ export class RtpParticipant implements Endpoint {
     readonly port: MediaPort;
     readonly expectations: CallExpectations;
     readonly isReceiving: boolean;
+    readonly policy: StreamPolicy | undefined;
     received: number;
   }[] = [];
 
@@ -60,7 +62,8 @@ export class RtpParticipant implements Endpoint {
     const { options, streams } = this.#group;
     try {
       for (const stream of streams) if (!(await this.#open(stream))) return;
-      if (options.joinedWhen === 'sending' || !streams.some(({ isReceiving }) => isReceiving)) this.#context.joined();
+      if (options.joinedWhen === 'sending' || !this.#streams.some(({ isReceiving, policy }) => isReceiving && policy !== 'optional'))
+        this.#context.joined();
       await this.#watchForSilence();
     } finally {
       for (const { stream, expectations } of this.#streams) {
@@ -113,7 +116,9 @@ export class RtpParticipant implements Endpoint {
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });
       expectations.setExpecting(script.kind, isReceiving);
-      this.#streams.push({ stream, port, expectations, isReceiving, received: 0 });
+      const policy = this.#context.streamPolicy?.(`${script.kind}-in`);
+      if (policy !== undefined) stream.setExpecting(false);
+      this.#streams.push({ stream, port, expectations, isReceiving, policy, received: 0 });
       return true;
     } catch (error) {
       this.#reportOpenError(error as Error & { code?: string });
@@ -171,7 +176,7 @@ export class RtpParticipant implements Endpoint {
     while ((await clock.until(clock.nowMs() + waitMs, signal)) === 'due') {
       for (const entry of this.#streams) {
         const received = entry.stream.totals().packetsUsable;
-        const isSilent = entry.isReceiving && received <= entry.received;
+        const isSilent = entry.isReceiving && received <= entry.received && !allowsSilence(entry.policy, received > 0);
         entry.received = received;
         if (isSilent) entry.stream.markLost();
         if (!isSilent || silent.has(entry.stream)) continue;

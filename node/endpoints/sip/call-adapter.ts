@@ -57,6 +57,11 @@ export class SipCallAdapter implements TransferCall {
     return this.#isOpened && this.#call.state() === 'established' && this.activeTransfer === null && this.#listener?.replaced !== undefined;
   }
 
+  /** Whether another party can pick up this outgoing call, which is still ringing (RFC 3891, 7.1). */
+  get canBePickedUp(): boolean {
+    return this.#call.state() === 'early' && this.activeTransfer === null && this.#listener?.replaced !== undefined;
+  }
+
   listen(listener: CallListener): void {
     this.#listener = listener;
   }

@@ -16,6 +16,7 @@ export interface TransferCall extends Call {
   readonly media: CallStreams;
   readonly listener: CallListener | null;
   readonly isTransferable: boolean;
+  readonly canBePickedUp: boolean;
   activeTransfer: Transfer | null;
   refer(target: string, replaces: TransferCall | null): void;
   handOver(next: TransferCall, atMs: number): void;
@@ -179,7 +180,7 @@ export class Transferor extends Transfer {
     this.#stage = 'referred';
     this.startedMs = this.host.group.clock.nowMs();
     this.failAfterTimeout('transfer-timeout', 'no NOTIFY with the outcome', (error) =>
-      this.#fail(this.byeReason === null ? error : UNCONFIRMED),
+      this.byeReason === null ? this.#fail(error) : this.#endUnconfirmed(UNCONFIRMED),
     );
     this.call.refer(this.#target, this.other);
   }
@@ -194,12 +195,25 @@ export class Transferor extends Transfer {
     const status = event.status ?? 100;
     this.#isTargetRinging ||= status >= 180;
     if (status >= 300) this.#fail(targetError(`transfer-status-${status}`, `the call to the transfer target failed with ${status}`));
-    else if (status >= 200) {
-      this.settle('completed');
-      this.#done(true);
-      this.reportBye('remote');
-    } else if (event.isTerminated) this.#fail(targetError('transfer-unconfirmed', 'the last NOTIFY had no final status'));
+    else if (status >= 200) this.#end('completed');
+    else if (event.isTerminated) this.#endUnconfirmed(targetError('transfer-unconfirmed', 'the last NOTIFY had no final status'));
     return true;
+  }
+
+  #end(result: 'completed' | 'undecided'): void {
+    this.settle(result);
+    this.#done(true);
+    this.reportBye('remote');
+  }
+
+  /** Only the scenario can know that its server never reports the outcome. */
+  get #needsConfirmation(): boolean {
+    return this.host.context.streamPolicy?.('transfer') === undefined;
+  }
+
+  #endUnconfirmed(error: CallError): void {
+    if (this.#needsConfirmation) this.#fail(error);
+    else this.#end('undecided');
   }
 
   /** The outcome can follow the peer's BYE. Before the REFER, the conversation judges the end of the call. */
@@ -215,7 +229,8 @@ export class Transferor extends Transfer {
   abort(): void {
     const waitedMs = this.host.group.clock.nowMs() - this.startedMs;
     const isProgressing = this.#isTargetRinging || this.#stage === 'ringing' || this.#stage === 'consulting';
-    if (isProgressing || waitedMs <= UNANSWERED_MS) this.settle('unfinished');
+    if (this.byeReason !== null && !this.#needsConfirmation) this.settle('undecided');
+    else if (isProgressing || waitedMs <= UNANSWERED_MS) this.settle('unfinished');
     else if (this.byeReason !== null) this.settle(UNCONFIRMED);
     else this.settle(targetError('transfer-timeout', `no progress within ${Math.round(waitedMs)} ms, when the endpoint left`));
     this.reportBye('local');
@@ -275,8 +290,8 @@ class Replacement extends Transfer {
   }
 
   intercept(event: SipCallEvent): boolean {
-    if (event.kind !== 'ended') return false;
-    if (event.by !== 'remote') {
+    if (event.kind !== 'ended' && event.kind !== 'failed') return false;
+    if (event.kind === 'failed' || event.by !== 'remote') {
       this.abort();
       return false;
     }
@@ -304,7 +319,7 @@ export function followRefer(host: TransferHost, call: TransferCall, event: Extra
 /** Acts as the target of an attended transfer. */
 export function acceptReplacement(host: TransferHost, call: TransferCall, incoming: SipIncomingCall): void {
   host.accept(incoming, {
-    isBusy: () => !call.isTransferable,
+    isBusy: () => !call.isTransferable && !call.canBePickedUp,
     take(other) {
       new Replacement(host, call, null).awaitOpening(other);
       other.answer();

@@ -178,7 +178,8 @@ export class Visit implements SignalingHost {
     };
     this.client.at(clock.nowMs() + OVERDUE_MS, () => check());
     this.client.at(deadlineMs, () => {
-      if (isMissing()) context.fail('no-media', `subscribed, but no offer of ${name} within ${timeoutMs} ms`);
+      if (isMissing() && !expectations.allowsSilence(`${kind}-in`, false))
+        context.fail('no-media', `subscribed, but no offer of ${name} within ${timeoutMs} ms`);
     });
   }
 
@@ -315,7 +316,9 @@ export class Visit implements SignalingHost {
     const { dueMs } = this.#init;
     if (!this.#hasJoined)
       return nowMs - dueMs >= OVERDUE_MS || !this.#group.hasAnyJoined ? overdue('not-joined', this.#describeMissing(), dueMs) : null;
-    if (!this.#hasMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
+    // If only one kind is optional, the delivery account still misses the other.
+    const mayLackMedia = (['audio-in', 'video-in'] as const).some((stream) => this.#init.expectations.allowsSilence(stream, false));
+    if (!this.#hasMedia && !mayLackMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
       return overdue('no-media', 'no media at all', this.#mediaExpectedSinceMs);
     const isDataOverdue = this.#messages?.isOpen === false && nowMs - this.#dataExpectedSinceMs >= 2 * OVERDUE_MS;
     return isDataOverdue ? overdue('data-refused', 'no data channel', this.#dataExpectedSinceMs) : null;

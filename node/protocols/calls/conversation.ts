@@ -206,6 +206,11 @@ export class Conversation<C extends Call> implements CallListener {
     this.#call.media.close();
     this.#call = call as C;
     call.listen(this);
+    if (!this.#isOpened) {
+      // Another party has picked up the call while it was ringing.
+      this.answered(atMs, atMs - this.#startedMs);
+      return this.opened(atMs);
+    }
     this.#expectations.suspend();
     media.setMuted(this.#isMuted);
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
@@ -250,7 +255,8 @@ export class Conversation<C extends Call> implements CallListener {
   ended(by: string, detail: string): void {
     if (this.#isOver) return;
     if (this.#outcome === null) {
-      const { peerHangUp = this.#direction === 'in' ? 'normal' : 'failure' } = this.#group.behavior.options;
+      const mayEnd = this.#direction === 'in' || this.#context.streamPolicy?.('connection') !== undefined;
+      const { peerHangUp = mayEnd ? 'normal' : 'failure' } = this.#group.behavior.options;
       if (by === 'remote' && peerHangUp === 'normal') this.#outcome = { kind: 'hung-up' };
       else this.#fail(by === 'remote' ? 'dropped' : `ended-${by}`, detail);
     }

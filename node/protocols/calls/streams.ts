@@ -4,6 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
+import { allowsSilence } from '../../stats/delivery-account.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { ReceiverLimits } from '../media/codec/video/types.ts';
@@ -45,7 +46,7 @@ export const UNSENDABLE_FILE = 'media-file-unsendable';
 export const DECLINED_FILE = 'media-file-declined';
 
 /** The endpoint that owns the call. */
-export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore'>;
+export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy'>;
 
 interface OpenStream {
   readonly stream: MediaStream;
@@ -69,6 +70,8 @@ export class CallStreams implements CallMedia {
    * and need not send at all.
    */
   readonly #wasTwoWay = new Set<MediaKind>();
+  /** Media kinds of which a usable interval has arrived. */
+  readonly #begun = new Set<MediaKind>();
   /** Describes the peer's streams that this side has rejected. */
   readonly #rejections: Partial<Record<MediaKind, string>> = {};
   /** Null until the call is established. */
@@ -82,6 +85,7 @@ export class CallStreams implements CallMedia {
   #mos: number | null = null;
   #isMuted = false;
   #isHeld = false;
+  #isLost = false;
   #isStarted = false;
   #startMs = 0;
   #onFirstPacket: (atMs: number) => void = () => {};
@@ -185,7 +189,12 @@ export class CallStreams implements CallMedia {
   /** Content streams are never required to deliver packets. */
   expectsPackets(): boolean {
     if (this.#isHeld || this.#isMutedEcho(this.#mainKind())) return false;
-    return this.#negotiated === null || this.#expects('audio') || this.#expects('video');
+    return this.#negotiated === null || this.#requires('audio') || this.#requires('video');
+  }
+
+  /** Whether the stream is negotiated, and the scenario does not allow it to be silent now. */
+  #requires(kind: MediaKind): boolean {
+    return this.#expects(kind) && !allowsSilence(this.#owner.streamPolicy?.(`${kind}-in`), this.#begun.has(kind));
   }
 
   /** Whether a mute has stopped all outgoing packets. */
@@ -209,7 +218,7 @@ export class CallStreams implements CallMedia {
 
   /** Video does not substitute for audio, because an overloaded bridge may forward video while its audio mixer is dead. */
   #mainKind(): MediaKind {
-    return this.#expects('audio') || this.#negotiated === null ? 'audio' : 'video';
+    return this.#requires('audio') || this.#negotiated === null ? 'audio' : 'video';
   }
 
   packetsReceived(): number {
@@ -225,13 +234,15 @@ export class CallStreams implements CallMedia {
   }
 
   markLost(): void {
+    this.#isLost = true;
     for (const { stream } of this.#streams.values()) stream.markLost();
   }
 
   checkVideo(withinMs: number): void {
     const video = this.#streams.get('video');
     const previous = this.#videoPacketsAtCheck;
-    this.#videoPacketsAtCheck = video?.isExpected && !this.#isMutedEcho('video') ? this.#packetsReceivedOf('video') : null;
+    const isDue = video?.isExpected && this.#requires('video') && !this.#isMutedEcho('video');
+    this.#videoPacketsAtCheck = isDue ? this.#packetsReceivedOf('video') : null;
     if (previous === null || previous !== this.#videoPacketsAtCheck) return;
     video?.stream.markLost();
     if (this.#hasReportedVideo) return;
@@ -285,6 +296,10 @@ export class CallStreams implements CallMedia {
       // Silence from a peer that keeps the call on hold until the end is not an outage.
       if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
       end(stream);
+      // An echo has had nothing to return to a caller that was muted all along. `firstPacketWithin` limits that wait.
+      const { packetsSent, packetsUsable } = stream.totals();
+      if (this.#isSilenced() && !this.#isLost && packetsSent + packetsUsable === 0)
+        this.#expectations?.setExpecting(negotiated.kind, false);
     }
   }
 
@@ -365,6 +380,9 @@ export class CallStreams implements CallMedia {
   #onUsable(kind: MediaKind, direction: StreamDirection, ratio: number | null): void {
     if (direction === 'out' || kind === 'content' || this.#streams.get(kind)?.isExpected)
       this.#expectations?.measure(kind, direction, ratio);
+    if (direction === 'out' || !ratio || this.#begun.has(kind)) return;
+    this.#begun.add(kind);
+    if (!this.#requires(kind)) this.#streams.get(kind)?.stream.setExpecting(false);
   }
 
   /** Applies the negotiated direction, mute and hold to every stream. */
@@ -383,7 +401,7 @@ export class CallStreams implements CallMedia {
   #applyExpectations(): void {
     for (const [kind, open] of this.#streams) {
       const isExpected = this.#expectations !== null && kind !== 'content' && !this.#isHeld && this.#expects(kind);
-      open.stream.setExpecting(isExpected);
+      open.stream.setExpecting(isExpected && this.#requires(kind));
       if (isExpected !== open.isExpected) this.#expectations?.setExpecting(kind, isExpected);
       if (kind === 'content' && (this.#isHeld || !this.#expects(kind))) this.#expectations?.setExpecting(kind, false);
       if (kind === 'video' && !isExpected) this.#videoPacketsAtCheck = null;

@@ -91,7 +91,9 @@ export class Agent implements SipAgent, StackAgent {
     if (id === null) return 400;
     const call = this.#core.calls.get(id.localTag);
     const isOwn = call instanceof BaseSipCall && this.#identity.calls[call.agentIndex] === call;
-    if (!isOwn || call.callId !== id.callId || call.dialogWith(id.remoteTag) === null || call.state() === 'early') return 481;
+    if (!isOwn || call.callId !== id.callId || !call.hasDialogWith(id.remoteTag)) return 481;
+    // Only its caller may replace an early dialog, which is how a ringing call is picked up.
+    if (call.state() === 'early') return call.direction === 'out' ? call : 481;
     if (call.state() !== 'established') return 603;
     return id.isEarlyOnly ? 486 : call;
   }

@@ -110,6 +110,11 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     return this.dialog?.remoteTag === remoteTag ? this.dialog : null;
   }
 
+  /** Whether a dialog with this tag exists, including an early one that needs no state. */
+  hasDialogWith(remoteTag: string): boolean {
+    return this.dialogWith(remoteTag) !== null;
+  }
+
   abstract hangUp(reason?: string): void;
 
   reinvite(sdp: string): void {

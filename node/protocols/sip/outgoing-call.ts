@@ -24,6 +24,9 @@ import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
 import { transmit } from './transmit.ts';
 import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 
+/** Limits what a peer can make a call remember. Only the latest forks can be picked up. */
+const RINGING_FORKS_MAX = 16;
+
 const REDIRECTS_MAX = 5;
 /** Maximum number of forks whose SDP is kept. More indicate a broken peer. */
 const FORKS_MAX = 32;
@@ -40,6 +43,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   readonly #init: InviteInit;
   #invite: SipOutgoingRequest;
   #earlyDialogs: EarlyDialogs | null = null;
+  /** The tags of the forks that have sent a provisional response. */
+  #ringingTags: readonly string[] = [];
   #earlySdp: string | null = null;
   /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
   #unreliableSdp: Map<string, string> | null = null;
@@ -138,6 +143,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       if (!this.#earlyDialogs.acknowledge(response, this.#invite.cseq)) return;
     }
     const sdp = sdpOf(response);
+    if (!this.#ringingTags.includes(response.toTag)) this.#ringingTags = [...this.#ringingTags, response.toTag].slice(-RINGING_FORKS_MAX);
     if (isReliable && sdp !== null) this.#earlySdp = sdp;
     else if (sdp !== null) {
       this.#unreliableSdp ??= new Map();
@@ -147,6 +153,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   }
 
   #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    this.#ringingTags = [];
     const dialog = this.#earlyDialogs?.dialogFor(response.toTag) ?? null;
     if (dialog === null) this.dialog = callerDialog(this, response, this.requestUri);
     else {
@@ -269,6 +276,10 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   override dialogWith(remoteTag: string): SipDialog | null {
     return super.dialogWith(remoteTag) ?? this.#earlyDialogs?.dialogFor(remoteTag) ?? null;
+  }
+
+  override hasDialogWith(remoteTag: string): boolean {
+    return super.hasDialogWith(remoteTag) || (this.phase === 'early' && this.#ringingTags.includes(remoteTag));
   }
 
   /** A fork may still send a 2xx. The agent's identity takes over the transaction, so that the call can be freed. */

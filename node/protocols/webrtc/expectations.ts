@@ -2,7 +2,7 @@
 // reused by the next one, so that the time in between counts as undelivered.
 
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { Expectation } from '../../stats/delivery-account.ts';
+import { allowsSilence, type Expectation } from '../../stats/delivery-account.ts';
 
 export type RtcStream = `${'audio' | 'video'}-${'in' | 'out'}` | 'data';
 
@@ -10,18 +10,23 @@ export type RtcStream = `${'audio' | 'video'}-${'in' | 'out'}` | 'data';
 export const DELIVERY_INTERVAL_MS = 1_000;
 
 export class TrackExpectations {
-  readonly #context: Pick<EndpointContext, 'expect'>;
+  readonly #context: Pick<EndpointContext, 'expect' | 'streamPolicy'>;
   readonly #intervalMs: number;
   readonly #inUse = new Map<Expectation, RtcStream>();
   readonly #orphans = new Map<Expectation, RtcStream>();
 
-  constructor(context: Pick<EndpointContext, 'expect'>, intervalMs = DELIVERY_INTERVAL_MS) {
+  constructor(context: Pick<EndpointContext, 'expect' | 'streamPolicy'>, intervalMs = DELIVERY_INTERVAL_MS) {
     this.#context = context;
     this.#intervalMs = intervalMs;
   }
 
   get hasOrphans(): boolean {
     return this.#orphans.size > 0;
+  }
+
+  /** Whether the scenario declares that the stream may be missing. */
+  allowsSilence(stream: RtcStream, hasBegun: boolean): boolean {
+    return allowsSilence(this.#context.streamPolicy?.(stream), hasBegun);
   }
 
   open(stream: RtcStream, withinMs: number): Expectation {

@@ -205,7 +205,8 @@ export class MediaSubscriber {
       if (!isEnd || (track.expectation !== undefined && !track.hasBeenMeasured)) this.#measure(track, nowMs);
       const hadStopped = track.hasStopped;
       track.hasStopped = Number.isFinite(track.lastMs) && nowMs - track.lastMs > STOPPED_MS && !track.isPaused(nowMs);
-      if (track.hasStopped && !hadStopped) stopped.push(this.#describe(track));
+      if (track.hasStopped && !hadStopped && !this.#init.peer.expectations?.allowsSilence(`${track.line.kind}-in`, true))
+        stopped.push(this.#describe(track));
     }
     if (stopped.length === 0) return;
     const subject = stopped.slice(0, 2).join(' and no ');
@@ -217,6 +218,7 @@ export class MediaSubscriber {
     const waitedMs = nowMs - track.sinceMs;
     if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) return;
     track.isStartUnchecked = false;
+    if (peer.expectations?.allowsSilence(`${track.line.kind}-in`, false)) return;
     track.isOverdue = track.ssrc === null ? this.#isAnnounced(track) : track.playback?.hasShownFrame === false;
     if (!track.isOverdue) return;
     const subject = `${this.#describe(track)} within ${Math.round(waitedMs / 1000)} s`;

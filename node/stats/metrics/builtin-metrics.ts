@@ -61,7 +61,7 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
 
 /** The streams of the built-in endpoint types. A type with other streams lists them in its own `tagValues`. */
 const STREAMS = [
-  ...['response', 'messages', 'playback', 'registration', 'call', 'connection', 'data'],
+  ...['response', 'messages', 'playback', 'registration', 'call', 'connection', 'data', 'conversation', 'transfer', 'keep-alive'],
   ...['audio', 'video', 'content'].flatMap((media) => [`${media}-in`, `${media}-out`]),
 ];
 
@@ -81,8 +81,8 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     kind: 'counter',
     unit: 'count',
     help: 'expected streams by outcome: delivered, never, stopped or waiting',
-    tags: ['stream', 'outcome'],
-    tagValues: { stream: STREAMS, outcome: ['delivered', 'never', 'stopped', 'waiting'] },
+    tags: ['stream', 'outcome', 'after'],
+    tagValues: { stream: STREAMS, outcome: ['delivered', 'never', 'stopped', 'waiting'], after: ['isolated-failure'] },
   },
   { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },

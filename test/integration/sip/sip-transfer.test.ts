@@ -11,7 +11,7 @@ import { type Kamailio, startKamailio } from '../../support/peers/kamailio.ts';
 import { startSippUas } from '../../support/peers/sipp.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { SIPP_PBX } from '../../support/sip/sipp-pbx.ts';
-import { replyText } from '../../support/sip/sipstack-wire.ts';
+import { readHeader, readTag, replyText } from '../../support/sip/sipstack-wire.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -22,11 +22,11 @@ const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-sip-transfer-'));
 afterAll(() => rmSync(scenarioFolder, { recursive: true }));
 
 /** Starts one phone for each behavior. The last one starts once the others have registered. */
-async function startPhones({ onTestFinished }: TestContext, behaviors: Record<string, object>) {
+async function startPhones({ onTestFinished }: TestContext, behaviors: Record<string, object>, streams?: object) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const groups = Object.entries(behaviors).map(([name, behavior]) => [
     name,
-    { type: 'file' in behavior ? 'script' : 'sip', load, behavior },
+    { type: 'file' in behavior ? 'script' : 'sip', load, behavior, streams },
   ]);
   const scenario = JSON.stringify({ name: 'transfers', groups: Object.fromEntries(groups) });
   const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'], typeNames: ['sip', 'script'] });
@@ -199,6 +199,53 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     await until('baresip has hung up', () => bob.closeReasons.length > 0, WAIT_MS);
     expect(bob.closeReasons).toEqual([expect.stringMatching(/transfer/i)]);
     expect([run.causes(), run.transfers()[1], run.rate('sip_call_failed')]).toEqual([[], '0/1', '0/0']);
+  });
+
+  it('accepts a hang-up in place of the outcome if the transfer is declared optional', async (test) => {
+    const uas = await startSippUas(SIPP_PBX.byeOnly, { calls: 1 });
+    test.onTestFinished(uas.stop);
+    const ann = direct(uas.port, { answerTimeout: '2s', do: [{ transfer: { to: 'tel:+15550100' } }] });
+    const run = await startPhones(test, { ann }, { transfer: 'optional' });
+    await run.samples('sip_call_failed', 1);
+    expect([run.causes(), run.rate('sip_call_failed'), run.streams('transfer', 'never')]).toEqual([[], '0/1', 0]);
+  });
+
+  it('lets another party pick up its ringing call, and cancels the first INVITE (RFC 3891, 7.1)', async (test) => {
+    const pbx = createSocket('udp4');
+    test.onTestFinished(() => void pbx.close());
+    await new Promise<void>((resolve) => pbx.bind(0, '127.0.0.1', resolve));
+    const address = `127.0.0.1:${pbx.address().port}`;
+    let [invite, isCanceled] = ['', false];
+    pbx.on('message', (bytes, from) => {
+      const text = String(bytes);
+      const send = (message: string): void => pbx.send(message, from.port, from.address);
+      const request = (method: string, to: string, headers: string[], body = ''): string => {
+        const dialog = [`From: <sip:bob@${address}>;tag=desk`, `To: ${to}`, 'Call-ID: pickup', `Contact: <sip:bob@${address}>`];
+        const via = `Via: SIP/2.0/UDP ${address};branch=z9hG4bK${method}`;
+        const uri = /<(.*?)>/.exec(readHeader(invite, 'Contact'))![1];
+        return [
+          `${method} ${uri} SIP/2.0`,
+          via,
+          ...dialog,
+          `CSeq: 1 ${method}`,
+          ...headers,
+          `Content-Length: ${body.length}`,
+          '',
+          body,
+        ].join('\r\n');
+      };
+      isCanceled ||= text.startsWith('CANCEL');
+      if (text.startsWith('SIP/2.0 200')) send(request('ACK', readHeader(text, 'To'), []));
+      if (!text.startsWith('INVITE') || invite !== '') return;
+      invite = text;
+      const ringing = replyText(invite, 180);
+      const replaces = `Replaces: ${readHeader(invite, 'Call-ID')};to-tag=${readTag(invite, 'From')};from-tag=${readTag(ringing, 'To')};early-only`;
+      send(ringing);
+      send(request('INVITE', '<sip:ann@sut.test>', [replaces, 'Content-Type: application/sdp'], invite.split('\r\n\r\n')[1]));
+    });
+    const run = await startPhones(test, { ann: direct(pbx.address().port, {}) }, { 'audio-in': 'optional' });
+    await until('the call is set up', () => isCanceled && trendOf(run.metric('sip_call_setup')).count === 1, WAIT_MS);
+    expect([run.causes(), run.transfers()[2]]).toEqual([[], '0/1']);
   });
 
   it.for([
