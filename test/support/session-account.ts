@@ -1,12 +1,12 @@
 // The delivery account of one endpoint session, for tests that build an EndpointContext by hand. Pass `expect` to the
 // context, and read the result with `end`.
 
-import { DeliveryAccount, type ExpectationOptions, type OpenExpectation } from '../../node/stats/delivery-account.ts';
+import { DeliveryAccount, type ExpectationOptions, type OpenExpectation, type StreamPolicies } from '../../node/stats/delivery-account.ts';
 import { createStatistics } from '../../node/stats/stats.ts';
 
-export function createSessionAccount(nowMs: () => number) {
+export function createSessionAccount(nowMs: () => number, policies?: StreamPolicies) {
   const statistics = createStatistics();
-  const account = new DeliveryAccount(statistics, nowMs);
+  const account = new DeliveryAccount(statistics, nowMs, policies);
   const owner = { leftAtMs: Number.POSITIVE_INFINITY, impairment: 'none' as 'none' | 'degraded' | 'offline' };
   const streams: Record<string, { expectedMs: number; deliveredMs: number; outcomes: string[] }> = {};
   let list: OpenExpectation | null = null;

@@ -4,6 +4,7 @@
 // no samples, or a run was stopped, tainted or received no responses.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
@@ -11,6 +12,7 @@ import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import type { ConfidenceInterval } from './interval.ts';
+import { changedMeaningOf, type Quantity, requestQuantity } from './meaning.ts';
 import { requestSubject, statisticKey } from './profile.ts';
 import { exactEstimate, STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
@@ -21,6 +23,8 @@ export interface Undecided {
   readonly detectableChange: number | null;
   /** The length of runs that would probably decide it. Null if no length would. */
   readonly neededMs: number | null;
+  /** Set if the releases of the two runs measure the value differently, and says how. */
+  readonly changedMeaning?: string;
 }
 
 export interface BudgetResult {
@@ -85,7 +89,7 @@ const MET_STANDARD_ERRORS = 1.645;
 const VANISHED_SAMPLES_MIN = 10;
 
 /** Verdict reasons that do not invalidate the measurement. */
-const VALID_MEASUREMENT_REASONS: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
+const VALID_MEASUREMENT_REASONS: ReadonlySet<string> = new Set(['threshold-failed', 'requests-failed', 'teardown-failed']);
 
 interface Obstacle {
   readonly text: string;
@@ -117,6 +121,7 @@ interface BudgetRule extends Pick<BudgetResult, 'what' | 'name' | 'statistic' | 
   readonly limitOf: (first: number) => number;
   /** The `statisticKey` in the profiles of both runs. */
   readonly key: string | null;
+  readonly quantity: Quantity;
 }
 
 /** Returns how far the true value may be from the second run's, toward the better and toward the worse side. */
@@ -148,7 +153,7 @@ function neededMsOf(margin: number, distance: number, { first, second }: Budgets
 }
 
 function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult {
-  const { isUpperLimit, limitOf, key, ...described } = rule;
+  const { isUpperLimit, limitOf, key, quantity, ...described } = rule;
   const interval = key === null ? null : (init.intervals?.(key, 'exceeded') ?? null);
   const base = { ...described, first: first?.value ?? null, second: second?.value ?? null, ...(interval === null ? {} : { interval }) };
   if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
@@ -156,7 +161,11 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
   const direction = isUpperLimit ? 1 : -1;
   const over = direction * (second.value - limit);
   const { better, worse } = marginsOf(rule, first, second, init);
-  if (over > Math.max(0, better)) return { ...base, limit, state: 'fail' };
+  const isExceeded = over > Math.max(0, better);
+  const changedMeaning = changedMeaningOf(quantity, init.first, init.second, isExceeded);
+  if (changedMeaning !== null)
+    return { ...base, limit, state: 'chance', undecided: { detectableChange: null, neededMs: null, changedMeaning } };
+  if (isExceeded) return { ...base, limit, state: 'fail' };
   // No number of samples proves that a failure never happens, so a run without any meets the budget.
   const isFlawless = rule.unit === 'percent' && second.value === (isUpperLimit ? 0 : 1);
   if (over <= 0 && (isFlawless || over + worse <= 0)) return { ...base, limit, state: 'pass' };
@@ -207,6 +216,7 @@ function evaluateRequests(init: BudgetsInit, worseMax: number): BudgetResult[] {
       unit: percentile === undefined ? 'percent' : 'ms',
       isUpperLimit: true,
       limitOf: (value) => value + Math.max(value * worseMax, percentile === undefined ? IGNORED_RATE : IGNORED_MS),
+      quantity: requestQuantity(row, percentile === undefined ? 'failed' : 'latency', percentile),
       key: statisticKey(requestSubject(row), percentile === undefined ? 'share' : `p${percentile}`),
     };
   };
@@ -235,6 +245,7 @@ function evaluateStreams(init: BudgetsInit, worseMax: number): BudgetResult[] {
       unit: 'percent',
       isUpperLimit: false,
       limitOf: (value) => value - Math.max((1 - value) * worseMax, IGNORED_RATE),
+      quantity: { metric: METRIC.delivered, name: rows[0]!.stream },
       key: statisticKey(subject, 'share'),
     };
     const earlier = deliveryEstimate(
@@ -261,7 +272,10 @@ function evaluateBudget(budget: Budget, init: BudgetsInit): Result<BudgetResult>
   const isRelative = isPercent && kind !== 'rate';
   const limitOf = (value: number): number => (isRelative ? value * (1 + change) : value + change);
   const rule = { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isUpperLimit, limitOf, key };
-  return ok(evaluate(rule, before, after, init));
+  const { metric, tags, aggregation } = budget;
+  const percentile = aggregation.name === 'p' ? aggregation.percentile : undefined;
+  const quantity = { metric, name: tags.name ?? tags.stream, percentile: aggregation.name === 'med' ? 50 : percentile };
+  return ok(evaluate({ ...rule, quantity }, before, after, init));
 }
 
 const STATE_ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];

@@ -16,6 +16,7 @@ import { confounderNotes, confounderOf } from './confounders.ts';
 import { comparedStreams, deliveryEstimate, deliveryTrials, requestCountOf, streamName, streamSubject } from './delivery.ts';
 import { type BudgetsInit, hasAllRequests, hasVanished, IGNORED_MS, IGNORED_RATE, incompletenessOf, MET_ALPHA } from './evaluate.ts';
 import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
+import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from './meaning.ts';
 import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
@@ -86,6 +87,7 @@ interface Measurement extends Subject {
   readonly figure: StatisticEstimate;
   readonly hasFewSamples: boolean;
   readonly subject: string;
+  readonly quantity: Quantity;
   readonly failedShare: number;
   /** The number of samples of a request or stream. */
   readonly samples?: number;
@@ -104,12 +106,20 @@ function measureRequest(row: RequestSummary, name: string, seconds: number): Mea
     hasFewSamples: row.count < SAMPLES_MIN,
     failedShare: failedShareOf([row]),
   } as const;
-  const measurement = (statistic: string, unit: MetricUnit, better: BetterDirection, figure: StatisticEstimate | null): Measurement[] =>
-    figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure }];
+  const measurement = (
+    statistic: string,
+    unit: MetricUnit,
+    better: BetterDirection,
+    figure: StatisticEstimate | null,
+    quantity: Quantity,
+  ): Measurement[] =>
+    figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure, quantity }];
   return [
-    ...[50, 95, 99].flatMap((percentile) => measurement(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile))),
-    ...measurement('share', 'percent', 'less', failureRateEstimate(row)),
-    ...measurement('per s', 'count', null, countEstimate(row.count, 1 / seconds)),
+    ...[50, 95, 99].flatMap((percentile) =>
+      measurement(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile), requestQuantity(row, 'latency', percentile)),
+    ),
+    ...measurement('share', 'percent', 'less', failureRateEstimate(row), requestQuantity(row, 'failed')),
+    ...measurement('per s', 'count', null, countEstimate(row.count, 1 / seconds), requestQuantity(row, 'count')),
   ];
 }
 
@@ -120,6 +130,7 @@ const measureStreams = (summary: Summary, other: Summary): Measurement[] =>
       key: statisticKey(subject, 'share'),
       of: 'stream',
       name: streamName(row),
+      quantity: { metric: METRIC.delivered, name: row.stream },
       statistic: 'share',
       unit: 'percent',
     } as const;
@@ -131,7 +142,17 @@ function measureSessions({ load: { total } }: Summary): Measurement[] {
   if (total.started === 0) return [];
   const [name, figure] = [METRIC.failed, proportionEstimate(Math.min(total.failed, total.started), total.started)];
   const identity = { key: statisticKey(name, 'share'), of: 'metric', name, statistic: 'share', unit: 'percent' } as const;
-  return [{ ...identity, subject: name, figure, better: 'less', hasFewSamples: total.started < SAMPLES_MIN, failedShare: 0 }];
+  return [
+    {
+      ...identity,
+      subject: name,
+      quantity: { metric: name },
+      figure,
+      better: 'less',
+      hasFewSamples: total.started < SAMPLES_MIN,
+      failedShare: 0,
+    },
+  ];
 }
 
 /** Returns the time average of a gauge, or undefined if the windows of either run lack it. */
@@ -147,7 +168,8 @@ function measureMetric(
   const better = betterDirectionOf(metric, { kind, unit });
   const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
   const hasFewSamples = values.kind === 'trend' && values.count < SAMPLES_MIN;
-  const measurement = (statistic: string, figure: StatisticEstimate): Measurement => ({
+  const measurement = (statistic: string, figure: StatisticEstimate, percentile?: number): Measurement => ({
+    quantity: { metric, percentile },
     key: statisticKey(name, statistic),
     ...all,
     statistic,
@@ -163,7 +185,9 @@ function measureMetric(
   if (values.kind === 'rate') return [measurement('share', proportionEstimate(values.pass, values.total))];
   const { low, count } = values;
   const points = percentilePointsOf(values);
-  return [50, low === undefined ? 95 : 5].map((percentile) => measurement(`p${percentile}`, percentileEstimate(points, count, percentile)));
+  return [50, low === undefined ? 95 : 5].map((percentile) =>
+    measurement(`p${percentile}`, percentileEstimate(points, count, percentile), percentile),
+  );
 }
 
 function measureRun(comparedRun: ComparedRun, other: ComparedRun): Map<string, Measurement> {
@@ -289,6 +313,7 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
   const [leadingRules, otherRules] = [rulesFor(leadingCount), rulesFor(all.length - leadingCount)];
   const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
   const confounded: { name: string; doubt: string }[] = [];
+  const incomparable: IncomparableValue[] = [];
   const tested = all.map(({ key, of, name, statistic, unit }): Difference => {
     const [left, right] = [before.get(key), after.get(key)];
     const base = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
@@ -306,6 +331,11 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
     const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
+    const reason = changedMeaningOf(right.quantity, first.summary, second.summary, verdict === 'worse');
+    if (reason !== null) {
+      incomparable.push({ name, reason });
+      return { ...base, interval: null, method: 'counts', verdict: 'cannot tell' };
+    }
     const isLatencyChange = unit === 'ms' && (verdict === 'worse' || verdict === 'better');
     const confounder = isLatencyChange ? confounderOf(right.subject, { ...first, ...left }, { ...second, ...right }, interval) : null;
     if (confounder !== null) confounded.push({ name, doubt: confounder });
@@ -318,5 +348,5 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
   });
   const { differences, notes } = withoutSurvivorBias(tested);
   differences.sort((left, right) => rankOf(left) - rankOf(right) || certainChange(right) - certainChange(left));
-  return { notes: [...notesOf(first, second), ...confounderNotes(confounded), ...notes], differences };
+  return { notes: [...notesOf(first, second), ...incomparableNotes(incomparable), ...confounderNotes(confounded), ...notes], differences };
 }

@@ -176,6 +176,7 @@ const requestSummarySchema = z.strictObject({
   ratePerS: numeric('Requests per second.'),
   failed: count('Number of failed requests.'),
   judged: count('Requests with a known outcome, if fewer than `count`: retries count once, and some kinds report no outcome.').optional(),
+  redirects: count('HTTP redirects that these requests followed, if any.').optional(),
   p50: nullable(ms('Median latency, measured from the scheduled start. Null if no response was received.')),
   p95: nullable(ms('95th percentile of the latency.')),
   p99: nullable(ms('99th percentile of the latency.')),

@@ -6,6 +6,7 @@ import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valu
 import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
 import type { RequestSummary, RequestsSummary } from '../schemas/summary-types.ts';
 
@@ -20,6 +21,7 @@ interface RequestTotals {
   readonly count: number;
   readonly judged: number;
   readonly failed: number;
+  readonly redirects: number;
   readonly latencies: readonly Histogram[];
 }
 
@@ -69,12 +71,16 @@ function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): Reque
       else if (rule.part === 'latency') row.latencies.push(series.histogram);
     }
   }
+  const hops = [...aggregate.series.values()].filter(({ metric, tags }) => metric === 'http_reqs' && tags.redirect !== undefined);
+  const hopsByRow = Map.groupBy(hops, ({ tags }) => `${tags.name}\u001f${tags.group}`);
   const counts = countsOf([...found.values()]);
   return [...found.values()].map((row) => {
     const { name, group, failed, latencies } = row;
     const { type, isEachJudged } = row.rule;
     const count = counts.get(row) ?? 0;
-    return { name, type, group, count, judged: isEachJudged ? count : row.judged, failed, latencies };
+    const followed = mergeSeriesTotals(aggregate, hopsByRow.get(`${name}\u001f${group}`) ?? []);
+    const redirects = followed?.kind === 'counter' ? followed.sum : 0;
+    return { name, type, group, count, redirects, judged: isEachJudged ? count : row.judged, failed, latencies };
   });
 }
 
@@ -83,6 +89,7 @@ const combineRows = (rows: readonly RequestTotals[], identity: Pick<RequestTotal
   count: rows.reduce((sum, { count }) => sum + count, 0),
   judged: rows.reduce((sum, { judged }) => sum + judged, 0),
   failed: rows.reduce((sum, { failed }) => sum + failed, 0),
+  redirects: rows.reduce((sum, { redirects }) => sum + redirects, 0),
   latencies: rows.flatMap(({ latencies }) => latencies),
 });
 
@@ -98,7 +105,7 @@ function limitRows(rows: readonly RequestTotals[], group: string | null): Reques
   return [...sorted.slice(0, REQUESTS_MAX), combineRows(others, { name: plural(others.length, 'other'), type: '', group })];
 }
 
-function summaryOf({ name, type, group, count, judged, failed, latencies }: RequestTotals, durationMs: number): RequestSummary {
+function summaryOf({ name, type, group, count, judged, failed, redirects, latencies }: RequestTotals, durationMs: number): RequestSummary {
   const histogram = createHistogram();
   for (const latency of latencies) mergeHistograms(histogram, latency);
   const percentileOf = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
@@ -110,6 +117,7 @@ function summaryOf({ name, type, group, count, judged, failed, latencies }: Requ
     ratePerS: count / Math.max(durationMs / 1000, 0.001),
     failed,
     ...(judged === count ? {} : { judged }),
+    ...(redirects === 0 ? {} : { redirects }),
     p50: percentileOf(50),
     p95: percentileOf(95),
     p99: percentileOf(99),

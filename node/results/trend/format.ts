@@ -71,5 +71,11 @@ export function trendLines(trend: Trend): string[] {
   );
   const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
   const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${formatDriftRange(trend, drift)}`);
-  return [trendHeadline(trend), ...builds, ...formatBlock('gradually', drifts), ...formatBlock('excluded', leftOut)];
+  return [
+    trendHeadline(trend),
+    ...builds,
+    ...formatBlock('gradually', drifts),
+    ...formatBlock('excluded', leftOut),
+    ...formatBlock('notes', trend.notes ?? []),
+  ];
 }

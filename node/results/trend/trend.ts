@@ -3,11 +3,13 @@
 // thresholds are included, because they are what the analysis looks for.
 
 import type { ExitName } from '../../base/errors.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { formatElapsed } from '../../stats/units.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
 import { deliveryTrials, requestCountOf, streamName } from '../compare/delivery.ts';
 import { hasAllRequests, hasVanished } from '../compare/evaluate.ts';
+import { changedMeaningOf, type IncomparableValue, incomparableNotes, type Quantity, requestQuantity } from '../compare/meaning.ts';
 import type { Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf, withoutWarmUp } from '../summary/warm-up.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
@@ -54,7 +56,9 @@ function exclusionReasonOf({ run, verdict, warmUp }: Summary, keepsTainted: bool
 
 type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & {
   readonly value: number | null;
-  readonly whole?: number /** Set for the one reading that stands for a request or stream. */;
+  readonly quantity: Quantity;
+  readonly whole?: number;
+  /** Set for the one reading that stands for a request or stream. */
   readonly subject?: string;
 };
 
@@ -64,18 +68,36 @@ function* metricReadings(summary: Summary): Generator<MetricSample> {
     for (const { group, values } of [{ group: null, values: whole }, ...groups]) {
       const groupSuffix = group === null ? '' : ` of ${group}`;
       if (values.kind === 'rate')
-        yield { what: `${metric}${groupSuffix}`, of, unit: 'percent', better, value: values.pass / values.total, whole: values.total };
+        yield {
+          what: `${metric}${groupSuffix}`,
+          quantity: { metric },
+          of,
+          unit: 'percent',
+          better,
+          value: values.pass / values.total,
+          whole: values.total,
+        };
       if (values.kind !== 'trend') continue;
-      if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${groupSuffix}`, of, unit, better, value: values.p50 };
+      if (values.count >= SAMPLES_MIN.p50)
+        yield { what: `${metric} p50${groupSuffix}`, quantity: { metric, percentile: 50 }, of, unit, better, value: values.p50 };
       const [tail, value = null] = better === 'less' ? ['p95', values.p95] : ['p5', values.low?.p5];
-      if (values.count >= SAMPLES_MIN.p95) yield { what: `${metric} ${tail}${groupSuffix}`, of, unit, better, value };
+      if (values.count >= SAMPLES_MIN.p95)
+        yield { what: `${metric} ${tail}${groupSuffix}`, quantity: { metric, percentile: 95 }, of, unit, better, value };
     }
   }
   for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
     if (isThroughput(metric) && Object.keys(tags).length === 0 && 'ratePerS' in values)
-      yield { what: throughputName(metric), of, unit: 'count', better: 'more', value: values.ratePerS };
+      yield { what: throughputName(metric), quantity: { metric }, of, unit: 'count', better: 'more', value: values.ratePerS };
   const seconds = measuredMsOf(summary) / 1000;
-  yield { what: 'errors/s', of, unit: 'count', better: 'less', value: summary.errors.targetTotal / seconds, whole: seconds };
+  yield {
+    what: 'errors/s',
+    quantity: { metric: METRIC.errors },
+    of,
+    unit: 'count',
+    better: 'less',
+    value: summary.errors.targetTotal / seconds,
+    whole: seconds,
+  };
 }
 
 function* requestReadings({ requests }: Summary): Generator<MetricSample> {
@@ -83,9 +105,26 @@ function* requestReadings({ requests }: Summary): Generator<MetricSample> {
   for (const row of rows) {
     const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
     for (const key of ['p50', 'p95'] as const)
-      if (row.count >= SAMPLES_MIN[key]) yield { what: `${name} ${key}`, of: 'request', unit: 'ms', better: 'less', value: row[key] };
+      if (row.count >= SAMPLES_MIN[key])
+        yield {
+          what: `${name} ${key}`,
+          quantity: requestQuantity(row, 'latency', key === 'p50' ? 50 : 95),
+          of: 'request',
+          unit: 'ms',
+          better: 'less',
+          value: row[key],
+        };
     const whole = row.judged ?? row.count;
-    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / whole, whole, subject: name };
+    yield {
+      what: `${name} failed`,
+      quantity: requestQuantity(row, 'failed'),
+      of: 'request',
+      unit: 'percent',
+      better: 'less',
+      value: row.failed / whole,
+      whole,
+      subject: name,
+    };
   }
 }
 
@@ -94,6 +133,7 @@ function* streamReadings(summary: Summary): Generator<MetricSample> {
     const [subject, whole] = [streamName(row), deliveryTrials([row], requestCountOf(summary))];
     yield {
       what: `${subject} delivered`,
+      quantity: { metric: METRIC.delivered, name: row.stream },
       of: 'metric',
       unit: 'percent',
       better: 'more',
@@ -126,14 +166,22 @@ function absencesOf(runs: readonly FoundRun[], readingsByRun: readonly ReadonlyM
 }
 
 /** Uses the metrics of the newest run, and the requests and streams that vanished from it. */
-function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
+function metricsOf(runs: readonly FoundRun[]): { figures: TrendMetric[]; notes: string[] } {
   const readingsByRun = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
-  const present = [...(readingsByRun.at(-1)?.values() ?? [])].map(({ value: _, subject: __, whole, ...statistic }) => ({
+  const incomparable: IncomparableValue[] = [];
+  for (const { what, quantity } of readingsByRun.at(-1)?.values() ?? []) {
+    for (const [index, { summary }] of runs.entries()) {
+      const reason = changedMeaningOf(quantity, summary, runs.at(-1)!.summary);
+      if (reason !== null && readingsByRun[index]!.delete(what)) incomparable.push({ name: what, reason });
+    }
+  }
+  const present = [...(readingsByRun.at(-1)?.values() ?? [])].map(({ value: _, subject: __, quantity: ___, whole, ...statistic }) => ({
     ...statistic,
     values: readingsByRun.map((readings) => readings.get(statistic.what)?.value ?? null),
     ...(whole === undefined ? {} : { wholes: readingsByRun.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
   }));
-  return [...present, ...absencesOf(runs, readingsByRun)];
+  const notes = incomparableNotes(incomparable, 'their earlier values are left out, so they need a new baseline of runs');
+  return { figures: [...present, ...absencesOf(runs, readingsByRun)], notes };
 }
 
 type Sized<Change> = Change & { readonly size: number };
@@ -225,7 +273,7 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
     if (exclusionReason === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
     else leftOut.push({ where: run.where, why: exclusionReason ?? 'planned differently from the newest run' });
   }
-  const figures = metricsOf(runs);
+  const { figures, notes } = metricsOf(runs);
   const varying = figures.filter(({ values }) => new Set(values).size > 1);
   const changes = varying.map((statistic) => detectChanges(statistic, varying.length, stepMin));
   const steps = changes.flatMap((metricChanges) => metricChanges.steps).filter(isSignificant);
@@ -237,6 +285,7 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
     runs: labelRuns(runs),
     leftOut,
     isNewestLeftOut: newest === undefined || newest !== newestRunOf({ found: ordered, unreadable }),
+    ...(notes.length > 0 && { notes }),
     figures,
     steps: steps.sort((left, right) => right.run - left.run || right.size - left.size).map(({ size: _, ...step }) => step),
     drifts: drifts.sort((left, right) => right.size - left.size).map(({ size: _, ...drift }) => drift),

@@ -66,6 +66,8 @@ export interface Trend {
   readonly runs: readonly TrendRun[];
   readonly leftOut: readonly ExcludedRun[];
   readonly isNewestLeftOut: boolean;
+  /** Says which values of earlier releases are left out because they are not comparable. */
+  readonly notes?: readonly string[];
   readonly figures: readonly TrendMetric[];
   /** Newest first, and largest first within a run. */
   readonly steps: readonly TrendStep[];

@@ -76,6 +76,7 @@ export function trendPage(trend: Trend): string {
           banner(tone, trendFinding(trend), trendScope(trend)),
           longTable(['Build', ...changeHeaders('Step'), 'Build before'], stepRows),
           longTable(['Builds', ...changeHeaders('Drift')], driftRows),
+          ...(trend.notes ?? []).map((text) => note(text)),
           note(trend.method),
           charts([...changed]),
         ],
