@@ -56,6 +56,8 @@ export interface SummaryFacts {
   readonly version: string;
   /** See schemas/revision.ts. Absent up to release 0.3.0. */
   readonly revision?: number;
+  /** The scenario was generated from the `options` of a script. */
+  readonly isScript?: true;
   readonly planHash: string;
   readonly tags: Tags;
   readonly startedWallMs: number | null;

@@ -98,8 +98,8 @@ const verdictSchema = named(
         .optional(),
     }),
     declarations: rows('The lines that together declare as intended what failed the built-in rules. Absent if none failed.', {
-      under: text('Where the line belongs in the scenario: thresholds, or groups.NAME.'),
-      line: text('One line of YAML. It replaces a line with the same key.'),
+      under: text('Where the line belongs in the scenario: thresholds or groups.NAME, or in a script, options or options.thresholds.'),
+      line: text('One line of YAML, or of JavaScript for a script. It replaces a line with the same key.'),
     }).optional(),
   }),
 );

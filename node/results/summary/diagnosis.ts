@@ -116,6 +116,11 @@ const WRONG_NAME: DiagnosisText = {
 };
 const NOT_TLS: DiagnosisText = { text: 'the port does not use TLS', hint: 'write http:// or ws://, or use the TLS port' };
 
+const NO_NAME_SERVER: DiagnosisText = {
+  text: 'the name server is not responding',
+  hint: 'check /etc/resolv.conf on the load machines; these requests never reached the target',
+};
+
 const UPGRADE_REFUSED: DiagnosisText = {
   text: 'the WebSocket handshake returned 400',
   hint: 'a Socket.IO server needs `protocol: socket.io` in the behavior, which requests /socket.io/?EIO=4&transport=websocket; other servers may need `subprotocols` or `headers`',
@@ -144,6 +149,7 @@ export interface ErrorDiagnosis {
 
 function noResponseDiagnosis(cause: string, { stage, code, tlsError = code }: ErrorFields): DiagnosisText | undefined {
   if (stage === 'body') return undefined;
+  if (cause === 'dns' && code === 'EAI_AGAIN') return NO_NAME_SERVER;
   if (cause === 'tls') {
     const { text, hint } = code === TLS_CODES.notTls ? NOT_TLS : code === TLS_CODES.wrongName ? WRONG_NAME : UNTRUSTED;
     return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };

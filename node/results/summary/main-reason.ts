@@ -19,6 +19,7 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
   'request-lost',
   'transport-lost',
   'stream-lost',
+  'request-stopped',
   'requests-failed',
   'threshold-failed',
   'aborted-by-threshold',
@@ -130,7 +131,7 @@ function targetDiagnosisOf(summary: Summary, reason: VerdictReason): MainReason 
   }
   if (reason.code === 'stopped-answering')
     return { text: `${reason.message}: ${formatDiagnoses(diagnoses, total)}`, hint: unresponsiveHint };
-  if (['request-lost', 'transport-lost', 'stream-lost', 'requests-failed'].includes(reason.code))
+  if (['request-lost', 'transport-lost', 'stream-lost', 'request-stopped', 'requests-failed'].includes(reason.code))
     return { text: `${reason.message}; most frequent errors: ${formatDiagnoses(diagnoses, total)}`, hint };
   if (reason.code === 'not-in') {
     const cause = likelyJoinError(errors.causes.filter(({ side }) => side === 'target'));

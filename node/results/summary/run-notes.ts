@@ -11,6 +11,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import { audienceNotes } from './audience-notes.ts';
+import { httpNotes } from './http-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
 
@@ -32,6 +33,13 @@ function unexpectedNotes(aggregate: Aggregate, group: string): string[] {
       return found?.kind === 'counter' ? `${kind} ${formatCount(found.sum)}` : [];
     });
   return kinds.length === 0 ? [] : [`${metric}: ${kinds.join(', ')} (${group})`];
+}
+
+function undecidedStepNotes(aggregate: Aggregate, group: string): string[] {
+  const interrupted = tagValuesOf(aggregate, 'ws_interrupted', 'name', { group, attempt: 'step' }).sort();
+  return interrupted
+    .filter((name) => selectMetric(aggregate, 'ws_step_failed', { group, name }) === null)
+    .map((name) => `the step ${name} never got its message, and every user left before its timeout; shorten the timeout (${group})`);
 }
 
 export function runNotesOf(
@@ -59,10 +67,12 @@ export function runNotesOf(
     const checksNote = `${formatPercent(failedFraction)} of the checks failed, but no threshold covers them (${group})`;
     return [
       ...redirectNotes(aggregate, group),
+      ...httpNotes(aggregate, group),
       ...audienceNotes(aggregate, group),
       ...(failedFraction > 0 ? [checksNote] : []),
       ...typeNotes,
       ...scriptNotes(aggregate, group),
+      ...undecidedStepNotes(aggregate, group),
       ...iterationNotes(aggregate, group),
       ...unexpectedNotes(aggregate, group),
     ];

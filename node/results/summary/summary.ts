@@ -35,6 +35,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/mi
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { lookupNotes } from './lookup-notes.ts';
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
@@ -325,6 +326,13 @@ const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: Summ
   meetingsLeft,
 });
 
+const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<typeof webrtcSummary>): string[] => [
+  ...warmUpNotes(facts.warmUpMs),
+  ...browserNotes(webrtc),
+  ...lookupNotes(aggregate),
+  ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
+];
+
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
   if (revisionOf(facts) < REVISION.declarations) return computeVerdict(found);
@@ -398,7 +406,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     proxyErrors: proxyErrorsText(aggregate),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     orders: scaleCommandsText(facts.orders ?? [], durationMs),
-    remarks: [...warmUpNotes(warmUpMs), ...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
+    remarks: notesOf(aggregate, facts, webrtc),
   });
   return {
     summaryVersion: SUMMARY_VERSION,

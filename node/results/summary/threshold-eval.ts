@@ -11,6 +11,7 @@ import { type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/
 import { HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { REDIRECT_DURATION } from '../../stats/metrics/journey-metrics.ts';
 import { effectiveLimit } from '../../stats/percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
@@ -111,6 +112,10 @@ function withK6Rules(result: ThresholdResult, threshold: Threshold, selected: Se
   return isMet ? { ...result, limit, state: 'pass', why: 'no samples, which k6 accepts' } : { ...result, limit };
 }
 
+/** A chain of redirects is recorded under its last status, so a selector for the status of a followed redirect reads the hops. */
+const selectRedirects = (aggregate: Aggregate, { metric, tags }: Threshold): SelectedValues | null =>
+  metric === 'http_req_duration' && tags.status !== undefined ? selectMetric(aggregate, REDIRECT_DURATION, tags) : null;
+
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: ThresholdContext): ThresholdResult {
   const declared = metricsNamed(threshold.metric, context.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
   const { operator } = threshold;
@@ -131,7 +136,7 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
     return { ...resultOf(threshold, declared, null, context), why: 'no node with these labels had load' };
   const found =
     nodeLabels === undefined
-      ? selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics))
+      ? (selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics)) ?? selectRedirects(aggregate, threshold))
       : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
   // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));

@@ -87,11 +87,16 @@ export class Allowances {
   }
 
   /** Returns whether these series of one request may fail as often as they did. */
-  allowsFailures(group: string, series: readonly FailureSeries[]): boolean {
-    const loss = lossOf(series);
-    if (loss.failed <= this.#allowedSessionCount(group)) return true;
+  allowsFailures(group: string, series: readonly FailureSeries[], loss = lossOf(series)): boolean {
+    if (lossOf(series).failed <= this.#allowedSessionCount(group)) return true;
     const checks = series[0]?.metric === CONTENT_FAILED ? this.failuresOf(group).filter(({ metric }) => metric === METRIC.checks) : [];
     return this.#countUnallowed([...series, ...checks], (limit, { scale }) => holdsFor(limit, scale, loss)) === 0;
+  }
+
+  /** An error rate allows a request to stop working only if it is looser than the built-in limit. */
+  allowsFailureStreak(group: string, series: readonly FailureSeries[]): boolean {
+    const beyondBuiltIn = { failed: VERDICT_LIMITS.failedFractionMax + Number.EPSILON, total: 1 };
+    return this.allowsFailures(group, series) && this.allowsFailures(group, series, beyondBuiltIn);
   }
 
   /** Returns whether a threshold allows the stream's undelivered time. */

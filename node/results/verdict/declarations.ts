@@ -1,5 +1,5 @@
 // Applies what a scenario declares to the facts of its verdict. Each loss that a built-in rule finds is either allowed
-// (allowances.ts) and removed from the facts, or gets the line of YAML that would allow it (suggestions.ts).
+// (allowances.ts) and removed from the facts, or gets the line that would allow it (suggestions.ts).
 
 import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
@@ -12,7 +12,7 @@ import type { RequestSummary, StreamDelivery } from '../schemas/summary-types.ts
 import { Allowances, lossLimitsOf, SESSION_STREAMS } from './allowances.ts';
 import { isRequestLost, isStreamLost } from './delivery.ts';
 import type { GroupVerdictFacts, LostSeries, VerdictFacts } from './facts.ts';
-import { type FailureSeries, interruptedStreamOf } from './failures.ts';
+import { brokenRequestsOf, type FailureSeries, interruptedStreamOf, TOTAL_LOSS } from './failures.ts';
 import { Suggestions } from './suggestions.ts';
 import { failingRequestsText, isRejected, isStalled, lastOutage } from './target-reasons.ts';
 
@@ -61,6 +61,17 @@ class GroupLosses {
     return group === this.name ? this.#unallowed((series) => series.metric === metric && matchesTags(series.tags, tags)) : [];
   }
 
+  /** Returns the metrics in which a request that stopped working has failures that are not allowed. */
+  brokenMetrics({ group, tags }: LostSeries): string[] {
+    // A fault or the scenario's impairment may last to the end, and an outage of all requests has its own rule.
+    if (group !== this.name || this.#isDisturbed || isStalled(this.#group)) return [];
+    if (this.#streams.some((row) => row.stream === 'response' && this.#mayEnd(row))) return [];
+    const ofRequest = this.#allowances.failuresOf(group).filter((series) => matchesTags(series.tags, tags));
+    return [...Map.groupBy(ofRequest, ({ metric }) => metric)].flatMap(([metric, series]) =>
+      this.#allowances.allowsFailureStreak(group, series) ? [] : metric,
+    );
+  }
+
   /** Suggests the most specific declarations first, because each can make later ones unnecessary. */
   suggest(facts: VerdictFacts, suggestions: Suggestions): void {
     if (suggestions.allowIntendedSilence(this.lostStreams())) return;
@@ -70,7 +81,12 @@ class GroupLosses {
     }
     for (const lost of facts.wrongResponses ?? []) suggestions.allowFailures(this.lostSeries(CONTENT_FAILED, lost), lost.tags);
     for (const lost of facts.lostTransports ?? []) suggestions.allowFailures(this.lostSeries(JOIN_FAILED, lost), lost.tags);
+    for (const lost of facts.brokenRequests ?? [])
+      for (const metric of this.brokenMetrics(lost)) suggestions.allowAllFailures(metric, lost.tags);
     for (const series of this.#failingRequests()) suggestions.allowFailures(series, {});
+    // A k6 script can have thresholds only on k6's own metrics.
+    if (this.#declared.type === 'k6' && (this.#isRejected() || this.#isStalled() || this.lostStreams().length > 0))
+      suggestions.allowAllFailures('http_req_failed', {});
     if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.livesFailed, this.#group.livesStarted);
     if (this.#isStalled()) for (const row of this.#sessionStreams()) suggestions.allowSilence(row);
     for (const row of this.lostStreams()) suggestions.allowSilence(row);
@@ -93,15 +109,18 @@ class GroupLosses {
     return !this.#sessionStreams().some((row) => row.never + row.stopped >= failed && this.#allowances.allowsLostStreams(row));
   }
 
+  #mayEnd(row: StreamDelivery): boolean {
+    return row.stream in (this.#declared.streams ?? {}) || this.#allowances.allowsUndelivered(row);
+  }
+
   #isStalled(): boolean {
     if (!isStalled(this.#group)) return false;
     const { streams = {} } = this.#declared;
     const rows = this.#sessionStreams();
-    const mayEnd = (row: StreamDelivery): boolean => row.stream in streams || this.#allowances.allowsUndelivered(row);
     // An optional stream that never began has no row.
-    if (rows.length === 0 ? Object.keys(streams).length > 0 : rows.every(mayEnd)) return false;
+    if (rows.length === 0 ? Object.keys(streams).length > 0 : rows.every((row) => this.#mayEnd(row))) return false;
     const { unanswered, livesStarted } = this.#group;
-    const lost = lastOutage(this.#group) === undefined ? { failed: unanswered, total: livesStarted } : { failed: 1, total: 1 };
+    const lost = lastOutage(this.#group) === undefined ? { failed: unanswered, total: livesStarted } : TOTAL_LOSS;
     return !this.#allowances.allowsAsFailureRate(this.name, SESSION_STREAMS, lost);
   }
 
@@ -143,14 +162,14 @@ export function withDeclarations(facts: VerdictFacts, aggregate: Aggregate, run:
     },
     wrongResponses: wrongResponses.filter((lost) => inAnyGroup((group) => group.lostSeries(CONTENT_FAILED, lost))),
     lostTransports: lostTransports.filter((lost) => inAnyGroup((group) => group.lostSeries(JOIN_FAILED, lost))),
-    delivery,
+    brokenRequests: brokenRequestsOf(aggregate).filter((lost) => groups.some((group) => group.brokenMetrics(lost).length > 0)),
     allowedStreams: delivery.filter((row) => isStreamLost(row) && !lostStreams.includes(row)),
   };
   // This adds the suggested thresholds to the allowances, so it must come last.
   const declarations = groups.flatMap((group, index) => {
     const suggestions = new Suggestions(run.groups[index]!, aggregate, allowances);
     group.suggest(remaining, suggestions);
-    return suggestions.lines();
+    return suggestions.lines(run.isScript === true);
   });
   return { ...remaining, declarations };
 }

@@ -62,6 +62,8 @@ export interface VerdictFacts {
   readonly wrongResponses?: readonly LostSeries[];
   /** Descriptions of the WebRTC transports on which a group never joined. */
   readonly lostTransports?: readonly LostSeries[];
+  /** The requests that stopped working before the end. */
+  readonly brokenRequests?: readonly LostSeries[];
   /** The rows of `delivery` whose loss a threshold allows. */
   readonly allowedStreams?: readonly StreamDelivery[];
   /** The lines that would allow the remaining losses. */

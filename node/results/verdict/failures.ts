@@ -1,12 +1,15 @@
 // Collects the failed requests of a run in one form, whatever metric an endpoint type records them in.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
+import { CONTENT_FAILED, FAILURE_STREAK } from '../../stats/metrics/journey-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
+import { plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import { type RequestRules, requestName } from '../aggregate/request-tally.ts';
+import type { LostSeries } from './facts.ts';
 
 /** Counts the requests that a k6 script expects to fail. `http_req_failed` includes them, as in k6. */
 const INTENDED_FAILURES = 'http_reqs_intended';
@@ -18,6 +21,8 @@ export interface LossCounts {
   readonly failed: number;
   readonly total: number;
 }
+
+export const TOTAL_LOSS: LossCounts = { failed: 1, total: 1 };
 
 export interface FailureSeries extends LossCounts {
   readonly metric: string;
@@ -78,5 +83,20 @@ export function failureSeriesOf(aggregate: Aggregate, rules: RequestRules): Fail
     const failed = scale === 'failed' ? series.pass : series.total - series.pass;
     const intended = metric === 'http_req_failed' ? countOf(INTENDED_FAILURES, { group: tags.group ?? '', name: tags.name ?? '' }) : 0;
     return [{ ...identity, scale, failed: Math.max(0, failed - intended), total: series.total }];
+  });
+}
+
+/** Returns the requests that worked at first, and then failed until the end on some worker. */
+export function brokenRequestsOf(aggregate: Aggregate): LostSeries[] {
+  return [...aggregate.series.values()].flatMap((series) => {
+    if (series.metric !== FAILURE_STREAK || series.kind !== 'gauge') return [];
+    const { group = '', name = '' } = series.tags;
+    const streak = mergeSeriesTotals(aggregate, [series]);
+    if (streak?.kind !== 'gauge' || streak.value === 0) return [];
+    return {
+      group,
+      tags: { name },
+      text: `group ${group}: "${name}" stopped working, and its last ${plural(streak.value, 'request')} failed`,
+    };
   });
 }

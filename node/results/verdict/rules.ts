@@ -20,6 +20,7 @@ import {
 import { NOTE_RULES } from './note-rules.ts';
 import { describeGroups, endedBy, endRow, faultRow, textRow, type VerdictRule, withEndMessage } from './rule.ts';
 import {
+  brokenRequestsText,
   failedThresholdsText,
   failingGroupsText,
   rejectedGroups,
@@ -200,6 +201,12 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     'thresholdFailed',
     `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were never usable or were unusable for their last ${formatElapsed(DELIVERY_LIMITS.stoppedAfterMs)}, or none of them began.`,
     (facts) => lostStreamsText(unallowedStreams(facts)),
+  ),
+  textRow(
+    'request-stopped',
+    'thresholdFailed',
+    'Without faults or impairment, a request that had worked failed until the end of the run, more often in a row than chance explains.',
+    brokenRequestsText,
   ),
   textRow(
     'requests-failed',

@@ -9,7 +9,7 @@ import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { StreamDelivery } from '../schemas/summary-types.ts';
 import type { Allowances, LossLimit } from './allowances.ts';
 import type { Declaration } from './facts.ts';
-import { type FailureSeries, type LossCounts, type LossScale, lossOf } from './failures.ts';
+import { type FailureSeries, type LossCounts, type LossScale, lossOf, TOTAL_LOSS } from './failures.ts';
 
 const PERCENT_STEP = 5;
 const MARGIN_STANDARD_ERRORS = 4;
@@ -34,17 +34,31 @@ function tagText([tag, value]: readonly [string, string]): string {
   return value.includes('"') ? `${tag}:'${value}'` : `${tag}:"${value}"`;
 }
 
-function thresholdLine({ metric, tags, aggregation, operator, limit }: LossLimit): string {
-  const selector = `${metric}{${Object.entries(tags).map(tagText).join(',')}}`;
-  const key = /: | #/.test(selector) ? JSON.stringify(selector) : selector;
-  return `${key}: ${aggregation}${operator}${aggregation === 'count' ? limit : `${Math.round(limit * 100)}%`}`;
+function selectorText(metric: string, tags: Tags): string {
+  const inner = Object.entries(tags).map(tagText).join(',');
+  return inner === '' ? metric : `${metric}{${inner}}`;
 }
+
+const expressionText = ({ aggregation, operator, limit }: LossLimit): string =>
+  `${aggregation}${operator}${aggregation === 'count' ? limit : `${Math.round(limit * 100)}%`}`;
+
+function yamlThreshold(limit: LossLimit): Declaration {
+  const selector = selectorText(limit.metric, limit.tags);
+  const key = /: | #/.test(selector) ? JSON.stringify(selector) : selector;
+  return { under: 'thresholds', line: `${key}: ${expressionText(limit)}` };
+}
+
+const scriptThreshold = (selector: string, expression: string): Declaration => ({
+  under: 'options.thresholds',
+  line: `${JSON.stringify(selector)}: ["${expression}"],`,
+});
 
 export class Suggestions {
   readonly #group: GroupFacts;
   readonly #aggregate: Aggregate;
   readonly #allowances: Allowances;
-  readonly #limits: LossLimit[] = [];
+  /** By selector, because a scenario can have each only once. */
+  readonly #limits = new Map<string, LossLimit>();
   readonly #streams: Record<string, StreamPolicy> = {};
 
   constructor(group: GroupFacts, aggregate: Aggregate, allowances: Allowances) {
@@ -57,6 +71,11 @@ export class Suggestions {
   allowFailures(series: readonly FailureSeries[], tags: Tags): void {
     const [first] = series;
     if (first !== undefined) this.#addLimit(first.metric, tags, first.scale, lossOf(series));
+  }
+
+  /** Allows the selected requests to fail always, as they do in an outage. */
+  allowAllFailures(metric: string, tags: Tags): void {
+    this.#addLimit(metric, tags, 'failed', TOTAL_LOSS);
   }
 
   allowFailedSessions(failed: number, total: number): void {
@@ -78,10 +97,21 @@ export class Suggestions {
     return silent.length > 0;
   }
 
-  lines(): Declaration[] {
-    const thresholds = this.#limits.map((limit) => ({ under: 'thresholds', line: thresholdLine(limit) }));
+  /** `isScript` says that the run has a script instead of a scenario file. */
+  lines(isScript: boolean): Declaration[] {
+    const isK6 = this.#group.type === 'k6';
+    const hasOwnOptions = isScript && !isK6;
+    const thresholds = [...this.#limits.values()].map((each) => {
+      const { metric, tags, operator, limit } = each;
+      const { group: _, ...requestTags } = tags;
+      // k6 has no percentages, and its tag `group` means something else.
+      if (isK6 && metric === 'http_req_failed') return scriptThreshold(selectorText(metric, requestTags), `rate${operator}${limit}`);
+      return hasOwnOptions ? scriptThreshold(selectorText(metric, tags), expressionText(each)) : yamlThreshold(each);
+    });
     if (Object.keys(this.#streams).length === 0) return thresholds;
-    const entries = Object.entries({ ...this.#group.streams, ...this.#streams }).map(([stream, policy]) => `${stream}: ${policy}`);
+    const streams = { ...this.#group.streams, ...this.#streams };
+    if (hasOwnOptions) return [...thresholds, { under: 'options', line: `streams: ${JSON.stringify(streams)},` }];
+    const entries = Object.entries(streams).map(([stream, policy]) => `${stream}: ${policy}`);
     return [...thresholds, { under: `groups.${this.#group.group}`, line: `streams: { ${entries.join(', ')} }` }];
   }
 
@@ -93,7 +123,7 @@ export class Suggestions {
       count: { aggregation: 'count', operator: '<=', limit: Math.max(loss.failed, Math.ceil(fraction * loss.total)) },
     } as const;
     const limit = { metric, tags: { group: this.#group.group, ...tags }, ...expressions[scale] };
-    this.#limits.push(limit);
+    this.#limits.set(selectorText(metric, tags), limit);
     this.#allowances.add(limit);
   }
 }

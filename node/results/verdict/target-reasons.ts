@@ -65,6 +65,9 @@ export const allowedStreamsText = ({ allowedStreams = [] }: VerdictFacts): strin
 export const unexplainedRequestsText = (facts: VerdictFacts): string =>
   streamsToExplain(facts).length > 0 ? lostRequestsText(facts.requests ?? null, facts.wrongResponses) : '';
 
+export const brokenRequestsText = ({ end, brokenRequests = [] }: VerdictFacts): string =>
+  end === 'completed' ? lostRequestsText(null, brokenRequests) : '';
+
 /** `series` are of one group and metric. */
 export function failingRequestsText(series: readonly FailureSeries[]): string {
   const { tags, metric } = series[0]!;

@@ -13,6 +13,7 @@ const DECLARABLE_CODES: readonly string[] = [
   'request-lost',
   'transport-lost',
   'stream-lost',
+  'request-stopped',
   'requests-failed',
 ];
 

@@ -1,7 +1,6 @@
 // Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
 // log, the plan and the scenario. Evaluation and rendering are in node/results.
 
-import { canRun } from '../../core/assign.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import { hasLeft } from '../../core/leader.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
@@ -152,12 +151,6 @@ export function createPlannedAt(state: NodeState, { scenario }: LoadedRun): Plan
   return (group, atMs) => (atMs < 0 || atMs >= endMs ? 0 : plannedActive(scenario, group, atMs, scales));
 }
 
-/** More nodes of the same kind help only if each shard has a node with its endpoint type and labels. */
-export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts['endCause'] {
-  const nodes = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && !chain.down.has(node));
-  return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
-}
-
 const displayedTargets = ({ manifest, scenario }: LoadedRun): string[] => targetAddresses(manifest.targets, scenario.secrets.values);
 
 /** Without a coordinator no node decides to drain, and the load ends with the last leases. */
@@ -192,6 +185,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     targets: displayedTargets(run),
     version: init.version,
     revision: CURRENT_REVISION,
+    ...(/\.[cm]?[jt]s$/i.test(run.bundle.scenarioFile) && { isScript: true }),
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },
     startedWallMs: t0SwarmMs === null ? null : Math.round(init.wallMs - (swarmNow(state) - t0SwarmMs)),
@@ -200,7 +194,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedDurationMs: plan.durationMs,
     end: init.end,
     endMessage: init.endMessage,
-    ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, plan) }),
+    ...(init.end === 'unplaceable' && { endCause: 'constraints' as const }),
     ...(breach !== null && { stopCondition: breach }),
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => ({

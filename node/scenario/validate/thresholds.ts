@@ -197,7 +197,7 @@ function checkSelector(
   const emitters = scenarioMetrics.groupMetrics.filter(({ metrics }) =>
     metrics.some(({ name }) => matches.some((each) => each.name === name)),
   );
-  const declaration = builtin ?? matches[0];
+  const declaration = builtin === undefined ? matches[0] : mergedMetrics([builtin, ...matches])[0];
   if (declaration === undefined) {
     const ungrouped = checkUngrouped(selector, scenarioMetrics.faults, reportError);
     if (ungrouped !== null) return ungrouped;

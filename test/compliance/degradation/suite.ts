@@ -7,6 +7,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import type { EndpointType } from '../../../node/api/endpoint.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { CURRENT_REVISION } from '../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { qualityValues } from '../../../node/results/summary/quality-metrics.ts';
 import { summarize } from '../../../node/results/summary/summary.ts';
@@ -64,6 +65,7 @@ function summariesOf(
   const sample = sampleFacts({ seconds: deltas.length });
   const facts = {
     ...sample,
+    revision: CURRENT_REVISION,
     t0SwarmMs,
     endSwarmMs: t0SwarmMs + elapsedMs,
     plannedDurationMs: elapsedMs,

@@ -5,9 +5,9 @@ import { createRng } from '../../../node/base/rng.ts';
 import { createSessionAccount } from '../../support/session-account.ts';
 
 /** Runs steps such as `3s set:1 2s close`, with a flush in every second, and ends the session. */
-function run(script: string, options = {}, { stopAtMs = 0, impairment = 'none' as 'none' | 'degraded' | 'offline' } = {}) {
+function run(script: string, options = {}, { stopAtMs = 0, policies = {}, impairment = 'none' as 'none' | 'degraded' | 'offline' } = {}) {
   let nowMs = 0;
-  const account = createSessionAccount(() => nowMs);
+  const account = createSessionAccount(() => nowMs, policies);
   account.owner.impairment = impairment;
   const expectation = account.expect('s', options);
   const pass = (seconds: number) => {
@@ -101,4 +101,14 @@ it('never reports more delivered time when one delivery becomes a failure', () =
     expect(missing(worsened).delivered, `seed ${seed}`).toBeLessThanOrEqual(missing(-1).delivered);
     expect(missing(worsened).missing, `seed ${seed}`).toBeGreaterThanOrEqual(missing(-1).missing);
   }
+});
+
+it.each([
+  ['optional', '10s', '0 of 0'],
+  ['optional', 'set:1 2s set:0 6s set:1 2s set:0 9s', '4 of 4 delivered'],
+  ['may-end', 'set:1 4s set:0 9s', '4 of 4 delivered'],
+  ['may-end', 'set:1 2s set:0 6s set:1 2s', '4 of 10 delivered'],
+  ['may-end', '10s', '0 of 30 never'],
+])('a stream that is declared %s: %s', (policy, script, expected) => {
+  expect(run(script, {}, { stopAtMs: 30_000, policies: { s: policy } })).toBe(expected);
 });

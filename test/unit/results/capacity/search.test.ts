@@ -152,12 +152,13 @@ describe('the search', () => {
   });
 
   it.each([
-    ['failures', false, byFailures],
-    ['setup time', false, byLatency],
-    ['failures, when overload drops all calls', true, byFailures],
-  ])('sizes long-lived calls by %s', (_, crashes, evaluator) => {
+    ['failures', false, byFailures, /sustains 11 users, but not 12/],
+    // Without a threshold on failures, one failed user of 12 is within the limit of a run.
+    ['setup time', false, byLatency, /sustains 12 users, but not 13.*held, but without 1 of the users/s],
+    ['failures, when overload drops all calls', true, byFailures, /sustains 11 users, but not 12/],
+  ])('sizes long-lived calls by %s', (_, crashes, evaluator, finding) => {
     const sizing = runSearch(5000, bridge(11, crashes), undefined, evaluator);
-    expect(formatSizing(sizing)).toContain('The target sustains 11 users, but not 12');
+    expect(formatSizing(sizing)).toMatch(finding);
     expect(sizingExitOf(sizing)).toBe('pass');
   });
 

@@ -1,0 +1,133 @@
+// Tests with real runs that what a scenario declares outranks the built-in verdict rules: healthy scenarios of an earlier
+// release still pass, and the lines that a failed run prints make it pass when they are pasted.
+
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocketServer } from 'ws';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { startTarget } from '../../../node/target/target.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+
+const STATUSES: Readonly<Record<string, number>> = { '/private': 401, '/go': 302, '/gone': 404 };
+const requestCounts = new Map<string, number>();
+const server = createServer(({ url = '' }, response) => {
+  const count = (requestCounts.get(url) ?? 0) + 1;
+  requestCounts.set(url, count);
+  if (url === '/some-hang' && count % 3 === 0) return;
+  const isFailure = (url === '/often-fails' && count % 3 === 0) || (url === '/rarely-fails' && count % 40 === 0);
+  response.writeHead(isFailure ? 500 : (STATUSES[url] ?? 200), { location: '/ok', 'x-cache': 'MISS' }).end('{}');
+});
+new WebSocketServer({ server }).on('connection', (socket) =>
+  socket.on('message', (data) => socket.send(String(data))).on('error', () => {}),
+);
+
+let harness: SwarmHarness;
+let address: string;
+beforeAll(async () => {
+  harness = await createSwarmHarness();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}, SWARM_TIMEOUT_MS);
+afterAll(() => {
+  server.close().closeAllConnections();
+  return harness.close();
+});
+
+async function run(file: string, text: string, ...flags: string[]) {
+  writeFileSync(join(harness.folder, file), text);
+  const { code, out, err } = await harness.run('run', file, '--nodes', '1', '--workers', '1', '--json', ...flags);
+  expect(out(), err()).toContain('"verdict"');
+  const { verdict } = JSON.parse(out()) as Summary;
+  return { ...verdict, text: verdict.reasons.map(({ message }) => message).join('\n'), expectPassed: () => expectPassed(code, out()) };
+}
+
+const users = (endpoints: number, seconds: number) => ({ endpoints, shape: [{ step: '100%', for: `${seconds}s` }] });
+const http = (load: object, requests: object[], options: object = {}) => ({
+  type: 'http',
+  load,
+  behavior: { baseUrl: `http://${address}`, think: '100ms', requests, ...options },
+});
+const sip = (load: object, port: number | null, options: object) => ({
+  type: 'sip',
+  load,
+  behavior: { server: `sip:127.0.0.1:${port}`, call: 'sip:echo@127.0.0.1', ...options },
+});
+
+/** Writes one key per line, so that lines can be inserted as a user would. */
+function yamlOf(groups: Record<string, object>, thresholds: readonly string[]): string {
+  const linesOf = (group: object): string[] => Object.entries(group).map(([key, value]) => `    ${key}: ${JSON.stringify(value)}`);
+  const groupLines = Object.entries(groups).flatMap(([name, group]) => [`  ${name}:`, ...linesOf(group)]);
+  return ['name: declared', 'groups:', ...groupLines, 'thresholds:', ...thresholds.map((line) => `  ${line}`), ''].join('\n');
+}
+
+describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
+  it('passes the healthy scenarios that release 2615698b passed', async () => {
+    // A WebSocket listener waits 15 s for its first message.
+    const load = users(2, 17);
+    const send = { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } };
+    const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at' };
+    const groups = {
+      negative: http(load, [{ url: '/ok' }, { name: 'denied', url: '/private', checks: [{ status: 401 }] }]),
+      cache: http(load, [{ name: 'cached', url: '/ok', checks: [{ header: 'x-cache', equals: 'HIT' }] }]),
+      alone: { type: 'websocket', load, behavior: { url: `ws://${address}/room/\${endpoint.id}`, send, delivery } },
+      redirected: http(load, [{ name: 'go', url: '/go' }]),
+      muted: sip(load, harness.target.sipPort, { media: { firstPacketWithin: '1m' }, do: [{ mute: '1m' }] }),
+      leaving: http(users(20, 3), [{ url: '/rarely-fails' }], { onFailure: 'leave' }),
+    };
+    const thresholds = [
+      'http_req_duration{name:go,status:302}: p(95)<2000',
+      'http_reqs{method:DELETE}: count==0',
+      'http_req_failed{group:leaving}: rate<5%',
+    ];
+    const stop = 'stopConditions:\n  http_req_duration{status:418}: p(95)<2000\n';
+    const result = await run('released.yaml', yamlOf(groups, thresholds) + stop);
+    result.expectPassed();
+    expect(result.text).toContain('the thresholds allow this loss: group leaving');
+    expect(result.text).toContain('the stop condition http_req_duration{status:418} p(95)<2000 selected no samples');
+  });
+
+  it('passes with the lines that its failure printed', async () => {
+    const [rejecting, dropping] = [await startTarget({ sipRejectRate: 1 }), await startTarget({ sipDropAfterMs: 1500 })];
+    onTestFinished(async () => void (await Promise.all([rejecting.stop(), dropping.stop()])));
+    const load = users(4, 7);
+    const arrivals = { rate: 20, start: '100%', shape: [{ hold: '3s' }] };
+    const groups = {
+      missing: http(load, [{ url: '/ok' }, { name: 'old page, v1: gone', url: '/gone' }]),
+      wrong: http(load, [{ name: 'cart', url: '/ok', checks: [{ json: '$.ok', equals: true }] }]),
+      flaky: http(load, [{ url: '/often-fails' }]),
+      hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '2s', repeat: 1 }), stay: '2s' },
+      muted: sip(load, harness.target.sipPort, { media: { firstPacketWithin: '2s' }, do: [{ mute: '1m' }] }),
+      busy: sip(load, rejecting.sipPort, { expectRejections: [503] }),
+      dropped: sip(load, dropping.sipPort, {}),
+    };
+    let yaml = yamlOf(groups, ['ep_started: count>0']);
+    const { exitCode, declarations = [] } = await run('failing.yaml', yaml);
+    expect(exitCode).toBe(99);
+    expect(declarations.map(({ line }) => line.replace(/<=\d\d%/, '<=N%'))).toEqual([
+      '"http_req_failed{group:missing,name:\\"old page, v1: gone\\"}": rate<=100%',
+      'http_content_failed{group:wrong,name:cart}: rate<=100%',
+      'http_req_failed{group:flaky}: rate<=N%',
+      'http_req_failed{group:hanging}: rate<=N%',
+      'streams: { audio-in: optional }',
+      'streams: { conversation: optional }',
+      'streams: { connection: may-end }',
+    ]);
+    for (const { under, line } of declarations)
+      yaml = yaml.replace(new RegExp(`^( *)${under.split('.').at(-1)}:\n`, 'm'), (key, indent) => `${key}${indent}  ${line}\n`);
+    (await run('pasted.yaml', yaml)).expectPassed();
+  });
+
+  it('prints the line for a script as JavaScript', async () => {
+    const script = (line: string): string => `
+      export const options = { load: ${JSON.stringify(users(4, 2))}, streams: { response: 'may-end' }, thresholds: { ${line} } };
+      export default async (user) => { await user.fetch('/often-fails'); await user.sleep('50ms'); };`;
+    const { declarations } = await run('flaky.js', script(''), '--target', `http://${address}`);
+    expect(declarations).toMatchObject([{ under: 'options.thresholds' }]);
+    (await run('flaky.js', script(declarations![0]!.line), '--target', `http://${address}`)).expectPassed();
+  });
+});

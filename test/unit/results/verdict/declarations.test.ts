@@ -1,0 +1,129 @@
+// A threshold outranks the built-in rules for the loss that it allows, and for no other.
+
+import { expect, it } from 'vitest';
+import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
+import { requestRules } from '../../../../node/results/aggregate/request-tally.ts';
+import { stepLossesOf } from '../../../../node/results/capacity/losses.ts';
+import { ISOLATED_FAILURE } from '../../../../node/stats/delivery-account.ts';
+import type { Recorder } from '../../../../node/stats/stats-types.ts';
+import { type RunScript, recordRequests, SECONDS, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
+
+function endStreams(recorder: Recorder, stream: string, stopped: number, tags = {}): void {
+  recorder.counter('ep_streams', { stream, outcome: 'delivered' }).add(100 - stopped);
+  recorder.counter('ep_streams', { stream, outcome: 'stopped', ...tags }).add(stopped);
+}
+
+const TARGETS = {
+  'a third fails': (recorder) => recordRequests(recorder, 'home', 20, 10),
+  'a tenth fails': (recorder) => recordRequests(recorder, 'home', 27, 3),
+  'a rare request always fails': (recorder) => {
+    recordRequests(recorder, 'home', 99);
+    recordRequests(recorder, 'buy', 0, 1);
+  },
+  'a k6 script expects a 404': (recorder) => {
+    recordRequests(recorder, 'gone', 0, 5);
+    recorder.counter('http_reqs_intended', { name: 'gone' }).add(5);
+  },
+  'a request breaks late': (recorder, second) => {
+    recordRequests(recorder, 'home', 99);
+    recordRequests(recorder, 'buy', second < 24 ? 2 : 0, second < 24 ? 0 : 2);
+    if (second === SECONDS - 1) recorder.gauge('http_req_failure_streak', { name: 'buy' }).set(12);
+  },
+  'users leave after random errors': (recorder, second) => {
+    recordRequests(recorder, 'home', 99, 1);
+    if (second === 0) endStreams(recorder, 'response', 30, ISOLATED_FAILURE);
+  },
+  'users leave in an outage': (recorder, second) => {
+    if (second <= 20) recordRequests(recorder, 'home', 200, second === 20 ? 100 : 0);
+    if (second === 20) endStreams(recorder, 'response', 100, ISOLATED_FAILURE);
+  },
+  'a fifth of the users hang': (recorder, second) => {
+    recordRequests(recorder, 'home', 99, 1);
+    if (second === 0) endStreams(recorder, 'response', 20);
+  },
+  'an outage to the end': (recorder, second) => recordRequests(recorder, 'home', second < 25 ? 100 : 0, second < 25 ? 0 : 5),
+  'an outage that ends': (recorder, second) => {
+    const failed = second > 9 && second < 20 ? 50 : 0;
+    recordRequests(recorder, 'home', 50 - failed, failed);
+  },
+  'timeouts trail the last arrival': (recorder, second) =>
+    recordRequests(recorder, 'home', second < 25 ? 20 : 0, second < 5 ? 0 : 10, 5000),
+  'the audio stops': (recorder, second) => {
+    recordRequests(recorder, 'home', 99, 1);
+    recorder.rate('ep_delivered', { stream: 'audio-in' }).add(second < 15, 100);
+    if (second === 0) endStreams(recorder, 'audio-in', 100);
+  },
+} satisfies Record<string, RunScript>;
+
+const runOf = (target: keyof typeof TARGETS, ...lines: string[]) =>
+  scriptedRun(TARGETS[target], { thresholds: lines.filter(Boolean).map(thresholdOf) });
+
+it.each([
+  ['a third fails', '', 'requests-failed'],
+  ['a third fails', 'http_req_duration: p(95)<200', 'requests-failed'],
+  ['a third fails', 'http_req_failed: rate<50%', ''],
+  ['a third fails', 'http_req_failed: rate>20%', ''],
+  ['a third fails', 'http_req_failed: rate<1%', 'threshold-failed'],
+  ['a tenth fails', '', ''],
+  ['a k6 script expects a 404', '', ''],
+  ['a rare request always fails', 'http_req_failed: rate<5%', 'request-lost'],
+  ['a rare request always fails', 'http_req_failed{name:home}: rate<=100%', 'request-lost'],
+  ['a rare request always fails', 'http_req_failed{name:buy}: rate<=100%', ''],
+  ['a request breaks late', 'http_req_failed: rate<5%', 'request-stopped'],
+  ['a request breaks late', 'http_req_failed{name:buy}: rate<30%', ''],
+  ['users leave after random errors', '', 'stream-lost'],
+  ['users leave after random errors', 'http_req_failed: rate<5%', ''],
+  ['users leave in an outage', 'http_req_failed: rate<5%', 'stream-lost'],
+  ['a fifth of the users hang', 'http_req_failed: rate<5%', 'stream-lost'],
+  ['a fifth of the users hang', 'ep_delivered: rate>95%', 'stream-lost'],
+  ['a fifth of the users hang', 'ep_streams{outcome:never}: count<50', 'stream-lost'],
+  ['a fifth of the users hang', 'ep_streams{outcome:stopped}: count<50', ''],
+  ['an outage to the end', 'http_req_failed: rate<50%', 'stopped-answering'],
+  ['an outage to the end', 'ep_delivered: rate>50%', ''],
+  ['an outage that ends', '', ''],
+  ['timeouts trail the last arrival', '', 'requests-failed'],
+  ['timeouts trail the last arrival', 'http_req_failed: rate<50%', ''],
+  ['the audio stops', 'http_req_failed: rate<=100%', 'stream-lost'],
+  ['the audio stops', 'ep_delivered: rate>80%', 'stream-lost'],
+  ['the audio stops', 'ep_delivered{stream:audio-in}: rate>40%', ''],
+] as const)('%s, with the threshold "%s", fails for "%s"', (target, line, code) => {
+  const { reasons, declarations = [] } = runOf(target, line).summary.verdict;
+  expect(reasons.flatMap((reason) => (reason.level === 'note' ? [] : reason.code)).join()).toBe(code);
+  if (code === '' || code === 'threshold-failed') return expect(declarations).toEqual([]);
+  expect(declarations).toHaveLength(1);
+  if (declarations[0]!.under === 'thresholds') expect(runOf(target, line, declarations[0]!.line).summary.verdict.exit).toBe('pass');
+});
+
+it('keeps the verdict of a run of an earlier revision', () => {
+  const stored = { revision: undefined, version: '0.3.0' };
+  expect(scriptedRun(TARGETS['a third fails'], stored).summary.verdict.exit).toBe('pass');
+  const thresholds = [thresholdOf('http_req_failed: rate<5%')];
+  expect(scriptedRun(TARGETS['users leave after random errors'], { ...stored, thresholds }).summary.verdict.exit).toBe('thresholdFailed');
+});
+
+it.each([
+  ['a third fails', '', true, false],
+  ['a third fails', 'http_req_failed: rate<50%', false, true],
+  ['a third fails', 'ep_delivered{stream:audio-in}: rate>50%', true, false],
+  ['a rare request always fails', 'http_req_failed: rate<5%', true, true],
+] as const)('a step of a capacity search in which %s, with the threshold "%s"', (target, line, isFailing, allowsStream) => {
+  const { aggregate, facts } = runOf(target, line);
+  const losses = stepLossesOf(
+    aggregate,
+    () => aggregate,
+    { thresholds: facts.thresholds, metrics: httpMetrics },
+    requestRules(facts.types),
+  );
+  expect([losses.failingRequests !== null, losses.allowsStream({ group: 'users', stream: 'response' })]).toEqual([isFailing, allowsStream]);
+});
+
+it.each([
+  ['min>20', 0.5, 'was read as 20%, because no value was above 2'],
+  ['min>20', 50, 'was read as the plain number 20, because a value was above 2'],
+  ['min>20%', 0.5, null],
+])('warns if the meaning of %s on a custom percent metric depends on the value %d', (expression, value, warning) => {
+  const metrics = [{ name: 'used', kind: 'trend', unit: 'percent', help: '', percentScale: 'unknown' }] as const;
+  const changes = { types: [{ type: 'http', metrics }], thresholds: [thresholdOf(`used: ${expression}`)] };
+  const { reasons } = scriptedRun((recorder) => recorder.trend('used').record(value), changes).summary.verdict;
+  expect(reasons).toMatchObject(warning === null ? [] : [{ code: 'threshold-warning', message: expect.stringContaining(warning) }]);
+});
