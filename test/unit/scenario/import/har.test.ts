@@ -359,7 +359,7 @@ it('enables cookies, and sends preexisting ones unchanged', () => {
 
 it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
   const manyExchanges = (count: number, post?: object): HarExchange[] =>
-    Array.from({ length: count }, (tool, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
+    Array.from({ length: count }, (_, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
   const { options } = importHar(manyExchanges(450));
   expect(options.requests.map(({ requests }) => requests?.length)).toEqual([200, 200, 50]);
   const truncated = importHar(manyExchanges(30, { text: 'x'.repeat(50_000) }));
