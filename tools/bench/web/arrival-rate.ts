@@ -1,10 +1,9 @@
 // arrival-rate: runs `quilt-swarm URL --rate 2000 --for 30s` with default settings against nginx by host name. Every arrival
 // opens a connection. The run must pass, and the figure is the percentage of its planned requests that nginx logged.
 
-import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { sum } from '../../../node/stats/numbers.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { withWebLab } from '../../lab/web/lab.ts';
 import { HOSTS, PORTS } from '../../lab/web/layout.ts';
 import { p95Of, summaryOf } from '../../lab/web/summary.ts';
@@ -21,8 +20,10 @@ export const bench = ({ quick }: BenchOptions): Promise<BenchResult> =>
     const logged = client.requests().length;
     const { windows, windowsTainted } = summary.integrity;
     const cores = sum(summary.nodes.map(({ cpuCoresMean }) => cpuCoresMean));
-    out(`${logged} of ${planned} requests logged, p95 ${p95Of(summary, 'http_req_duration').toFixed(1)} ms`);
-    out(`${windowsTainted} of ${windows} windows tainted, ${cores.toFixed(2)} cores`);
+    publish("Planned requests in nginx's log", `${amount(logged)} of ${amount(planned)}`);
+    publish('p95 of the requests', amount(p95Of(summary, 'http_req_duration'), 'ms'));
+    publish('Tainted windows', `${windowsTainted} of ${windows}`);
+    publish('Mean CPU use of the load nodes', amount(cores, 'cores'));
     if (run.exitCode !== EXIT.pass) throw new Error(`the run did not pass: ${JSON.stringify(summary.verdict)}`);
     return { figure: (100 * logged) / planned, unit: '% of the planned requests', baseline: null, reach: 100, better: 'higher' };
   });

@@ -1,10 +1,11 @@
 // differential: runs seeded combinations of load model, client, path and target behavior in the web lab, and counts those whose
-// counts or verdict disagree with nginx's access log. `--seed N --trials 1` repeats one of them.
+// counts or verdict disagree with nginx's access log. A tainted run must still have the right counts and reasons.
+// `--seed N --trials 1` repeats one of them.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import { sum } from '../../../node/stats/numbers.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeCombination, drawCombination } from '../../lab/differential/combination.ts';
 import { runTrial, type Trial } from '../../lab/differential/trial.ts';
 import { type WebLab, withWebLab } from '../../lab/web/lab.ts';
@@ -25,15 +26,11 @@ export async function bench({ quick, trials: count = quick ? 5 : 300, seed = 1, 
   const seeds = Array.from({ length: count }, (_, index) => seed + index);
   const trials = await withWebLab((lab) => Promise.all(seeds.map((each) => limit(() => runSeed(lab, each)))));
   const countOf = (matches: (trial: Trial) => unknown): number => trials.filter(matches).length;
-  out(`${count} combinations with ${sum(trials.map(({ requests }) => requests))} requests`);
-  out(
-    `${countOf(({ k6Mismatches }) => k6Mismatches)} also ran in plain k6, and ${countOf(({ isOverloaded }) => isOverloaded)} were tainted`,
-  );
-  return {
-    figure: countOf(({ mismatches }) => mismatches.length),
-    unit: 'wrong combinations',
-    baseline: countOf(({ k6Mismatches }) => k6Mismatches?.length),
-    reach: 0,
-    better: 'lower',
-  };
+  const wrong = countOf(({ mismatches }) => mismatches.length);
+  const wrongInK6 = countOf(({ k6Mismatches }) => k6Mismatches?.length);
+  const runInK6 = countOf(({ k6Mismatches }) => k6Mismatches);
+  publish('Combinations with a wrong count or verdict', `${wrong} of ${count}`, `plain k6: ${wrongInK6} of ${runInK6}`);
+  publish('Requests and handshakes compared', amount(sum(trials.map(({ requests }) => requests))));
+  publish(`Runs that were tainted, with ${concurrency} running at a time`, amount(countOf(({ isOverloaded }) => isOverloaded)));
+  return { figure: wrong, unit: 'wrong combinations', baseline: wrongInK6, reach: 0, better: 'lower' };
 }

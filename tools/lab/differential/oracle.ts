@@ -40,11 +40,12 @@ export function handshakeMismatches(summary: Summary, logged: readonly LoggedReq
 export function verdictMismatches(summary: Summary, exitCode: number | null, isTargetBroken: boolean): string[] {
   const reasons = summary.verdict.reasons.filter(({ code, level }) => level !== 'note' && code !== 'tainted');
   const wrongReasons = reasons.filter(({ level }) => level === 'taint' || !isTargetBroken);
+  const decisiveReason = summary.verdict.reasons.find(({ level }) => level !== 'note');
   const untaintedCode = isTargetBroken ? EXIT.thresholdFailed : EXIT.pass;
   return [
     ...wrongReasons.map(({ code, message }) => `the verdict has the reason ${code}: ${message}`),
     ...(isTargetBroken && reasons.length === 0 ? ['the verdict has no reason against the broken target'] : []),
-    ...mismatch('exit code', exitCode, isOverloaded(summary) ? EXIT.generatorOverloaded : untaintedCode),
+    ...mismatch('exit code', exitCode, decisiveReason?.code === 'tainted' ? EXIT.generatorOverloaded : untaintedCode),
     ...mismatch('errors of the generator', summary.errors.generatorTotal, 0),
     ...(isTargetBroken ? [] : mismatch('errors of the target', summary.errors.targetTotal, 0)),
   ];
