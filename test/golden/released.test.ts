@@ -57,14 +57,27 @@ const PROSE = new Set(['message', 'text', 'help', 'example', 'why', 'hint', 'met
 const withAnyWording = (json: string): Record<string, unknown> =>
   JSON.parse(json, (key, value) => (PROSE.has(key) && typeof value === 'string' ? expect.any(String) : value));
 
-/** Returns the paths of the keys that a JSON Schema accepts. */
-function schemaKeysOf(schema: unknown, path = ''): string[] {
-  if (typeof schema !== 'object' || schema === null) return [];
-  return Object.entries(schema).flatMap(([name, part]) =>
-    name === 'properties'
-      ? Object.entries(part as object).flatMap(([key, inner]) => [`${path}.${key}`, ...schemaKeysOf(inner, `${path}.${key}`)])
-      : schemaKeysOf(part, path),
-  );
+/** Steps can be nested without limit. */
+const KEY_DEPTH_MAX = 7;
+
+/** Returns the paths of the keys that a JSON Schema accepts, however it shares its definitions. */
+function schemaKeysOf({ $defs = {}, ...root }: { $defs?: Record<string, unknown> }): string[] {
+  const keys = new Set<string>();
+  const followed = new Set<string>();
+  const visit = (schema: unknown, path: string): void => {
+    keys.add(path);
+    if (typeof schema !== 'object' || schema === null || path.split('.').length > KEY_DEPTH_MAX) return;
+    for (const [name, part] of Object.entries(schema)) {
+      if (name === 'properties') for (const [key, inner] of Object.entries(part as object)) visit(inner, `${path}.${key}`);
+      else if (name !== '$ref') visit(part, path);
+      else if (!followed.has(`${path} ${part}`)) {
+        followed.add(`${path} ${part}`);
+        visit($defs[String(part).replace('#/$defs/', '')], path);
+      }
+    }
+  };
+  visit(root, '');
+  return [...keys];
 }
 
 /** Helpers for the samples of one release. */
@@ -113,9 +126,12 @@ describe.each(readdirSync(folder))('release %s', (release) => {
 
   it('accepted scenarios that are still valid and still have the same plans', () => {
     const names = readdirSync(path('scenarios')).filter((name) => name.endsWith('.yaml'));
-    expect(Object.fromEntries(names.map((name) => [name, planHash(read('scenarios', name), name)]))).toEqual(
-      JSON.parse(read('plans.json')),
-    );
+    // A scenario that has files of its own is planned in its folder.
+    const hashOf = (name: string): string =>
+      /\bfile: |\.(csv|ts|js)\b/.test(read('scenarios', name))
+        ? JSON.parse(quilt(path('scenarios'), 'plan', name, '--json')).plan.hash
+        : planHash(read('scenarios', name), name);
+    expect(Object.fromEntries(names.map((name) => [name, hashOf(name)]))).toEqual(JSON.parse(read('plans.json')));
   });
 
   it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (command) => {
@@ -146,13 +162,15 @@ describe('release d10c96f only', () => {
   });
 });
 
-describe('release 2615698b only', () => {
-  const { path, read } = samplesOf('2615698b');
+describe.each(['2615698b', 'e9befba5'])('release %s, which had baselines and scouts,', (release) => {
+  const { path, read } = samplesOf(release);
 
   it('printed a report whose JSON fields and measured values are still printed', () => {
     expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(withAnyWording(read('report.json')));
     const extractNumbers = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
-    const printed = new Set(extractNumbers(quilt(path(), 'report', 'run', ...FULL_TEXT)));
+    // The compact summary became the default after 2615698b.
+    const flags = release === '2615698b' ? FULL_TEXT : ['--out', 'html=/dev/null'];
+    const printed = new Set(extractNumbers(quilt(path(), 'report', 'run', ...flags)));
     expect(extractNumbers(read('report.txt')).filter((number) => !printed.has(number))).toEqual([]);
   });
 

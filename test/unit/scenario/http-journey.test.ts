@@ -31,7 +31,8 @@ it.each([
   ['errors{cause:"check-failed:payd"}', 'did you mean check-failed:paid?'],
   ['errors{side:server}', 'known: target, generator'],
   ['checks{check:payd}', 'did you mean paid?'],
-  ['http_reqs{method:PUT}', 'known: POST, GET'],
+  ['http_reqs{method:REMOVE}', 'known: POST, GET'],
+  ['http_reqs{method:PUT}', undefined],
   ['ep_streams{outcome:lost}', 'known: delivered, never, stopped, waiting'],
   ['ep_streams{stream:audio-in}', 'known: response'],
   ['errors{cause:status-4xx}', undefined],
@@ -42,6 +43,11 @@ it.each([
   const requests = [{ url: '/', method: 'POST', checks: [{ name: 'paid', status: 200 }] }];
   const parsed = parse({ requests }, { [selector]: selector.startsWith('checks') ? 'rate>0.9' : 'count==0' });
   expect(parsed.ok ? [] : parsed.problems.map((problem) => problem.hint)).toEqual(hint === undefined ? [] : [hint]);
+});
+
+it('rejects a method that no request uses, unless the threshold guards against it', () => {
+  const parsed = parse({ requests: [{ url: '/', method: 'POST' }] }, { 'http_reqs{method:PUT}': 'count>0' });
+  expect(parsed).toMatchObject({ problems: [{ hint: 'known: POST, GET' }] });
 });
 
 it('rejects iterations together with repeat', () => {

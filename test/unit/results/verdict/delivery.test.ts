@@ -20,3 +20,11 @@ it('names a request whose content was wrong every time, on all nodes together', 
   }
   expect(lostRequestsText(null, wrongResponseTexts(aggregate))).toBe('group users: all 4 responses to "cart" failed a check or a capture');
 });
+
+it.each([
+  [20, 'all 4 calls failed'],
+  [null, 'all 4 requests of "INVITE" failed'],
+])('blames the INVITE only if no call was answered: setup time %s', (ms, text) => {
+  const row = { name: 'INVITE', type: 'sip', group: null, count: 4, failed: 4, ratePerS: 1, p50: ms, p95: ms, p99: ms, max: ms };
+  expect(lostRequestsText({ rows: [row], leftOut: 0 })).toBe(text);
+});
