@@ -42,10 +42,9 @@ export class WebSocketEndpoint implements Endpoint {
   }
 
   leave(): void {
-    // An endpoint that has not connected yet has nothing to finish. The `after` requests get a separate deadline.
+    // The `after` requests get a separate deadline.
     this.#login?.leave();
-    if (this.#socket?.hasBegun !== true || this.#context.leaving === 'now')
-      this.#httpSession?.leaveBy(this.#group.socketGroup.clock.nowMs());
+    if (this.#context.leaving === 'now') this.#httpSession?.leaveBy(this.#group.socketGroup.clock.nowMs());
     this.#socket?.leave();
   }
 

@@ -2,6 +2,8 @@
 // working addresses of the preferred family. An address that has failed is tried last, except by an occasional
 // connection that finds out whether it has recovered.
 
+import { hashInts } from '../../base/rng.ts';
+
 /** How long an address may stay silent before the next is tried (RFC 8305, 5), unless connections are known to be slow. */
 export const ATTEMPT_MS_MIN = 250;
 const ATTEMPT_CONNECT_TIMES = 3;
@@ -21,12 +23,15 @@ export const familyOf = (address: string): 4 | 6 => (address.includes(':') ? 6 :
 export class AddressRotation {
   readonly #nowMs: () => number;
   readonly #failures = new Map<string, { readonly kind: AddressFailure; readonly retryAtMs: number }>();
-  #turn: number;
+  readonly #seed: number;
+  #turn = 0;
+  /** The family of the last successful connection. */
+  #provenFamily: 4 | 6 | null = null;
   #attemptMsMax = ATTEMPT_MS_MIN;
 
-  constructor(nowMs: () => number, firstTurn: number) {
+  constructor(nowMs: () => number, seed: number) {
     this.#nowMs = nowMs;
-    this.#turn = firstTurn;
+    this.#seed = seed;
   }
 
   /** `current` stays first while it works, without taking a turn. */
@@ -38,10 +43,19 @@ export class AddressRotation {
     const failedBy = (kind: AddressFailure): string[] => all.filter((address) => this.#failures.get(address)?.kind === kind);
     // A silent address may only be slow, so it gets the last attempt, which has no limit.
     const failed = [...failedBy('refused'), ...failedBy('silent')];
-    const retried = isKept || working.length === 0 ? undefined : this.#takeRetry();
-    if (retried !== undefined) return { addresses: [retried, ...working], attemptMsMax: this.#attemptMsMax };
-    if (working.length > 1) return { addresses: working, attemptMsMax: this.#attemptMsMax };
-    return { addresses: [...working, ...failed], attemptMsMax: working.length === 1 ? Infinity : this.#attemptMsMax };
+    if (working.length === 0) return { addresses: failed, attemptMsMax: this.#attemptMsMax };
+    const promising = this.#withoutSpareFamily(working);
+    const retried = isKept ? undefined : this.#takeRetry();
+    if (retried !== undefined) return { addresses: [retried, ...promising], attemptMsMax: this.#attemptMsMax };
+    if (promising.length > 1) return { addresses: promising, attemptMsMax: this.#attemptMsMax };
+    return { addresses: [...working, ...failed], attemptMsMax: Infinity };
+  }
+
+  /** Where one family is known to work, a slow connection must not be given up for the other, on which nothing may listen. */
+  #withoutSpareFamily(addresses: readonly string[]): readonly string[] {
+    const first = addresses[0] as string;
+    const isReachable = familyOf(first) === this.#provenFamily || first === '::1' || first.startsWith('127.');
+    return isReachable ? addresses.filter((address) => familyOf(address) === familyOf(first)) : addresses;
   }
 
   recordFailure(address: string, kind: AddressFailure): void {
@@ -50,6 +64,7 @@ export class AddressRotation {
 
   recordSuccess(address: string, connectMs: number): void {
     this.#failures.delete(address);
+    this.#provenFamily = familyOf(address);
     // The limit was too short for this target, so the addresses that exceeded it may be working too.
     if (connectMs > this.#attemptMsMax) for (const [other, { kind }] of this.#failures) if (kind === 'silent') this.#failures.delete(other);
     this.#attemptMsMax = Math.max(ATTEMPT_MS_MIN, Math.ceil(ATTEMPT_CONNECT_TIMES * connectMs));
@@ -60,7 +75,9 @@ export class AddressRotation {
     const family = familyOf(addresses[0] as string);
     // Sorted, because a name server that rotates its records would otherwise disturb the turns.
     const preferred = addresses.filter((address) => familyOf(address) === family).sort();
-    const first = this.#turn++ % preferred.length;
+    // Each round starts elsewhere. Otherwise, users that open a login and a socket would put all sockets on one of two addresses.
+    const round = Math.floor(this.#turn / preferred.length);
+    const first = (this.#turn++ + hashInts(this.#seed, round)) % preferred.length;
     return [...preferred.slice(first), ...preferred.slice(0, first), ...addresses.filter((address) => familyOf(address) !== family)];
   }
 

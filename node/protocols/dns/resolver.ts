@@ -31,7 +31,7 @@ export interface ResolverInit {
   /** Starts a timer that does not keep the process alive. */
   readonly inBackground: (delayMs: number, callback: () => void) => void;
   /** Differs between workers, so that their first connections do not all go to one address. */
-  readonly firstTurn: number;
+  readonly seed: number;
 }
 
 type LookupResult = readonly string[] | LookupError;
@@ -41,7 +41,8 @@ interface Entry {
   /** Null until the first lookup has ended. */
   result: LookupResult | null;
   resultAtMs: number;
-  isInFlight: boolean;
+  /** The lookup in flight. A lookup that spans a whole refresh interval is reported as failed, because the run may end first. */
+  flight: { readonly startedMs: number; isReported: boolean } | null;
   isPrefetched: boolean;
   idleRefreshes: number;
   /** Set while callers wait for the lookup. */
@@ -102,7 +103,7 @@ export class Resolver {
 
   rotationOf(name: string, port: number): AddressRotation {
     const { rotations } = this.#entryOf(name);
-    const rotation = rotations.get(port) ?? new AddressRotation(this.nowMs, this.#init.firstTurn);
+    const rotation = rotations.get(port) ?? new AddressRotation(this.nowMs, this.#init.seed);
     rotations.set(port, rotation);
     return rotation;
   }
@@ -135,7 +136,7 @@ export class Resolver {
       name,
       result: null,
       resultAtMs: -Infinity,
-      isInFlight: false,
+      flight: null,
       isPrefetched: false,
       idleRefreshes: 0,
       wait: null,
@@ -151,23 +152,30 @@ export class Resolver {
   #scheduleRefresh(entry: Entry): void {
     this.#init.inBackground(REFRESH_MS, () => {
       if (this.#entries.get(entry.name) !== entry) return;
-      const isUnused = !entry.isPrefetched && !entry.isInFlight && entry.idleRefreshes++ >= IDLE_REFRESHES_MAX;
+      const isUnused = !entry.isPrefetched && entry.flight === null && entry.idleRefreshes++ >= IDLE_REFRESHES_MAX;
       if (isUnused) return void this.#entries.delete(entry.name);
+      const isHanging = entry.flight !== null && this.nowMs() - entry.flight.startedMs >= REFRESH_MS;
+      if (isHanging) this.#report(entry, new LookupError(entry.name, 'EAI_AGAIN'));
       this.#lookUp(entry);
       this.#scheduleRefresh(entry);
     });
   }
 
   #lookUp(entry: Entry): void {
-    if (entry.isInFlight) return;
-    entry.isInFlight = true;
-    const startedMs = this.nowMs();
+    if (entry.flight !== null) return;
+    entry.flight = { startedMs: this.nowMs(), isReported: false };
     const finish = (result: LookupResult): void => {
-      entry.isInFlight = false;
-      this.observer?.onLookup(this.nowMs() - startedMs, result instanceof LookupError ? result : null);
+      this.#report(entry, result instanceof LookupError ? result : null);
+      entry.flight = null;
       this.#settle(entry, result);
     };
     this.#init.lookup(entry.name).then(finish, finish);
+  }
+
+  #report({ flight }: Entry, error: LookupError | null): void {
+    if (flight === null || flight.isReported) return;
+    flight.isReported = true;
+    this.observer?.onLookup(this.nowMs() - flight.startedMs, error);
   }
 
   #settle(entry: Entry, result: LookupResult): void {
@@ -197,7 +205,7 @@ export function resolverOf(clock: ResolverInit['clock'], lookup: Lookup = system
   let resolver = resolvers.get(clock);
   if (resolver === undefined) {
     const inBackground: ResolverInit['inBackground'] = (delayMs, callback) => void setTimeout(callback, delayMs).unref();
-    resolver = new Resolver({ clock, lookup, inBackground, firstTurn: randomInt(2 ** 16) });
+    resolver = new Resolver({ clock, lookup, inBackground, seed: randomInt(2 ** 16) });
     resolvers.set(clock, resolver);
   }
   return resolver;

@@ -63,10 +63,6 @@ export class ReconnectingSocket implements ConnectionAttemptOwner {
     this.stepAccount = group.compiled.steps.length === 0 ? null : new ResponseAccount(init.context);
   }
 
-  get hasBegun(): boolean {
-    return this.#attempt !== null;
-  }
-
   connectAt(dueMs: number): void {
     const { clock } = this.#group;
     if (this.#init.context.leaving !== null) return this.#end(false);

@@ -84,11 +84,20 @@ type Target = Awaited<ReturnType<typeof startTarget>>;
 it.each<[string, string, (target: Target) => object]>([
   ['sip', 'over UDP', ({ sipPort }) => ({ server: `sip:pool.test:${sipPort}`, t1: '100ms' })],
   ['sip', 'over TCP', ({ sipPort }) => ({ server: `sip:pool.test:${sipPort};transport=tcp` })],
+  [
+    'h323',
+    'through a gatekeeper',
+    ({ h323Port, gatekeeperPort }) => ({
+      server: `h323:pool.test:${h323Port}`,
+      register: { gatekeeper: `pool.test:${gatekeeperPort}` },
+      timeouts: { ras: '500ms' },
+    }),
+  ],
   ['h323', 'directly', ({ h323Port }) => ({ server: `h323:pool.test:${h323Port}` })],
 ])(
   '%s calls %s find the one address of a name that works',
   async (type, _, behaviorFor) => {
-    const target = await startTarget({ sipPort: 0, h323Port: 0, sipAnswerDelayMs: 0 });
+    const target = await startTarget({ sipPort: 0, h323Port: 0, gatekeeperPort: 0, sipAnswerDelayMs: 0 });
     onTestFinished(async () => void (await target.stop()));
     const group = { type, behavior: { call: type === 'sip' ? 'sip:echo@pool.test' : 'echo', ...behaviorFor(target) } };
     const harness = await start(group);

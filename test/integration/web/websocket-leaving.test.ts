@@ -21,7 +21,7 @@ const websocket = (behaviorFor: (timeout: string) => object) => (host: string, t
 });
 const script = (host: string, timeout: string) => ({
   type: 'script',
-  behavior: { script: './user.mjs', baseUrl: `http://${host}`, timeout },
+  behavior: { file: './user.mjs', baseUrl: `http://${host}`, timeout },
 });
 const steps = (timeout: string) => [{ name: 'ask', text: 'hello', until: { equals: 'hello' }, timeout }];
 const roundTrips = (timeout: string) => ({ send: { rate: 1, text: 'hello' }, roundTrip: { when: { equals: 'hello' }, timeout } });

@@ -15,7 +15,7 @@ function createFixture(answer: string[] | string, delayMs = 20) {
   const server = { answer, delayMs, queries: 0 };
   const resolver = new Resolver({
     clock,
-    firstTurn: 0,
+    seed: 0,
     inBackground: (ms, callback) => void clock.at(clock.nowMs() + ms, callback),
     async lookup(name) {
       server.queries++;
@@ -90,39 +90,61 @@ it.each([
 
 it('rotates over the preferred family, unless a client already has an address', () => {
   const { connect, firstChoices } = createFixture([B, A, '::1', C]);
-  expect([firstChoices(2), connect(A).address, firstChoices(2)]).toEqual([[A, B], A, [C, A]]);
+  const [before, kept, after] = [firstChoices(2), connect(A).address, firstChoices(4)];
+  expect([[...before, ...after].sort(), kept]).toEqual([[A, A, B, B, C, C], A]);
+});
+
+it('also spreads every second connection', () => {
+  const sockets = createFixture([A, B])
+    .firstChoices(40)
+    .filter((_, index) => index % 2 === 1);
+  expect(new Set(sockets).size).toBe(2);
 });
 
 it.each(['refused', 'silent'] as const)('skips a %s address until one connection finds that it works again', async (failure) => {
   const { clock, connect, firstChoices } = createFixture([A, B, C]);
-  connect().advance(failure);
-  expect(firstChoices(4)).toEqual([C, B, C, B]);
+  connect(A).advance(failure);
+  expect(firstChoices(4).sort()).toEqual([B, B, C, C]);
   await clock.advance(RETRY_MS[failure]);
   const retry = connect();
-  expect([retry.address, firstChoices(2).sort()]).toEqual([A, [B, C]]);
+  expect([retry.address, firstChoices(4).includes(A)]).toEqual([A, false]);
   retry.succeed();
   expect(firstChoices(3).sort()).toEqual([A, B, C]);
 });
 
 it('does not give up on a slow address in favor of one that refuses', () => {
-  const { connect } = createFixture(['127.0.0.1', '::1']);
+  const { connect } = createFixture([A, '2001:db8::1']);
   const first = connect();
-  expect([first.advance('silent'), first.advance('refused'), first.address]).toEqual([true, true, '127.0.0.1']);
+  expect([first.advance('silent'), first.advance('refused'), first.address]).toEqual([true, true, A]);
   first.succeed();
   const second = connect();
-  expect([second.address, second.deadlineMs]).toEqual(['127.0.0.1', Infinity]);
+  expect([second.address, second.deadlineMs]).toEqual([A, Infinity]);
 });
 
 it('gives a distant target more time, and keeps using all its addresses', async () => {
   const { clock, connect, firstChoices } = createFixture([A, B]);
-  const first = connect();
+  const first = connect(A);
   expect(first.deadlineMs).toBe(ATTEMPT_MS_MIN);
   first.advance('silent');
   await clock.advance(300);
   first.succeed();
-  expect([firstChoices(2), connect().deadlineMs]).toEqual([[B, A], 300 + 900]);
+  expect([firstChoices(2).sort(), connect().deadlineMs]).toEqual([[A, B], 300 + 900]);
 });
 
 it('reads /etc/hosts through the system resolver', async () => {
   expect(await systemLookup('localhost')).toContain('127.0.0.1');
+});
+
+it('falls back to the other family of localhost only after a refusal', () => {
+  const attempt = createFixture(['::1', '127.0.0.1']).connect();
+  expect([attempt.deadlineMs, attempt.advance('refused'), attempt.address]).toEqual([Infinity, true, '127.0.0.1']);
+});
+
+it('reports a lookup that hangs once, without waiting for its end', async () => {
+  const { clock, resolver, resolve } = createFixture('EAI_AGAIN', 2.5 * REFRESH_MS);
+  const reports: unknown[] = [];
+  resolver.observer = { onLookup: (durationMs, error) => reports.push([durationMs, error?.code]), onFailover() {} };
+  resolve();
+  await clock.advance(3 * REFRESH_MS);
+  expect(reports).toEqual([[REFRESH_MS, 'EAI_AGAIN']]);
 });
