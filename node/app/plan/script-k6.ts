@@ -3,6 +3,7 @@
 
 import { dirname, relative, resolve } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
+import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { INHERITED_VARIABLES, k6ProgramIn } from '../../endpoints/k6/command.ts';
 import { msOf } from '../../endpoints/k6/executors.ts';
@@ -42,7 +43,10 @@ const noteOf = (message: string, hint: string): Problem => ({ code: 'QUILT_K6_EN
 function flagsOf({ path }: ScriptRun, flags: Flags, total: LoadTotal, { options }: Survey, variables: Variables): string[] {
   const { vus = total.endpoints, duration = total.for, k6Flags = [], tag = {} } = flags;
   const config = variables.K6_CONFIG === undefined ? [] : [`--config=${variables.K6_CONFIG}`];
-  const fromScript = (file: string): string => relative(dirname(path), resolve(file));
+  const fromScript = (file: string): string => {
+    noteInput(file);
+    return relative(dirname(path), resolve(file));
+  };
   // Outputs get the tags from the run. A build number that went through k6 would change the plan hash of every run.
   const selectedTags = Object.keys(options.thresholds ?? {}).flatMap((selector) => Object.keys(selectorOf(selector).tags));
   const tags = Object.entries(tag).filter(([name]) => selectedTags.includes(name));

@@ -5,13 +5,13 @@ import { writeFileSync } from 'node:fs';
 import { err, errLines, write } from '../../adapters/terminal.ts';
 import { derivedPath } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { createRedactor, redactStrings } from '../../base/redactor.ts';
+import { createRedactor, type Redactor } from '../../base/redactor.ts';
 import { k6ProgramIn } from '../../endpoints/k6/command.ts';
 import { isSwitchedOn, settingOf } from '../../endpoints/k6/flags.ts';
 import { callHandleSummary } from '../../endpoints/k6/handle-summary.ts';
 import { archiveName } from '../../endpoints/k6/inspect.ts';
 import type { K6Options } from '../../endpoints/k6/options.ts';
-import { exportedSummaryOf, summaryDataOf } from '../../endpoints/k6/summary-data.ts';
+import { exportedSummaryOf, type SummaryData, summaryDataOf } from '../../endpoints/k6/summary-data.ts';
 import type { ScenarioWithTypes } from '../../runtime/load-run.ts';
 import { SetupData } from '../../runtime/worker/setup-data.ts';
 import { outputPathProblems } from '../output-paths.ts';
@@ -51,6 +51,15 @@ function requestsOf({ scenario, built }: ParsedScenario): SummaryRequest[] {
   });
 }
 
+/** Tags are already masked, but the selectors of thresholds and the result of `setup()` are not. */
+function exportTextOf(data: SummaryData, { values: redact }: Redactor): string {
+  const mask = (_key: string, value: unknown): unknown =>
+    typeof value === 'object' || redact(String(value)) === String(value) ? value : redact(String(value));
+  const setupData = data.setup_data === undefined ? undefined : JSON.parse(JSON.stringify(data.setup_data), mask);
+  const metrics = Object.entries(data.metrics).map(([selector, metric]) => [selector.replace(/\{.*/s, (tags) => redact(tags)), metric]);
+  return `${JSON.stringify(exportedSummaryOf({ ...data, metrics: Object.fromEntries(metrics), setup_data: setupData }), null, 4)}\n`;
+}
+
 function writeExport(path: string, text: string): Problem[] {
   try {
     writeFileSync(path, text);
@@ -87,11 +96,7 @@ async function writeSummaries(
       hasColor: run.hasColor,
     });
     if (exportPath !== undefined) {
-      const metrics = Object.fromEntries(
-        Object.entries(data.metrics).map(([name, metric]) => [name.replace(/\{.*/s, redactor.values), metric]),
-      );
-      const exported = exportedSummaryOf({ ...data, metrics, setup_data: redactStrings(setupData, redactor.values) });
-      for (const { message } of writeExport(exportPath, `${JSON.stringify(exported, null, 4)}\n`)) err(message);
+      for (const { message } of writeExport(exportPath, exportTextOf(data, redactor))) err(message);
     }
     if (archive === undefined) continue;
     const { stdout, messages } = await callHandleSummary(program, Buffer.from(archive), options, data);

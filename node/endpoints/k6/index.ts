@@ -88,6 +88,9 @@ export const endpointType: EndpointType<K6Options> = {
   metrics: [],
   metricsOf,
   costMillicores: ({ costMillicores }) => costMillicores,
+  // The plan has an endpoint for every virtual user that k6 may allocate, so the cost of the busy ones is spread over them.
+  expectedUse: ({ costMillicores, test, details }) =>
+    test && details && { millicores: costMillicores * Math.min(1, details.busyVus / test.vusMax) },
   ownTest: ({ test }) => ({
     users: test?.vusMax ?? 0,
     durationMs: test?.durationMs ?? 0,

@@ -21,7 +21,9 @@ export function parseLogLine(line: string): LogEntry {
   } catch {
     // The line is returned as text.
   }
-  return { level: 'error', msg: line };
+  // k6 reports an invalid flag before it applies --log-format.
+  const [, quoted] = /^time="[^"]*" level=error msg="(.*)"$/.exec(line) ?? [];
+  return { level: 'error', msg: quoted?.replaceAll('\\"', '"') ?? line };
 }
 
 export const parseLogLines = (output: Buffer | null): LogEntry[] =>

@@ -8,7 +8,7 @@ import type { LoadTotal } from '../total.ts';
 import type { Mapping } from './schema.ts';
 
 const LOAD_KEYS = ['load', 'stay', 'pause', 'perMeeting', 'meetings', 'data', 'gracefulStop'];
-const HINT = 'change the options of the script, for example with a variable that it reads from __ENV';
+const HINT = 'change the options of the script, or set flags: [--vus=10, --duration=1m] in the behavior';
 
 /** Returns the group as written, with the load of its test. `options` is undefined if the behavior is invalid. */
 export function withOwnLoad(

@@ -77,6 +77,20 @@ describe.skipIf(k6.isMissing)(k6.title('a k6 script in a swarm'), { timeout: SWA
     expect(out() + err() + samples).not.toContain(environment.API_TOKEN);
   });
 
+  it('exports the summary of a script without options or hooks', async () => {
+    const script = harness.script('bare.js', "export default () => (get('/'), sleep(1.5));");
+    await expectSameResults([script, '-u', '2', '-d', '1s', '--summary-export', 'exported.json'], ['exported.json'], '--nodes', '2');
+  });
+
+  it('masks the secrets of setup() in its own requests and in the export', async () => {
+    const source =
+      "export const setup = () => (get('/c9a646d39c61'), { token: 'c9a646d39c61', pin: 73519024 }); export default () => get('/');";
+    const args = [harness.script('secret.js', source), '--summary-export', 'masked.json', '--target', harness.server.url];
+    const { summary } = await harness.run('run', ...args);
+    expect(JSON.stringify(summary)).not.toContain('c9a646d39c61');
+    expect(JSON.parse(readFileSync(join(harness.swarm.folder, 'masked.json'), 'utf8')).setup_data).toEqual({ token: '...', pin: '...' });
+  });
+
   it('numbers the users of a CommonJS script with several scenarios without gaps', async () => {
     const script = harness.write(
       'common.js',

@@ -86,8 +86,9 @@ it('restores the values that it removed from the options', () => {
   expect(withValues(stored, variables)).toEqual(options);
 });
 
-it('has the same plan hash whatever the details of the script are', () => {
+it('plans the cost of the busy users, without a change to the plan hash', () => {
   const detailed = parse(scenarioText(), true, { selectors: [], warnings: [], busyVus: 5 });
+  expect(detailed.ok && makePlan(detailed.value).shards).toMatchObject([{ costMillicores: 2.5 }]);
   expect(detailed.ok && makePlan(detailed.value).hash).toBe(makePlan(scenarioOf(scenarioText())).hash);
 });
 
