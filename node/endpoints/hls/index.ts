@@ -12,7 +12,7 @@ import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { expectPlayback, HlsViewerGroup, NOTHING_PLAYED, PlaybackSession } from '../../protocols/hls/playback-session.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import { Login } from '../../protocols/http/login.ts';
+import { Login, loginGraceMs } from '../../protocols/http/login.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
@@ -64,7 +64,7 @@ class Viewer implements ClientEndpoint<PlayerControls> {
   }
 
   leave(): void {
-    this.#httpSession.leaveBy(this.#viewerGroup.init.clock.nowMs());
+    this.#httpSession.leaveBy(this.#viewerGroup.init.clock.nowMs() + loginGraceMs(this.#context));
     this.#playback?.leave();
   }
 

@@ -4,6 +4,7 @@
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
+import { loginGraceMs } from '../../protocols/http/login.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
@@ -31,7 +32,8 @@ export class WebrtcParticipant implements Endpoint {
   }
 
   leave(): void {
-    if (this.#visit === null || this.#context.leaving === 'now') this.#httpSession.leaveBy(this.#group.clock.nowMs());
+    if (this.#visit === null || this.#context.leaving === 'now')
+      this.#httpSession.leaveBy(this.#group.clock.nowMs() + loginGraceMs(this.#context));
     this.#visit?.leave();
   }
 

@@ -353,8 +353,10 @@ export class Visit implements SignalingHost {
     this.#closePeersTimer = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
     client.finishAt(clock.nowMs() + limitMs, () => {
       const { oldestPendingRequest } = client;
-      if (limitMs >= OVERDUE_MS && oldestPendingRequest !== undefined)
+      if (limitMs >= Math.min(OVERDUE_MS, this.#group.timeoutMs) && oldestPendingRequest !== undefined) {
+        this.#group.series.request(oldestPendingRequest, null, true);
         this.#init.context.fail(UNANSWERED, `${oldestPendingRequest}: no response for ${limitMs} ms`);
+      }
       this.#end(null);
     });
     void client.attempt(async () => {

@@ -36,6 +36,8 @@ export type CallCommand = (
   | { readonly transferTo: string; readonly consultMs: number | null }
 ) & { readonly done: (isPerformed: boolean) => void };
 
+/** A call that is left after this fraction of `answerTimeout` has timed out. */
+const TIMED_OUT_FRACTION = 0.95;
 /**
  * A step's request normally ends with a response or a signaling timeout. This limit only covers peers that keep a
  * request pending forever.
@@ -118,10 +120,20 @@ export class Conversation<C extends Call> implements CallListener {
   /** Hangs up. `onEnd` is called once the peer has responded. */
   leave(end: CallOutcome = { kind: 'left' }): void {
     if (this.#isOver) return;
+    this.#failIfTimedOut();
     this.#outcome ??= end;
     this.#stopTimers();
     this.#hangUp();
     if (end.kind === 'rejoin') this.#after(HANG_UP_WAIT_MS, () => this.#finish());
+  }
+
+  /** A session as long as `answerTimeout` ends just before that timer, because its call began a moment after it. */
+  #failIfTimedOut(): void {
+    const { clock, behavior } = this.#group;
+    const waitedMs = clock.nowMs() - this.#startedMs;
+    const isWaiting = this.#direction === 'out' && Number.isNaN(this.#answeredMs);
+    if (isWaiting && waitedMs >= behavior.options.answerTimeout * TIMED_OUT_FRACTION)
+      this.#fail('no-answer', `no final response within ${Math.round(waitedMs)} ms`);
   }
 
   /** Performs a command after the PIN, the current step and all earlier commands. */
@@ -134,6 +146,10 @@ export class Conversation<C extends Call> implements CallListener {
   /** Hangs up without waiting for the peer. */
   abandon(): void {
     if (this.#isOver) return;
+    // A transaction takes longer to time out than an endpoint has to leave.
+    const waitedMs = this.#group.clock.nowMs() - (this.#hungUpMs ?? Number.POSITIVE_INFINITY);
+    if (waitedMs > UNANSWERED_MS && !Number.isNaN(this.#answeredMs))
+      this.hangUpUnanswered(`the call had not ended ${Math.round(waitedMs)} ms after the hang-up`);
     this.leave();
     this.#finish();
   }

@@ -1,6 +1,7 @@
 // The `before` requests of an endpoint that holds a stream or a socket. They run at the start of the session, and again
 // whenever the endpoint needs new credentials, as when a user reloads a page.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import { performRequestSteps, type RequestStep, type RequestStepsInit } from './request-steps.ts';
 
@@ -11,13 +12,25 @@ export interface Credentials {
   perform(dueMs: number): Promise<number | null>;
 }
 
+type LeavingContext = Pick<EndpointContext, 'leaving' | 'graceMs'>;
+
+interface LoginInit extends Pick<RequestStepsInit, 'caller' | 'clock'> {
+  readonly context: RequestStepsInit['context'] & LeavingContext;
+}
+
+/** The rest of the grace period is for closing connections and for the `after` requests. */
+const GRACE_FRACTION = 0.4;
+
+/** Returns how long a `before` request in flight may continue once its endpoint leaves, to get its response or its timeout. */
+export const loginGraceMs = ({ leaving, graceMs }: LeavingContext): number => (leaving === 'now' ? 0 : graceMs * GRACE_FRACTION);
+
 export class Login implements Credentials {
   captured: TemplateValues = {};
   readonly #steps: readonly RequestStep[];
-  readonly #init: Pick<RequestStepsInit, 'caller' | 'clock' | 'context'>;
+  readonly #init: LoginInit;
   #running: Promise<number | null> | null = null;
 
-  constructor(steps: readonly RequestStep[], init: Pick<RequestStepsInit, 'caller' | 'clock' | 'context'>) {
+  constructor(steps: readonly RequestStep[], init: LoginInit) {
     this.#steps = steps;
     this.#init = init;
   }
@@ -28,9 +41,10 @@ export class Login implements Credentials {
     return this.#running;
   }
 
-  /** Interrupts a login in progress. Call this when the endpoint is asked to leave. */
+  /** Sets a deadline for a login in progress. Call this when the endpoint is asked to leave. */
   leave(): void {
-    if (this.#running !== null) this.#init.caller.leaveBy(this.#init.clock.nowMs());
+    const { caller, clock, context } = this.#init;
+    if (this.#running !== null) caller.leaveBy(clock.nowMs() + loginGraceMs(context));
   }
 
   async #run(dueMs: number): Promise<number | null> {

@@ -101,3 +101,16 @@ it('counts a stream that lacks the usual final event, and a feed of comments', a
   });
   expect([causes, ['early', 'empty'].map((end) => counterOf(metric('http_streams_suspect', { end })))]).toEqual([[], [1, 1]]);
 });
+
+it.each([
+  ['hls', 'http'],
+  ['websocket', 'ws'],
+])('counts the timeout of a login while its %s endpoint leaves', async (type, scheme) => {
+  const { url, address } = await startRecordingServer(() => {});
+  const behavior = { url: `${scheme}://${address}/`, before: [{ url, timeout: '1s' }] };
+  const users = { type, load: { endpoints: 1, shape: [{ step: 1, for: '900ms' }] }, behavior };
+  const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups: { users } }), targets: [address] });
+  onTestFinished(() => worker.close());
+  await worker.runAll();
+  expect(worker.errors()).toMatchObject([{ side: 'target', cause: 'timeout', count: 1 }]);
+});

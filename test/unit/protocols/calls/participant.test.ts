@@ -105,6 +105,13 @@ describe('in a call', () => {
     expect(harness.transcript.filter((line) => line.includes('press'))).toEqual(['1200 call 1: press 47#']);
   });
 
+  it('reports a hang-up that is still unanswered when the grace period ends', async () => {
+    const harness = await inCall({ behavior: { do: [{ talk: '1h' }] } });
+    await harness.leave();
+    await harness.advance(30_000);
+    expect(harness.transcript.filter((line) => line.includes('goodbye-lost'))).toHaveLength(1);
+  });
+
   it('a rejoin does not wait indefinitely for the teardown, and reports that it was not acknowledged', async () => {
     const harness = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '2s' }] } });
     const [first] = harness.calls;
@@ -396,6 +403,15 @@ it('a call that is still ringing when the caller leaves has no outcome', async (
 });
 
 describe('an unanswered call', () => {
+  it('fails if its caller leaves at the moment of its timeout', async () => {
+    const harness = await startCallHarness();
+    harness.call().callListener.ringing(10);
+    await harness.advance(59_990);
+    await harness.leave();
+    harness.call().callListener.ended('local', '');
+    expect(harness.samples.get('made_call_failed out')).toEqual([1]);
+  });
+
   it('is not a failure for a callee when it is withdrawn', async () => {
     const harness = await startCallHarness({ isCalling: false });
     harness.ring().callListener.canceled();
