@@ -14,7 +14,5 @@ for (const [path, text] of files) {
   mkdirSync(dirname(join(root, path)), { recursive: true });
   writeFileSync(join(root, path), text);
 }
-if (undescribedKeys.length > 0) {
-  err(`These keys have no description. Add .describe() to their schemas:\n${undescribedKeys.join('\n')}`);
-  process.exitCode = 1;
-}
+for (const key of undescribedKeys) err(`${key} has no description: add .describe() to its schema`);
+if (undescribedKeys.length > 0) process.exitCode = 1;

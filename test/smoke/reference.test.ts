@@ -4,6 +4,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { COMMON_CAUSES, type ErrorCauses } from '../../node/api/error-causes.ts';
+import { completionsAt } from '../../node/console/page/src/state/completions.ts';
 import { VERDICT_TABLE } from '../../node/results/verdict/rules.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { BUILTIN_METRICS } from '../../node/stats/metrics/builtin-metrics.ts';
@@ -79,3 +80,13 @@ describe('the reference describes', () => {
     expect(routes.filter((route) => !files.get(`${REFERENCE_FOLDER}/test-target.md`)?.includes(route))).toEqual([]);
   });
 });
+
+it.each(['', 'groups:\n  a:\n    behavior:\n      ', 'groups:\n  a:\n    behavior:\n      requests:\n        - ', 'faults:\n  a:\n    '])(
+  "the console's editor describes every key that it offers after %j",
+  (text) => {
+    const lines = text.split('\n');
+    const { items } = completionsAt(JSON.parse(files.get('scenarios/scenario.schema.json')!), text, lines.length - 1, lines.at(-1)!.length);
+    expect(items.length).toBeGreaterThan(10);
+    expect(items.filter(({ info }) => info === '')).toEqual([]);
+  },
+);

@@ -23,6 +23,7 @@ export const optionRow = (option: Option): string[] => [
 ];
 
 interface SharedFlag {
+  readonly name: string;
   readonly row: readonly string[];
   readonly options: readonly Option[];
   readonly commands: readonly string[];
@@ -34,18 +35,20 @@ function sharedFlagsOf(commands: readonly Command[]): SharedFlag[] {
   return [...Map.groupBy(uses, ({ option }) => optionRow(option).join()).values()]
     .filter((group) => group.length > 1)
     .map((group) => ({
+      name: `--${group[0]!.option.name()}`,
       row: optionRow(group[0]!.option),
       options: group.map(({ option }) => option),
       commands: group.map(({ command }) => command),
     }))
-    .sort((left, right) => left.options[0]!.name().localeCompare(right.options[0]!.name(), 'en'));
+    .sort((left, right) => left.name.localeCompare(right.name, 'en'));
 }
 
 /** A flag that `--help` shows under a heading keeps that heading. */
-const headingOf = ({ helpGroupHeading }: Option): string => helpGroupHeading?.replace(/:$/, '') ?? 'Shared flags';
+const headingOf = ({ options }: SharedFlag): string =>
+  options.find((option) => option.helpGroupHeading)?.helpGroupHeading?.replace(/:$/, '') ?? 'Shared flags';
 
 function sharedFlagBlocks(sharedFlags: readonly SharedFlag[]): string[] {
-  return [...Map.groupBy(sharedFlags, ({ options }) => headingOf(options[0]!))].flatMap(([heading, flags]) => {
+  return [...Map.groupBy(sharedFlags, headingOf)].flatMap(([heading, flags]) => {
     const rows = flags.map(({ row, commands }) => [...row, commands.join(', ')]);
     return [`## ${heading}`, table(['Flag', 'Description', 'Commands'], rows)];
   });
@@ -60,11 +63,10 @@ function helpEpilogue(command: Command): string {
 
 function flagBlocks(command: Command, sharedFlags: readonly SharedFlag[]): string[] {
   if (command.name() === 'target') return ['The flags are on the page of the [test target](test-target.md#flags-and-settings).'];
-  const { own = [], shared = [] } = Object.groupBy(visibleOptions(command), (option) =>
-    sharedFlags.some(({ options }) => options.includes(option)) ? 'shared' : 'own',
-  );
+  const shared = sharedFlags.filter(({ commands }) => commands.includes(command.name()));
+  const own = visibleOptions(command).filter((option) => !shared.some(({ options }) => options.includes(option)));
   const links = [...Map.groupBy(shared, headingOf)].map(
-    ([heading, options]) => `[${heading}](#${anchorOf(heading)}): ${codeList(options.map(({ long, flags }) => long ?? flags))}.`,
+    ([heading, flags]) => `[${heading}](#${anchorOf(heading)}): ${codeList(flags.map(({ name }) => name))}.`,
   );
   return [table(['Flag', 'Description'], own.map(optionRow)), ...links];
 }

@@ -142,9 +142,8 @@ function namesOfForm(form: ZodType): string[] {
   if (type === 'string' && form.safeParse('50%').success && !form.safeParse('text').success) return ['percentage'];
   if (type === 'tuple') return [`list of ${items.length}`];
   if (type === 'object') return ['map'];
-  // A schema that rejects every value exists only to give a better error than an unknown key would.
-  if (type === 'unknown') return form.safeParse('text').success ? ['any'] : [];
-  return [type];
+  // Next to other forms, an unknown one exists only so that a later check can reject the value with a better error.
+  return type === 'unknown' ? [] : [type];
 }
 
 /** Returns the type in words, such as "integer from 1 to 16 or `all`". */
@@ -152,7 +151,7 @@ export function typeOf(schemas: readonly ZodType[]): string {
   const names = unique(schemas.flatMap(formsOf).flatMap(namesOfForm));
   if (['string', 'number', 'boolean'].every((name) => names.includes(name)))
     return ['scalar', ...names.filter((name) => !['string', 'number', 'boolean'].includes(name))].join(' or ');
-  return names.length > 1 ? `${names.slice(0, -1).join(', ')} or ${names.at(-1)}` : names.join('');
+  return names.length > 1 ? `${names.slice(0, -1).join(', ')} or ${names.at(-1)}` : (names[0] ?? 'any');
 }
 
 /** Returns a value as YAML on one line. */

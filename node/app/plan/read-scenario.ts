@@ -123,7 +123,9 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
     .map(({ type, metrics, metricsOf }) => {
       const additional = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
       const clientOf = groups.filter(({ clients }) => clients?.some((client) => client.type === type)).map(({ name }) => name);
-      return { type, metrics: mergedMetrics([...metrics, ...additional]), ...(clientOf.length > 0 && { clientOf }) };
+      // A run stores these declarations, and only the reference needs their details.
+      const declarations = mergedMetrics([...metrics, ...additional]).map(({ details: _details, ...declaration }) => declaration);
+      return { type, metrics: declarations, ...(clientOf.length > 0 && { clientOf }) };
     });
   return ok({ scenario: parsed.value, types, ...(builder && { built: builder.built }) });
 };

@@ -13,11 +13,11 @@ export const conditionSchema = z.union([
   z
     .strictObject({
       value: z.string().min(1).describe('The value to compare, for example ${captured.state}.'),
-      equals: z.union([z.string(), z.number(), z.boolean()]).optional(),
-      contains: z.string().optional(),
-      matches: regexSchema.optional(),
-      above: z.number().optional(),
-      below: z.number().optional(),
+      equals: z.union([z.string(), z.number(), z.boolean()]).optional().describe('True if the value equals this one.'),
+      contains: z.string().optional().describe('True if the value contains this string.'),
+      matches: regexSchema.optional().describe('True if the value matches this pattern.'),
+      above: z.number().optional().describe('True if the value is a number above this one.'),
+      below: z.number().optional().describe('True if the value is a number below this one.'),
       exists: z.boolean().optional().describe('Whether all variables in `value` are defined.'),
     })
     .refine((condition) => COMPARISONS.some((name) => condition[name] !== undefined), {

@@ -26,24 +26,42 @@ const url = callFields.url.describe('An absolute URL, or a path relative to base
 const requestFields = {
   ...callFields,
   ...stepFields,
-  url: url.optional(),
-  method: methodSchema.default('GET'),
+  url: url.optional().describe('Absolute URL, or a path relative to `baseUrl`.'),
+  method: methodSchema.default('GET').describe('HTTP method. A request with a body needs an explicit method.'),
   checks: callFields.checks.default([]),
-  repeat: stepFields.repeat.default(1),
-  stream: streamSchema.optional().describe('Reads the response as a stream of events, and times them. `timeout` then limits each wait.'),
-  overdueAfter: durationSchema.optional().describe('A wait up to this long is normal for this request, as for a long poll.'),
-  if: conditionSchema.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
+  repeat: stepFields.repeat.default(1).describe('Number of times to send the request, with `think` after each.'),
+  stream: streamSchema
+    .optional()
+    .describe(
+      'Reads the response as a stream of events, and times them. `timeout` then limits each wait. The stream is ' +
+        'complete at the first of `until`, `count` and `duration`, or else when its body ends.',
+    ),
+  overdueAfter: durationSchema
+    .optional()
+    .describe(
+      'A wait up to this long is normal for this request, as for a long poll. By default, a request is overdue, and so not ' +
+        'delivered, after 5 s or twice the duration of its slowest recent response, whichever is longer.',
+    ),
+  if: conditionSchema
+    .optional()
+    .describe(
+      'Runs the step only if the condition is true. A condition is a string that ' +
+        'must have a value, or a map of `value` and one comparison.',
+    ),
   until: conditionSchema
     .optional()
-    .describe('Repeats the step until this condition is true, at most `repeat` times (by default, until the endpoint leaves).'),
+    .describe(
+      'Repeats the step until the condition is true, at most `repeat` times. With `until`, `repeat` is unlimited by ' +
+        'default. If the condition is still false at the end, the step fails with `until-unmet`.',
+    ),
   ...forEachFields,
-  collect: z.record(nameSchema, jsonSchema).optional().describe('Lists to capture, with one value from each round of `forEach`.'),
+  collect: z.record(nameSchema, jsonSchema).optional().describe('Arrays to capture, with one value from each round of `forEach`.'),
   concurrency: z
     .int()
     .min(1)
     .max(100)
     .optional()
-    .describe('How many rounds of `forEach` (default 1) or steps of `parallel` (default 6) run at a time.'),
+    .describe('Number of rounds of `forEach` (one by default) or steps of `parallel` (six by default) that run at a time.'),
 };
 
 /** A request, a block of nested steps, parallel steps, or a weighted choice. */
@@ -59,17 +77,22 @@ const stepsSchema: z.ZodType<readonly JourneyStepOptions[]> = z.lazy(() => z.arr
 const stepSchema = z
   .strictObject({
     ...requestFields,
-    requests: stepsSchema.optional().describe('A block of steps to which `if`, `repeat` and `until` apply as a whole.'),
-    parallel: stepsSchema.optional().describe('Steps that run at the same time. The journey continues when all have ended.'),
+    requests: stepsSchema.optional().describe('Nested steps, used instead of `url`. `if`, `repeat` and `until` apply to them as a whole.'),
+    parallel: stepsSchema
+      .optional()
+      .describe('Steps that run at the same time, used instead of `url`. The journey continues when all have ended.'),
     else: stepsSchema.optional().describe('Steps to run if the `if` condition is false.'),
     choose: z
       .array(
-        z.strictObject({ weight: z.number().positive().default(1), requests: stepsSchema.describe('Steps of this branch. May be empty.') }),
+        z.strictObject({
+          weight: z.number().positive().default(1).describe('Relative probability of this alternative.'),
+          requests: stepsSchema.describe('Steps of this branch. May be empty.'),
+        }),
       )
       .min(1)
       .max(REQUESTS_MAX)
       .optional()
-      .describe('Runs one of these branches, chosen at random by weight.'),
+      .describe('Alternatives, each with `weight` and `requests`, of which one is chosen at random. Used instead of `url`.'),
   })
   .superRefine(validateCall)
   .superRefine(validateStream)
@@ -109,15 +132,16 @@ function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void 
 const hookRequestSchema = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(validateCall);
 
 const journeySchema = z.strictObject({
-  baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
-  headers: headersSchema.default({}).describe('Sent with every request.'),
-  timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request to the end of its response.'),
+  baseUrl: z.string().optional().describe('Prefix for URLs that start with `/`.'),
+  headers: headersSchema.default({}).describe('Headers sent with every request.'),
+  timeout: durationSchema.default(30_000).describe('Time limit from the scheduled start of a request to the end of its response.'),
   ...poolFields,
   cookies: z
     .boolean()
     .optional()
     .describe(
-      'Stores cookies and sends them back to the same origin. They last for one iteration, or for the whole session with `before`. Enabled by default if there is a `before`.',
+      'Stores cookies and returns them to the same origin. They last for one iteration, or for the ' +
+        'whole session if `before` is set. Enabled by default only if `before` is set.',
     ),
   redirects: z
     .int()
@@ -126,51 +150,58 @@ const journeySchema = z.strictObject({
     .default(10)
     .describe('Maximum redirects to follow. A chain has one duration and one outcome, and http_reqs counts each of its requests.'),
   ...linkFields,
-  insecureTls: z.boolean().default(false).describe('Skips TLS certificate verification.'),
+  insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
   http2: z
     .union([z.boolean(), z.literal('prior-knowledge')])
     .optional()
-    .describe(
-      'Offers HTTP/2 to https:// targets through ALPN, as browsers do; prior-knowledge: uses HTTP/2 for all targets without negotiation.',
-    ),
+    .describe('`true` offers HTTP/2 to `https://` targets. `prior-knowledge` uses HTTP/2 with all targets, without negotiation.'),
   auth: authSchema
     .optional()
-    .describe('Default authentication for requests. A bearer token is not sent in `before`, which is where it is obtained.'),
-  retries: callFields.retries,
-  expect: statusesSchema.default([[200, 399]]),
-  think: thinkSchema.optional().describe('Default think time after each request.'),
-  start: thinkSchema.optional().describe('Wait before the first request.'),
+    .describe('Credentials for requests that have no `auth`. A bearer token is not sent in `before`, where it is normally obtained.'),
+  retries: callFields.retries.describe(
+    'Number of retries after status 429 or 503. The delay comes from `Retry-After`, or else is 1 s, 2 s, 4 s ' +
+      'and so on. A response that is retried counts as a request, but not as a failure.',
+  ),
+  expect: statusesSchema.default([[200, 399]]).describe('Statuses that count as success. Any other status is a failure.'),
+  think: thinkSchema.optional().describe('Think time after each request that does not set its own.'),
+  start: thinkSchema.optional().describe('Delay before the first request.'),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
-    .describe('Number of iterations of the journey.'),
+    .describe('Number of iterations for each endpoint. `until leave` repeats the journey until the session ends.'),
   iterations: z
     .int()
     .min(1)
     .optional()
-    .describe('Total number of iterations, which the endpoints of the group share on all nodes. Use it instead of `repeat`.'),
+    .describe(
+      'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
+        'instead of `repeat`. A failed iteration counts too. If a node or worker is lost, its ' +
+        'endpoints start their parts again, so the total is exceeded.',
+    ),
   every: durationSchema
     .optional()
-    .describe(
-      'Starts iterations at this interval, regardless of response times (open model). By default, each iteration follows the previous one.',
-    ),
+    .describe('Starts iterations at this fixed interval (open model). Without it, each iteration starts when the previous one ends.'),
   retryPause: durationSchema
     .default(1000)
     .describe('Minimum wait after a request that got no response, so that an unreachable target is not flooded.'),
-  onFailure: z.enum(['continue', 'end-iteration', 'leave']).default('end-iteration').describe('Action to take after a failed request.'),
+  onFailure: z
+    .enum(['continue', 'end-iteration', 'leave'])
+    .default('end-iteration')
+    .describe('What the endpoint does after a failed request: continue with the next request, end the iteration, or end the session.'),
   before: z
     .array(hookRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
     .describe(
-      'Requests to make once before the journey, for example to log in. After a failure they restart from the first, unless onFailure is leave.',
+      'Requests that run once before the journey, such as a login. After a failure, the list restarts from its first ' +
+        'request, unless `onFailure` is `leave`. The delay starts at `retryDelay` and doubles up to one minute.',
     ),
-  requests: z.array(stepSchema).min(1).max(REQUESTS_MAX),
+  requests: z.array(stepSchema).min(1).max(REQUESTS_MAX).describe('The journey: the requests and control-flow steps of one iteration.'),
   after: z
     .array(hookRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
-    .describe('Requests to make once when the endpoint leaves, for example to log out.'),
+    .describe('Requests that run once when the endpoint leaves, such as a logout.'),
 });
 
 /** Marks an explicit `cookies: false`. It is a symbol because the other keys are part of the plan hash. */

@@ -8,11 +8,14 @@ import { isK6Flag } from './flags.ts';
 
 export const optionsSchema = z.strictObject({
   script: z.string().min(1).describe('The k6 script, relative to the scenario.'),
-  targets: z.array(z.string().min(1)).min(1).describe('URLs or host:port addresses that the script sends load to.'),
+  targets: z.array(z.string().min(1)).min(1).describe('URLs or `host:port` addresses that the script sends load to.'),
   environment: z
     .record(z.string().regex(/^[A-Za-z_]\w*$/), z.string())
     .default({})
-    .describe('The variables that the script reads from __ENV. It sees no others.'),
+    .describe(
+      'The variables that the script reads from `__ENV`. Of the rest of the environment, it sees only `PATH`, ' +
+        "`TMPDIR`, `TZ`, `SSL_CERT_FILE`, `SSL_CERT_DIR` and Go's memory and CPU settings.",
+    ),
   flags: z
     .array(z.string().refine(isK6Flag, 'must be a flag of k6 from quilt-swarm run --help, written as --name or --name=value'))
     .optional()
@@ -20,7 +23,12 @@ export const optionsSchema = z.strictObject({
       'Flags of k6 run, such as --vus=10, which override the options of the script. The path of --config is relative to the script.',
     ),
   preinstalled: z.boolean().default(false).describe('The instances of a launch have k6 on their PATH, so --with need not send it.'),
-  costMillicores: z.number().positive().max(64_000).default(0.5).describe('CPU that one virtual user needs, in millicores.'),
+  costMillicores: z
+    .number()
+    .positive()
+    .max(64_000)
+    .default(0.5)
+    .describe('CPU cost of one virtual user in thousandths of a core, for planning the number of nodes.'),
 });
 
 /** The same on every machine, and part of the plan hash, so it holds no absolute path and no time. */

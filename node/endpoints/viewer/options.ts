@@ -11,8 +11,11 @@ export const optionsSchema = z.strictObject({
     .array(hookCallSchema)
     .max(10)
     .default([])
-    .describe('HTTP requests to make first, for example to fetch a token. A failed request ends the session.'),
-  stream: z.strictObject(streamFields).describe('The HLS stream to watch.'),
+    .describe(
+      'HTTP requests to send first, for example to obtain a token. A failure at the start ends the session. ' +
+        'They are repeated when the player restarts or the server rejects the socket.',
+    ),
+  stream: z.strictObject(streamFields).describe('The HLS stream to play. The viewer counts as joined when playback starts.'),
   socket: z
     .strictObject({
       ...connectionFields,
@@ -20,8 +23,8 @@ export const optionsSchema = z.strictObject({
       reconnect: reconnectSchema.optional().describe('Reconnection after a lost connection. Disabled by default.'),
     })
     .optional()
-    .describe('A WebSocket kept open during playback, for events, chat or polls.'),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to make after leaving.'),
+    .describe('A WebSocket kept open during playback, for events, chat or polls. If it is lost, playback continues.'),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after leaving.'),
 });
 
 export type ViewerOptions = z.output<typeof optionsSchema>;

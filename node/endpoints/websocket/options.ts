@@ -12,9 +12,18 @@ export const optionsSchema = z.strictObject({
     .array(hookCallSchema)
     .max(10)
     .default([])
-    .describe('HTTP requests to make before connecting, for example to log in or fetch a token. A failed request ends the session.'),
-  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to make after leaving.'),
-  reconnect: reconnectSchema.optional().describe('Reconnection after a lost connection. By default, the session ends.'),
+    .describe(
+      'HTTP requests to send before connecting. A failure at the start ends the ' +
+        'session. Their cookies are sent with the upgrade request.',
+    ),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to send after disconnecting.'),
+  reconnect: reconnectSchema
+    .optional()
+    .describe(
+      'Reconnects after a lost connection, with exponential backoff that honors `Retry-After`. If the server has rejected the ' +
+        'endpoint, the `before` requests are repeated first. A rejection is a status below 500 other than 429, a close or timeout ' +
+        'before joining, or the close code 1008 or one from 3000. Without this key, the session ends.',
+    ),
 });
 
 export type WebsocketOptions = z.output<typeof optionsSchema>;

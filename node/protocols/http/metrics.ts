@@ -39,6 +39,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'counter',
     unit: 'count',
     help: 'requests made',
+    details: 'Each request of a redirect chain counts. The responses that were followed have the tag `redirect:followed`.',
     tags: [...REQUEST_TAGS, 'redirect'],
     tagValues: { redirect: ['followed'] },
   },
@@ -47,6 +48,9 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
+    details:
+      'It includes connection setup and any delay in the generator, which avoids coordinated omission. A request that ' +
+      'times out is recorded with the time that it waited. A refused connection has no sample.',
     tags: REQUEST_TAGS,
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed', except: 'redirect' },
   },

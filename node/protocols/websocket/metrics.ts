@@ -61,6 +61,7 @@ export const websocketMetrics = [
     kind: 'trend',
     unit: 'ms',
     help: "time from the scheduled sending of another endpoint's message until it arrived",
+    details: 'Between nodes, it is accurate to half the shortest round trip to the coordinator.',
     isBetweenNodes: true,
     requests: { name: 'delivery', passed: 'ws_delivery_ratio' },
   },
@@ -69,12 +70,16 @@ export const websocketMetrics = [
     kind: 'rate',
     unit: 'percent',
     help: "fraction of each sender's messages that arrived, based on gaps in their sequence numbers",
+    details: "It is derived from gaps in each sender's sequence numbers within one connection.",
   },
   {
     name: 'ws_audience',
     kind: 'rate',
     unit: 'percent',
     help: 'fraction of the listeners that received a message, among those that had joined when it was sent',
+    details:
+      'A message counts once per listener, and only within 10 s after the first listener received it. ' +
+      'Messages after the last one that any listener received are not counted.',
   },
   { name: 'ws_silence', kind: 'trend', unit: 'ms', help: 'time for which no listener in a worker received a new message' },
   { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the scheduled sending of a WebSocket ping until its pong' },

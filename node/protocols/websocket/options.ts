@@ -19,9 +19,9 @@ import { messageConditionSchema } from '../../plan/stream-schema.ts';
 import { isCloseCode } from './codec/websocket.ts';
 
 const payloadFields = {
-  json: jsonSchema.optional(),
-  text: z.string().optional(),
-  base64: z.string().optional().describe('A binary message, base64-encoded. May contain ${...}.'),
+  json: jsonSchema.optional().describe('JSON message. Use only one of `json`, `text` and `base64`.'),
+  text: z.string().optional().describe('Text message.'),
+  base64: z.string().optional().describe('Binary message, encoded as Base64.'),
 };
 
 const countPayloads = (message: object): number => Object.keys(payloadFields).filter((name) => name in message).length;
@@ -33,13 +33,19 @@ const payloadSchema = z.strictObject(payloadFields).refine(isPayload, PAYLOAD_ER
 const replySchema = z
   .strictObject({
     ...payloadFields,
-    when: messageConditionSchema.describe('Replies to every message that matches this condition.'),
-    ack: z.literal(true).optional().describe('Sends `json`, a list of arguments, as the acknowledgment of the Socket.IO event.'),
-    after: thinkSchema.optional().describe('Delay before the reply is sent.'),
-    captures: z
-      .record(nameSchema, z.union([jsonPathSchema, z.strictObject({ json: jsonPathSchema, secret: secretSchema })]))
+    when: messageConditionSchema.describe('Selects the incoming messages.'),
+    ack: z
+      .literal(true)
       .optional()
-      .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
+      .describe('Sends `json`, a list of arguments, as the acknowledgment of the Socket.IO event, if the server asked for one.'),
+    after: thinkSchema.optional().describe('Delay before the reply.'),
+    captures: z
+      .record(
+        nameSchema,
+        z.union([jsonPathSchema, z.strictObject({ json: jsonPathSchema.describe('JSON path of the value.'), secret: secretSchema })]),
+      )
+      .optional()
+      .describe('JSON paths into the incoming message, by name. The values are available as `${captured.NAME}`.'),
   })
   .refine((reply) => countPayloads(reply) === 1 || (countPayloads(reply) === 0 && reply.captures !== undefined), {
     message: 'a reply needs one of json, text or base64, or captures',
@@ -53,13 +59,21 @@ const stepFields = {
     .optional()
     .describe('Row in the table of requests, and value of the `name` tag. Required for a step that waits.'),
   ...payloadFields,
-  until: messageConditionSchema.optional().describe('Waits for a message that matches this condition.'),
+  until: messageConditionSchema
+    .optional()
+    .describe(
+      'Waits for a message that matches this condition. A step that sends matches only later messages. A step that only waits ' +
+        'also takes an earlier one that no other step took, of which the last 1,000 are kept, up to 4 MiB.',
+    ),
   ack: z.literal(true).optional().describe('Waits for the acknowledgment of the Socket.IO event.'),
-  timeout: durationSchema.optional().describe('Limit of the wait. Default: 10s.'),
+  timeout: durationSchema
+    .optional()
+    .describe('Time limit of the wait, 10 s by default. A timeout ends the current round of the innermost loop, or else the connection.'),
   checks: z
     .array(checkSchema.refine((check) => !('status' in check || 'header' in check), 'a message has no status and no headers'))
     .max(50)
-    .optional(),
+    .optional()
+    .describe('Checks on the matching message, which is their body.'),
   captures: z
     .record(
       nameSchema,
@@ -67,7 +81,7 @@ const stepFields = {
     )
     .optional()
     .describe('Values to capture from the matching message.'),
-  think: thinkSchema.optional().describe('Think time after this step, and after each of its rounds.'),
+  think: thinkSchema.optional().describe('Think time after the step, or after each of its rounds.'),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .optional()
@@ -102,7 +116,10 @@ function validateStep(step: SocketStepOptions, context: z.RefinementCtx): void {
 
 const stepsSchema: z.ZodType<readonly SocketStepOptions[]> = z.lazy(() => z.array(stepSchema).min(1).max(200));
 const stepSchema = z
-  .strictObject({ ...stepFields, steps: stepsSchema.optional().describe('A block of steps that `repeat` and `forEach` apply to.') })
+  .strictObject({
+    ...stepFields,
+    steps: stepsSchema.optional().describe('A block of steps, to which `repeat`, `forEach` and `think` apply as a whole.'),
+  })
   .superRefine(validateStep);
 
 /** Returns the steps at any depth, each with its key. */
@@ -110,32 +127,43 @@ export const listSocketSteps = (steps: readonly SocketStepOptions[] = [], key = 
   steps.flatMap((step, index) => [{ step, key: `${key}[${index}]` }, ...listSocketSteps(step.steps, `${key}[${index}].steps`)]);
 
 export const connectionFields = {
-  url: z.string().min(1).describe('A ws:// or wss:// URL. May contain ${...}.'),
+  url: z.string().min(1).describe('A `ws://` or `wss://` URL.'),
   headers: headersSchema
     .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
       message: 'list subprotocols under subprotocols, not as a header',
     })
-    .default({}),
-  protocol: z.enum(['socket.io', 'graphql-ws']).optional().describe('Performs the handshake and keep-alive of this protocol.'),
+    .default({})
+    .describe('Headers of the upgrade request.'),
+  protocol: z
+    .enum(['socket.io', 'graphql-ws'])
+    .optional()
+    .describe('Performs the handshake and keep-alive of this protocol. Options that you set explicitly take precedence.'),
   compression: z
     .boolean()
     .optional()
-    .describe('Offers permessage-deflate, as browsers do. This increases the memory use of the generator.'),
-  subprotocols: z.array(z.string()).max(10).default([]),
+    .describe('Offers permessage-deflate, as browsers do. It is off by default because it needs memory for each connection.'),
+  subprotocols: z.array(z.string()).max(10).default([]).describe('WebSocket subprotocols to offer.'),
   ...linkFields,
-  insecureTls: z.boolean().default(false),
-  connectTimeout: durationSchema.default(10_000),
+  insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
+  connectTimeout: durationSchema.default(10_000).describe('Time limit for opening the connection.'),
   messageBytesMax: z
     .int()
     .min(125)
     .max(64 * 1024 * 1024)
     .default(1024 * 1024)
     .describe('Maximum size of an incoming message. A larger one is an error.'),
-  closeCode: z.int().refine(isCloseCode, { message: 'must be 1000 to 1003, 1007 to 1014 or 3000 to 4999' }).default(1000),
+  closeCode: z
+    .int()
+    .refine(isCloseCode, { message: 'must be 1000 to 1003, 1007 to 1014 or 3000 to 4999' })
+    .default(1000)
+    .describe('Code of the close frame that the endpoint sends.'),
   peerClose: z
     .enum(['ok', 'fail'])
     .optional()
-    .describe('Meaning of a close by the target with code 1000 or 1001. ok: the meeting has ended; fail (default): an error.'),
+    .describe(
+      'How to treat a close by the server with code 1000 or 1001: as the normal end of ' +
+        'the meeting (`ok`) or as a failure (`fail`, the default).',
+    ),
 };
 
 export const sessionFields = {
@@ -143,74 +171,98 @@ export const sessionFields = {
     .array(payloadSchema)
     .max(20)
     .default([])
-    .describe(
-      "Messages to send when the connection opens, for example to log in or subscribe. With `protocol`, they follow the protocol's handshake.",
-    ),
-  failWhen: messageConditionSchema.optional().describe('A message that matches this condition counts as an error.'),
+    .describe('Messages to send when the connection opens, or after the handshake of `protocol`.'),
+  failWhen: messageConditionSchema.optional().describe('A message that matches this condition is an error with the cause `message`.'),
   joinedWhen: messageConditionSchema
     .optional()
-    .describe('The endpoint has joined when a matching message arrives. By default, it joins when the connection opens.'),
-  jsonAfter: z.string().min(1).max(100).optional().describe('Prefix that precedes the JSON in messages, such as 42 in Socket.IO.'),
-  replies: z.array(replySchema).max(50).optional().describe('Automatic replies to matching incoming messages.'),
-  joinTimeout: durationSchema.default(10_000),
+    .describe('The endpoint counts as joined when a message matches this condition. By default, it has joined when the connection opens.'),
+  jsonAfter: z
+    .string()
+    .min(1)
+    .max(100)
+    .optional()
+    .describe('Prefix that precedes the JSON in messages in both directions, such as `42` in Socket.IO.'),
+  replies: z
+    .array(replySchema)
+    .max(50)
+    .optional()
+    .describe('Automatic replies to incoming messages. A reply without a message only captures values.'),
+  joinTimeout: durationSchema.default(10_000).describe('Time limit for joining.'),
   steps: stepsSchema
     .optional()
-    .describe('Steps that run in order after the endpoint has joined. Each sends, waits for a message, or both.'),
+    .describe('Steps that run in order, once on each connection, after the endpoint has joined. Each sends, waits for a message, or both.'),
   send: z
     .strictObject({
       rate: z
         .number()
         .positive()
         .max(10_000)
-        .describe('Messages per second per endpoint, sent on schedule regardless of responses (open model).'),
-      arrivals: z.enum(['even', 'poisson']).default('even'),
+        .describe('Messages per second for each endpoint. They are sent on schedule regardless of responses.'),
+      arrivals: z.enum(['even', 'poisson']).default('even').describe('Whether messages are evenly spaced or follow a Poisson process.'),
       ...payloadFields,
       size: z
         .int()
         .min(1)
         .max(1024 * 1024)
         .optional()
-        .describe('Total message size in bytes, reached by filling ${message.padding}.'),
-      behindMax: durationSchema.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
+        .describe('Total size of the message. `${message.padding}` expands to reach it.'),
+      behindMax: durationSchema.default(5_000).describe('Messages that are further behind schedule than this are skipped and counted.'),
     })
     .refine(isPayload, PAYLOAD_ERROR)
-    .optional(),
+    .optional()
+    .describe(
+      'Messages to send on a schedule. They can contain `${message.id}`, ' +
+        '`${message.seq}`, `${message.sentAtMs}` and `${message.padding}`.',
+    ),
   roundTrip: z
     .strictObject({
-      when: messageConditionSchema.describe('Matches the response to a sent message, or its echo.'),
-      id: jsonPathSchema.optional().describe('JSON path of ${message.id} in the response. By default, responses are matched in order.'),
-      timeout: durationSchema.default(10_000),
+      when: messageConditionSchema.describe('Selects the responses or echoes.'),
+      id: jsonPathSchema
+        .optional()
+        .describe('JSON path of `${message.id}` in the response. Without it, responses are matched to messages in order.'),
+      timeout: durationSchema.default(10_000).describe('A message without a response within this time counts as unanswered.'),
     })
     .optional()
     .describe('Measures ws_rtt: the time from the scheduled sending of a message until its response or echo arrives.'),
   delivery: z
     .strictObject({
-      when: messageConditionSchema.describe('Matches a message that another endpoint sent.'),
+      when: messageConditionSchema.describe('Selects the messages from other endpoints.'),
       id: jsonPathSchema
         .optional()
-        .describe("JSON path of ${message.id}. Needed to exclude the endpoint's own messages and to detect gaps."),
-      sentAt: jsonPathSchema.describe('JSON path of ${message.sentAtMs}.'),
+        .describe(
+          "JSON path of `${message.id}`. It is used to exclude the endpoint's own messages and to detect gaps (`ws_delivery_ratio`).",
+        ),
+      sentAt: jsonPathSchema.describe('JSON path of `${message.sentAtMs}`.'),
       toAll: z
         .boolean()
         .optional()
-        .describe('Every endpoint in the group should receive each message. ws_audience reports the fraction that did.'),
+        .describe(
+          'Every endpoint in the group is expected to receive each message. `ws_audience` reports the fraction that did. Requires `id`.',
+        ),
     })
     .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
     .optional()
     .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
-  ping: durationSchema.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),
-  silenceMax: durationSchema.optional().describe('The connection counts as lost after this time without a message or pong.'),
+  ping: durationSchema.optional().describe('Interval between WebSocket pings, which measure `ws_ping`.'),
+  silenceMax: durationSchema
+    .optional()
+    .describe('Idle timeout. If no message or pong arrives within this time, the connection counts as lost, with the cause `silent`.'),
   goodbye: z.array(payloadSchema).max(20).default([]).describe('Messages to send before closing the connection.'),
 };
 
 /** Reconnection with exponential backoff after a lost connection. */
 export const reconnectSchema = z.strictObject({
-  attempts: z.int().min(0).max(1000).default(3),
-  wait: thinkSchema,
-  factor: z.number().min(1).max(10).default(2),
-  max: durationSchema.optional().describe('Maximum wait between attempts.'),
-  jitter: z.number().min(0).max(1).optional().describe('Varies each wait randomly by up to this fraction.'),
-  resets: z.boolean().optional().describe('Resets the attempt count and the backoff after a connection has opened.'),
+  attempts: z.int().min(0).max(1000).default(3).describe('Maximum number of attempts per session.'),
+  wait: thinkSchema.describe('Delay before the first attempt.'),
+  factor: z.number().min(1).max(10).default(2).describe('Multiplier applied to the delay after each attempt.'),
+  max: durationSchema.optional().describe('Maximum delay.'),
+  jitter: z
+    .number()
+    .min(0)
+    .max(1)
+    .optional()
+    .describe('Varies each delay randomly by up to this fraction in either direction, to avoid a thundering herd.'),
+  resets: z.boolean().optional().describe('Resets the attempt count and the delay after a connection opens.'),
 });
 
 export type ReconnectOptions = z.output<typeof reconnectSchema>;

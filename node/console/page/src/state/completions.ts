@@ -93,8 +93,11 @@ function keyCompletions(schemas: readonly CompletionSchema[], root: CompletionSc
   const found = new Map<string, CompletionItem>();
   for (const schema of schemas)
     for (const part of subschemasOf(schema, root))
-      for (const [label, { description = '' }] of Object.entries(part.properties ?? {}))
-        if (!found.has(label) || description !== '') found.set(label, { label, info: description, isKey: true });
+      for (const [label, property] of Object.entries(part.properties ?? {})) {
+        // A key that several objects share has its description in the definition to which it refers.
+        const info = [...subschemasOf(property, root)].find(({ description }) => description)?.description ?? '';
+        if (!found.has(label) || info !== '') found.set(label, { label, info, isKey: true });
+      }
   return [...found.values()];
 }
 
