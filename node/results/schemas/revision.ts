@@ -13,4 +13,4 @@ export const CURRENT_REVISION = REVISION.declarations;
 
 /** Runs of the first two revisions have only a version. */
 export const revisionOf = ({ revision, version }: { readonly revision?: number | undefined; readonly version: string }): number =>
-  revision ?? (version === '0.1.0' ? REVISION.first : REVISION.deliveryAccount);
+  revision ?? (version.startsWith('0.1.') ? REVISION.first : REVISION.deliveryAccount);

@@ -1,9 +1,11 @@
 // A comparison across a change in a metric's meaning sets aside the affected values, and only those.
 
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { evaluateBudgets } from '../../../../node/results/compare/evaluate.ts';
 import { compareRuns } from '../../../../node/results/compare/runs.ts';
 import { requestPairs } from '../../../../node/results/render/view/run-pairs.ts';
+import { revisionOf } from '../../../../node/results/schemas/revision.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { trendOf } from '../../../../node/results/trend/trend.ts';
 import { recordRequests, scriptedRun } from '../../../support/results/scripted-run.ts';
@@ -67,4 +69,13 @@ it('finds only the real step in a trend', () => {
   const { steps, notes } = trendOf({ found, unreadable: [], isSamePlan: () => true, stepMin: 0.1, runsMax: 50, keepsTainted: false });
   expect(steps.flatMap(({ what, isWorse }) => (isWorse ? what : [])).sort()).toEqual(['home p50', 'home p95']);
   expect(notes).toEqual([expect.stringContaining('not comparable')]);
+});
+
+it.each([
+  ['d10c96f', 1],
+  ['2615698b', 1],
+  ['e9befba5', 2],
+])('a run of release %s has the revision %d', (release, revision) => {
+  const stored = readFileSync(new URL(`../../../golden/released/${release}/run/summary.json`, import.meta.url), 'utf8');
+  expect(revisionOf((JSON.parse(stored) as Summary).run)).toBe(revision);
 });
