@@ -12,7 +12,7 @@ export const COMMON_CAUSES: ErrorCauses = {
   'connect-refused': 'Nothing listens on the port, or a firewall rejected the connection.',
   'connect-timeout': 'The connection was not established in time.',
   unreachable: 'There is no route to the host, or the host is down.',
-  dns: 'The host name could not be resolved.',
+  dns: 'The host name does not exist, or the name server is not responding. A failed lookup is cached for 1 s.',
   tls: 'TLS failed, for example because the certificate is not trusted.',
   'proxy-refused': 'The forward proxy refused the connection.',
   reset: 'The peer reset or closed the connection unexpectedly.',

@@ -46,8 +46,12 @@ export const EXIT_HELP: Readonly<Record<ExitName, { readonly meaning: string; re
     advice: 'Raise `--coordinator-timeout`, use `--on-coordinator-loss reelect`, or add seeds.',
   },
   capacityNeverReached: {
-    meaning: 'Too few nodes joined, or the load does not fit on them.',
-    advice: 'Check that the nodes can reach the seed. Check cores and labels with `quilt-swarm plan`.',
+    meaning:
+      'Too few nodes joined, none has the labels or endpoint type that a group needs, or ' +
+      '`launch` refused instances with less than half of the estimated cores.',
+    advice:
+      'Check that the nodes can reach the seed. Check cores and labels with `quilt-swarm ' +
+      'plan`. `--allow-overload` overrides the refusal of `launch`.',
   },
   faultNotReverted: {
     meaning: 'Healing a fault failed or was not confirmed. This code takes precedence over all others.',

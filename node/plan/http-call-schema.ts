@@ -152,7 +152,7 @@ export const poolFields = {
   connections: z
     .enum(['per-endpoint', 'shared'])
     .default('per-endpoint')
-    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
+    .describe('With `per-endpoint`, each endpoint has its own connections, as a browser does. With `shared`, each worker has one pool.'),
   connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
   keepAlive: z.boolean().default(true).describe('Reuses connections between requests.'),
 };
@@ -235,7 +235,12 @@ export const callFields = {
     .optional()
     .describe('Maximum number of retries after 429 or 503. Waits for Retry-After, or else 1 s, 2 s, 4 s and so on.'),
   timeout: durationSchema.optional().describe("Overrides the journey's `timeout`."),
-  expect: statusesSchema.optional().describe('Statuses that do not count as failed: 201, 2xx, [200, 404].'),
+  expect: statusesSchema
+    .optional()
+    .describe(
+      'Statuses that count as success. By default, a request of an `http` group ' +
+        'expects those of the journey and of its own status checks.',
+    ),
   checks: z
     .array(responseCheckSchema)
     .max(50)

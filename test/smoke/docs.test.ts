@@ -104,13 +104,14 @@ it('the command check rejects invalid command lines', async () => {
 
 const isInvalidExample = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
 const csv = blocksOf(read(guide('test-data'))).find((block) => block.language === 'csv')?.text ?? '';
+/** What k6 reports about a script. */
+const K6_DESCRIPTION = { test: { vusMax: 1, durationMs: 1000, gracefulStopMs: 0, metrics: [], thresholds: [] } };
 /** Mock files: every program is installed, and the folder has the manual's CSV file and the exec examples. */
 const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
   ['.csv', csv],
   ['.xml', '<scenario/>'],
-  // What k6 reports about a script.
-  ['.tar.json', JSON.stringify({ vusMax: 1, durationMs: 1000, gracefulStopMs: 0, metrics: [], thresholds: [] })],
+  ['.tar.json', JSON.stringify(K6_DESCRIPTION)],
   ['', rootCertificates[0] ?? ''],
 ];
 const files = {

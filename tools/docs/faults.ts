@@ -24,7 +24,7 @@ const REQUIREMENTS = [
   neighbor discovery and DHCP. Before Linux 5.16, a program receives \`EPERM\` when one of its outgoing datagrams is dropped.`,
 ];
 
-/** The units are those of `hitUnit`. */
+/** What the `hitUnit` of each type counts. The compliance suite checks that no type is missing. */
 const HIT_COUNTING = [
   [
     '`partition`, `flap`, `blip`, `loss`, `dependency`, `dns`, `port`',

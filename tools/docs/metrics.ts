@@ -18,7 +18,11 @@ const KINDS: Readonly<Record<MetricKind, string>> = {
 
 const STREAMS = [
   ['`connection`', 'All that hold a call, socket or player', 'The call or connection is established.'],
-  ['`response`', '`http`, `websocket`, `browser`', 'The last request or step succeeded and passed its checks, and none is overdue.'],
+  [
+    '`response`',
+    '`http`, `websocket`, `browser`',
+    'The last request or step succeeded, no check of its content failed, and none is overdue.',
+  ],
   ['`playback`', '`hls`, `viewer`', 'The picture is playing.'],
   ['`messages`', '`websocket`, `viewer`', 'The messages of other endpoints arrive.'],
   ['`data`', '`viewer`', 'The socket is connected.'],
@@ -82,7 +86,7 @@ export function metricsPage(types: readonly EndpointType[]): Page {
     'Values with the unit `percent` are fractions, so 0.01 is 1%. A [threshold](../write/thresholds.md) may use either form.',
     '## Built-in metrics',
     `Besides the listed tags, the metrics of endpoints have the tag \`group\` and the tags that the scenario sets. \`errors\` and the counts
-    of endpoints do not have the scenario's tags.`,
+    of endpoints do not have the scenario's tags, and the DNS metrics belong to no group.`,
     metricTable(BUILTIN_METRICS),
     '## Streams',
     'These are the values of the tag `stream`, by which the [delivery account](../results/delivery.md) tells what an endpoint expects.',

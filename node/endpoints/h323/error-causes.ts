@@ -7,7 +7,7 @@ export const ERROR_CAUSES: ErrorCauses = {
     'The peer or the gatekeeper rejected the call before it was answered. A gatekeeper that has run out of ' +
     'bandwidth usually responds with `requestDenied`, which is reported as `rejected`.',
   'timeout, unanswered': 'No response of any kind arrived within the time limit, or before the endpoint left.',
-  'no-answer': 'The call was not answered within `answerTimeout`.',
+  'no-answer': 'The call was not answered within `answerTimeout`, or within 95% of it when the endpoint left.',
   'connect-refused, connect-timeout, reset':
     'Nothing is listening on the port, a firewall blocks it, or the connection was closed before the answer.',
   'garbage, protocol': 'The received data was not H.323, or it violated the protocol.',

@@ -162,7 +162,9 @@ const journeySchema = z.strictObject({
     'Number of retries after status 429 or 503. The delay comes from `Retry-After`, or else is 1 s, 2 s, 4 s ' +
       'and so on. A response that is retried counts as a request, but not as a failure.',
   ),
-  expect: statusesSchema.default([[200, 399]]).describe('Statuses that count as success. Any other status is a failure.'),
+  expect: statusesSchema
+    .default([[200, 399]])
+    .describe('Statuses that count as success for requests without their own `expect`, in addition to those of their status checks.'),
   think: thinkSchema.optional().describe('Think time after each request that does not set its own.'),
   start: thinkSchema.optional().describe('Delay before the first request.'),
   repeat: z

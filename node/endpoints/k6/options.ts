@@ -28,7 +28,7 @@ export const optionsSchema = z.strictObject({
     .positive()
     .max(64_000)
     .default(0.5)
-    .describe('CPU cost of one virtual user in thousandths of a core, for planning the number of nodes.'),
+    .describe('CPU cost of one busy virtual user in thousandths of a core, for planning the number of nodes.'),
 });
 
 /** The same on every machine, and part of the plan hash, so it holds no absolute path and no time. */

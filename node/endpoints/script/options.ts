@@ -55,7 +55,8 @@ export const optionsSchema = z.strictObject({
     .max(64_000)
     .default(0.5)
     .describe(
-      'CPU cost of one user in thousandths of a core, for planning nodes. Raise it for a script that computes much or never sleeps.',
+      'CPU cost of one user in thousandths of a core, for planning nodes. Raise it for a script that computes much or ' +
+        'never sleeps. Without it, an arrival of `load.rate` is assumed to be busy for 1 s per iteration.',
     ),
   retryPause: durationSchema
     .default(1000)

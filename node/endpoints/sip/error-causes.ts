@@ -5,13 +5,13 @@ import type { ErrorCauses } from '../../api/error-causes.ts';
 export const ERROR_CAUSES: ErrorCauses = {
   timeout: 'No response arrived within 64 × T1 (32 s). The server is unreachable or is dropping requests.',
   unanswered: 'No response of any kind had arrived when the endpoint left, more than 2 s after it placed the call.',
-  'no-answer': 'The call rang but was not answered within `answerTimeout`.',
+  'no-answer': 'The call rang but was not answered within `answerTimeout`, or within 95% of it when the endpoint left.',
   'status-486, status-503, ...': 'The call was rejected with this final response. `redial` honors `Retry-After`.',
   'auth-rejected': 'The credentials were rejected, or the server kept challenging them. The endpoint does not retry in a loop.',
   'redirect-limit': 'The call was redirected more than five times.',
   'redirect-refused': 'A redirect, route or contact pointed to a host that is not a target of the run.',
   dropped: 'The peer hung up unexpectedly.',
-  'goodbye-lost': 'The peer did not respond to BYE.',
+  'goodbye-lost': 'The peer did not respond to BYE, or had not after more than 2 s when `gracefulStop` ended.',
   'bye-status-500, ...': 'The peer rejected BYE with this status. Status 481 is not an error.',
   'media-silent, media-lost':
     'The call is established, but a negotiated stream never arrived or stopped arriving. The call ends, unless its ' +

@@ -8,7 +8,7 @@ export const ERROR_CAUSES: ErrorCauses = {
   message: 'A message matched `failWhen`.',
   silent: 'No message or pong arrived within `idleTimeout`.',
   'no-pong': 'A ping had no pong when the next one was due.',
-  'no-answer': 'A message got no response within `roundTrip.timeout`.',
+  'no-answer': 'A message got no response within `roundTrip.timeout`, or was overdue while later messages got responses.',
   unanswered: 'A response was overdue when the endpoint left.',
   'send-blocked': 'The connection no longer accepted data, so a message could not be sent.',
   'no-time': "`delivery.sentAt` did not find a timestamp of this run. One from the server's own clock cannot be compared.",

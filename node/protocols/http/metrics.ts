@@ -48,9 +48,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a request to the end of its response or its timeout, including connection setup and generator delay',
-    details:
-      'It includes connection setup and any delay in the generator, which avoids coordinated omission. A request that ' +
-      'times out is recorded with the time that it waited. A refused connection has no sample.',
+    details: 'This avoids coordinated omission. Name lookups are not included, and a refused connection has no sample.',
     tags: REQUEST_TAGS,
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed', except: 'redirect' },
   },

@@ -145,7 +145,7 @@ export const connectionFields = {
   subprotocols: z.array(z.string()).max(10).default([]).describe('WebSocket subprotocols to offer.'),
   ...linkFields,
   insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
-  connectTimeout: durationSchema.default(10_000).describe('Time limit for opening the connection.'),
+  connectTimeout: durationSchema.default(10_000).describe('Time limit for opening the connection, including the whole handshake.'),
   messageBytesMax: z
     .int()
     .min(125)
@@ -237,7 +237,8 @@ export const sessionFields = {
         .boolean()
         .optional()
         .describe(
-          'Every endpoint in the group is expected to receive each message. `ws_audience` reports the fraction that did. Requires `id`.',
+          'Every endpoint in the group is expected to receive each message. `ws_audience` reports the fraction that did. ' +
+            'Requires `id`. Without it, endpoints with the same meeting and URL path count as one room.',
         ),
     })
     .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
