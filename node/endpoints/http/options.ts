@@ -40,7 +40,8 @@ const requestFields = {
     .optional()
     .describe(
       'A wait up to this long is normal for this request, as for a long poll. By default, a request is overdue, and so not ' +
-        'delivered, after 5 s or twice the duration of its slowest recent response, whichever is longer.',
+        'delivered, after 5 s or twice the duration of its slowest recent response, whichever is longer. ' +
+        'Before its first response, only `timeout` applies, except to a stream.',
     ),
   if: conditionSchema
     .optional()

@@ -29,7 +29,6 @@ export const sippMetrics: readonly MetricDeclaration[] = [
     kind: 'trend',
     unit: 'ms',
     help: 'call duration; SIPp reports one mean per second, so percentiles are of these means',
-    details: 'It has one mean value per second.',
     requests: { name: 'call', count: 'sipp_calls', failed: 'sipp_calls_failed' },
   },
 ];

@@ -70,7 +70,7 @@ export const websocketMetrics = [
     kind: 'rate',
     unit: 'percent',
     help: "fraction of each sender's messages that arrived, based on gaps in their sequence numbers",
-    details: "It is derived from gaps in each sender's sequence numbers within one connection.",
+    details: 'Only gaps within one connection count.',
   },
   {
     name: 'ws_audience',
