@@ -28,6 +28,8 @@ export interface BenchOptions {
   rounds?: number;
   install?: boolean;
   chart?: string;
+  /** For `peers`: the dist folder of an earlier build, which the HTTP rows measure as one more peer. */
+  before?: string;
 }
 
 export interface BenchResult {

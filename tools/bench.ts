@@ -86,6 +86,7 @@ async function main(): Promise<number> {
       install: { type: 'boolean' },
       rows: { type: 'string' },
       chart: { type: 'string' },
+      before: { type: 'string' },
       fault: { type: 'string' },
       service: { type: 'string' },
       interrupt: { type: 'string' },
@@ -98,12 +99,14 @@ async function main(): Promise<number> {
     err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
-  const { quick, save, here, fault, service, interrupt, rows, chart, install, ...texts } = values;
+  const { quick, save, here, fault, service, interrupt, rows, chart, before, install, ...texts } = values;
   if (Object.values(texts).some((text) => !/^[1-9]\d*$/.test(text))) {
     err('--pairs, --concurrency, --trials, --seed, --rounds, --minutes and --meetings must be positive integers');
     return EXIT.badConfiguration;
   }
-  const selections = Object.fromEntries(Object.entries({ fault, service, interrupt, rows, chart, install }).filter(([, value]) => value));
+  const selections = Object.fromEntries(
+    Object.entries({ fault, service, interrupt, rows, chart, before, install }).filter(([, value]) => value),
+  );
   const options = { quick, save, ...selections, ...Object.fromEntries(Object.entries(texts).map(([flag, text]) => [flag, Number(text)])) };
   const [first] = positionals;
   if (first === undefined) return list(names);

@@ -1,7 +1,7 @@
 // Benchmark `peers`: the density of quilt-swarm against the best known program for each kind of work, in one table.
 // Each comparison alternates its programs for five rounds, and reports medians and ranges. `--rows NAME,NAME` selects
 // comparisons, `--rounds N` sets the rounds, `--install` installs missing peers, and `--chart FILE` writes an SVG chart.
-// The result is the number of rows that reach their goal.
+// `--before DIST` adds an earlier build to the HTTP rows. The result is the number of rows that reach their goal.
 
 import { writeFileSync } from 'node:fs';
 import { out } from '../../../node/adapters/terminal.ts';
@@ -16,8 +16,10 @@ import { isMissed, publishRow, type Row, tableOf } from './peers/table.ts';
 export const about = 'density against SIPp, C, node-datachannel, undici, k6 and wrk, in one table';
 export const minutesMax = 60;
 
-export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, install, chart, save }: BenchOptions): Promise<BenchResult> {
-  if (save && (quick || selection !== undefined)) throw new Error('--save replaces the whole table, so leave out --quick and --rows');
+export async function bench(options: BenchOptions): Promise<BenchResult> {
+  const { quick, rounds = quick ? 1 : 5, rows: selection, install, chart, before, save } = options;
+  if (save && (quick || (selection ?? before) !== undefined))
+    throw new Error('--save replaces the whole table, so leave out --quick, --rows and --before');
   const selected = (selection?.split(',') ?? (quick ? ['sip-calls'] : Object.keys(COMPARISONS))).map((name) => {
     const comparison = COMPARISONS[name];
     if (comparison === undefined) throw new Error(`no such row: ${name}; available: ${Object.keys(COMPARISONS).join(', ')}`);
@@ -37,7 +39,7 @@ export async function bench({ quick, rounds = quick ? 1 : 5, rows: selection, in
     out(name);
     // One failure must not discard the other rows.
     rows.push(
-      ...(await measure(rounds).catch((error: Error) => {
+      ...(await measure(rounds, before).catch((error: Error) => {
         failures.push(`${name}: ${error.message}`);
         return [];
       })),

@@ -11,7 +11,7 @@ import * as sipCalls from '../../media/sip-calls.ts';
 import * as srtpCost from '../../media/srtp-cost.ts';
 import * as webrtcDensity from '../../media/webrtc-density.ts';
 import * as hlsDensity from '../../web/hls-density.ts';
-import { memoryRows, rateContenders, withHttpLab } from './http.ts';
+import { EARLIER_BUILD, memoryRows, rateContenders, withHttpLab } from './http.ts';
 import type { Row } from './table.ts';
 
 export const PACKAGES = {
@@ -25,7 +25,7 @@ export const PACKAGES = {
 
 export interface Comparison {
   readonly needs: readonly (keyof typeof PACKAGES)[];
-  readonly measure: (rounds: number) => Promise<Row[]>;
+  readonly measure: (rounds: number, before?: string) => Promise<Row[]>;
 }
 
 /** The measured time of each program in each round, after its warm-up. */
@@ -74,10 +74,12 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   },
   'http-pinned': {
     needs: ['nginx', 'k6', 'wrk'],
-    measure: (rounds) =>
-      withHttpLab((lab) => compare('HTTP requests per second on one core', rateContenders(lab, SECONDS), { k6: 6, wrk: 0.7 }, rounds)),
+    measure(rounds, before) {
+      const goals = { k6: 6, wrk: 0.7, ...(before !== undefined && { [EARLIER_BUILD]: 1 }) };
+      return withHttpLab(before, (lab) => compare('HTTP requests per second on one core', rateContenders(lab, SECONDS), goals, rounds));
+    },
   },
-  'http-memory': { needs: ['nginx', 'k6'], measure: (rounds) => withHttpLab((lab) => memoryRows(lab, 0.5, rounds)) },
+  'http-memory': { needs: ['nginx', 'k6'], measure: (rounds, before) => withHttpLab(before, (lab) => memoryRows(lab, 0.5, rounds)) },
   'media-density': {
     needs: ['cc'],
     measure: (rounds) =>

@@ -4,7 +4,7 @@
 //
 // k6 discards the response bodies, as its guide for large tests advises. wrk has one thread and records only latency.
 
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { cpuSecondsOf } from '../../../bench-helpers.ts';
@@ -13,6 +13,8 @@ import { type BenchHarness, HOST, pinnedTo, root, withBenchHarness } from '../..
 import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rounds.ts';
 import { startLiveStream } from '../../web/hls-density/stream.ts';
 import type { Row } from './table.ts';
+
+export const EARLIER_BUILD = 'earlier build';
 
 const CONNECTIONS = 50;
 const WARM_UP_MS = 3_000;
@@ -24,6 +26,8 @@ interface HttpLab {
   readonly swarm: SwarmHarness;
   readonly harness: BenchHarness;
   readonly url: string;
+  /** The dist folder of an earlier build to compare with. */
+  readonly before: string | undefined;
   /** Returns the number of requests that nginx has received. */
   readonly requests: () => Promise<number>;
 }
@@ -38,25 +42,28 @@ interface Generator {
   readonly stop: () => Promise<void>;
 }
 
-export async function withHttpLab<T>(work: (lab: HttpLab) => Promise<T>): Promise<T> {
+export async function withHttpLab<T>(before: string | undefined, work: (lab: HttpLab) => Promise<T>): Promise<T> {
   const nginx = await startLiveStream(8);
   const origin = `http://${HOST}:${nginx.httpPort}`;
   const requests = async (): Promise<number> => Number(/^ \d+ \d+ (\d+)/m.exec(await (await fetch(`${origin}/status`)).text())?.[1]);
   try {
-    return await withSwarmHarness((swarm) => withBenchHarness((harness) => work({ swarm, harness, url: `${origin}/hello`, requests })));
+    return await withSwarmHarness((swarm) =>
+      withBenchHarness((harness) => work({ swarm, harness, before, url: `${origin}/hello`, requests })),
+    );
   } finally {
     await nginx.close();
   }
 }
 
-function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load): Generator {
+function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load, dist = 'dist'): Generator {
   const behavior = { ...(thinkS > 0 && { think: `${thinkS}s` }), requests: [{ url }] };
   const group = { type: 'http', load: { endpoints: users, shape: [{ step: '100%', for: '5m' }] }, behavior };
   const file = swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
   // Pages that this process shared with the run would be missing from the run's proportional set.
   const runtime = join(swarm.folder, 'node');
   if (!existsSync(runtime)) copyFileSync(process.execPath, runtime);
-  const run = swarm.start(['run', file, '--quiet'], { runtime, inside: pinnedTo('generator') });
+  const entry = join(swarm.folder, dist, 'quilt-swarm.mjs');
+  const run = swarm.start(['run', file, '--quiet'], { entry, runtime, inside: pinnedTo('generator') });
   return {
     pids: swarm.pids,
     async stop() {
@@ -65,6 +72,12 @@ function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load): Generator
       await run.ended;
     },
   };
+}
+
+/** The build is copied, because the harness finds its processes by its folder. */
+function startEarlierBuild(lab: HttpLab, load: Load): Generator {
+  cpSync(lab.before as string, join(lab.swarm.folder, 'before'), { recursive: true, force: false });
+  return startQuilt(lab, load, 'before');
 }
 
 function startProgram({ harness }: HttpLab, command: string, args: readonly string[]): Generator {
@@ -110,6 +123,7 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
     'quilt-swarm': () => startQuilt(lab, load),
     k6: () => startK6(lab, load),
     wrk: () => startProgram(lab, 'wrk', ['-t1', `-c${CONNECTIONS}`, '-d5m', lab.url]),
+    ...(lab.before !== undefined && { [EARLIER_BUILD]: () => startEarlierBuild(lab, load) }),
     [UPPER_BOUND]: () => startProgram(lab, process.execPath, [`${root}tools/bench/web/http-rate/io-only.ts`, `${CONNECTIONS}`, lab.url]),
   };
   return Object.entries(starters).map(([name, start]) => ({
@@ -146,7 +160,8 @@ export async function memoryRows(lab: HttpLab, goal: number, rounds: number): Pr
     },
   });
   const [quilt, k6] = [contenderOf('quilt-swarm', startQuilt), contenderOf('k6', startK6)];
-  const [ours = [], values = []] = await interleave([quilt, k6], rounds, 'MB');
+  const earlier = lab.before === undefined ? [] : [contenderOf(EARLIER_BUILD, startEarlierBuild)];
+  const [ours = [], values = []] = await interleave([quilt, k6, ...earlier], rounds, 'MB');
   const work = 'Memory in MB with 2,000 HTTP users';
   return [
     { work: `${work} (RSS)`, ours, peer: { name: 'k6', values }, goal, isLowerBetter: true },
