@@ -15,6 +15,14 @@ function variablesIn(value: unknown): readonly string[] {
 
 const differsByEndpoint = (value: unknown): boolean => variablesIn(value).some((name) => !SHARED_VARIABLE.test(name));
 
+const ROOM_KEY = /room|channel|topic/i;
+
+/** Returns whether a field that is named like a room differs between endpoints. */
+function namesOwnRoom(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return Object.entries(value).some(([key, field]) => (ROOM_KEY.test(key) && differsByEndpoint(field)) || namesOwnRoom(field));
+}
+
 /** The listeners of one room in this worker. */
 export class Room {
   readonly key: string;
@@ -40,6 +48,8 @@ export class Rooms {
   readonly hasOwnPaths: boolean;
   /** The query, a header or an opening message differs between endpoints. It may name the user or the room. */
   readonly isAmbiguous: boolean;
+  /** What differs is called a room, unlike a token or a user name. */
+  readonly hasOwnNames: boolean;
   readonly #usesMeeting: boolean;
   readonly #byKey = new Map<string, Room>();
 
@@ -48,6 +58,8 @@ export class Rooms {
     this.hasOwnPaths = differsByEndpoint(path);
     this.isAmbiguous = differsByEndpoint([query, headers, hello, replies, steps]);
     this.#usesMeeting = variablesIn([url, headers, hello, replies, steps]).some((name) => name.startsWith('meeting.'));
+    const parameters = Object.fromEntries(new URLSearchParams(query.join('?')));
+    this.hasOwnNames = !this.#usesMeeting && namesOwnRoom([parameters, headers, hello, replies, steps]);
   }
 
   /** `url` is the rendered URL. An endpoint's values cost memory from their first use, so they are read only if needed. */

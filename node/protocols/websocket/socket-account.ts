@@ -241,7 +241,7 @@ export class SocketAccount {
     if (firstNumber !== null) return false;
     if (ownPauseMs === null) return nowMs > runStartMs + firstSenderMs + LATE_MS;
     // Where the rooms are unknown, a sender's own messages are the only evidence that the server forwards any.
-    const mayBeAlone = (rooms?.hasOwnPaths && this.#room?.size === 1) || (rooms?.isAmbiguous && this.#hasOwnEcho);
+    const mayBeAlone = (rooms?.hasOwnPaths && this.#room?.size === 1) || (rooms?.hasOwnNames && this.#hasOwnEcho);
     return !mayBeAlone && partition.stripes * partition.endpointsMax > 1;
   }
 

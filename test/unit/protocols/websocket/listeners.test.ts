@@ -344,6 +344,8 @@ it.each([
   ['/room/${endpoint.id}', false, ''],
   ['/?room=${endpoint.id}', true, ''],
   ['/?user=${endpoint.id}', false, 'messages never'],
+  ['/lobby?token=${endpoint.id}', true, 'messages never'],
+  ['/?room=lobby&user=${endpoint.id}', true, 'messages never'],
   ['/lobby', true, 'messages never'],
 ])('accounts for senders at %s who hear nobody else (own echo: %s)', async (path, hasEcho, outcome) => {
   const fixture = createFixture({ url: `ws://127.0.0.1${path}`, delivery: inRooms, send: chat });
