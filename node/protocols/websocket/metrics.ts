@@ -114,6 +114,8 @@ export interface StepSeries {
   readonly failed: Rate;
   readonly interrupted: Counter;
   readonly longest: RecentMaxLatency;
+  /** An endpoint of this worker has waited for this step in vain. */
+  hasGoneUnanswered: boolean;
 }
 
 /** A script chooses its names. The steps with further ones share a series. */
@@ -159,6 +161,7 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
           failed: recorder.rate('ws_step_failed', tags),
           interrupted: recorder.counter('ws_interrupted', { ...tags, attempt: 'step' }),
           longest: new RecentMaxLatency(),
+          hasGoneUnanswered: false,
         };
         steps.set(key, step);
       }

@@ -47,14 +47,20 @@ interface PendingWait<Message> {
   readonly resolve: (result: WaitResult<Message>) => void;
   readonly reject: (error: unknown) => void;
   timer: TimerEntry | null;
+  /** Set when the endpoint starts to leave: whether the step had worked on this connection, and was not overdue. */
+  wasHealthyAtLeave?: boolean;
 }
+
+/** A step that goes unanswered only while endpoints leave may get its replies from another endpoint, which has left too. */
+const mayHaveLostPeer = <Message>({ wasHealthyAtLeave, step }: PendingWait<Message>): boolean =>
+  wasHealthyAtLeave === true && step?.hasGoneUnanswered === false;
 
 export class MessageWaits<Message extends { readonly text: string }> {
   /** The messages that no wait has taken. */
   readonly inbox = new Inbox<Message>();
   readonly #init: MessageWaitsInit;
   readonly #pending = new Set<PendingWait<Message>>();
-  /** The steps that only wait and have had a message. */
+  /** The steps that have had a message. */
   #servedSteps: Set<StepSeries | null> | null = null;
   #received = 0;
   #last: Message | null = null;
@@ -106,7 +112,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
       }
       this.#pending.add(pending);
       pending.timer = clock.at(dueMs + overdueMs, () => {
-        if (overdueMs < timeoutMs) responses.set(false);
+        if (overdueMs < timeoutMs && !mayHaveLostPeer(pending)) responses.set(false);
         pending.timer = clock.at(dueMs + timeoutMs, () => this.#timeOut(pending));
       });
     });
@@ -125,7 +131,12 @@ export class MessageWaits<Message extends { readonly text: string }> {
   /** The endpoint is leaving. The waits for a message that the target owes continue, until `interrupt` is called at `byMs`. */
   leave(byMs: number): void {
     const nowMs = this.#init.clock.nowMs();
-    for (const pending of this.#pending) if (byMs <= nowMs || !this.#isOwed(pending, nowMs, byMs)) this.#interrupt(pending, nowMs);
+    for (const pending of this.#pending) {
+      const { wait, step } = pending;
+      const isOnTime = nowMs - wait.dueMs < Math.min(wait.timeoutMs, step?.longest.overdueAfterMs() ?? 0);
+      pending.wasHealthyAtLeave ??= isOnTime && this.#servedSteps?.has(step) === true;
+      if (byMs <= nowMs || !this.#isOwed(pending, nowMs, byMs)) this.#interrupt(pending, nowMs);
+    }
   }
 
   /** The endpoint no longer waits. */
@@ -148,16 +159,21 @@ export class MessageWaits<Message extends { readonly text: string }> {
     const { wait, step } = pending;
     const waitedMs = nowMs - wait.dueMs;
     if (waitedMs >= wait.timeoutMs) return this.#timeOut(pending);
-    if (wait.isReply && waitedMs > (step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
+    if (wait.isReply && !mayHaveLostPeer(pending) && waitedMs > (step?.longest.overdueAfterMs(LATE_MS) ?? LATE_MS)) {
       this.#report(pending, UNANSWERED, `in ${Math.round(waitedMs)} ms, then the endpoint stopped`);
       return this.#giveUp(pending, { end: 'left' });
     }
-    step?.interrupted.add(1);
+    this.#abandon(pending);
+  }
+
+  #abandon(pending: PendingWait<Message>): void {
+    pending.step?.interrupted.add(1);
     this.#remove(pending);
     pending.resolve({ end: 'left' });
   }
 
   #timeOut(pending: PendingWait<Message>): void {
+    if (mayHaveLostPeer(pending)) return this.#abandon(pending);
     const example = this.#report(pending, 'timeout', `within ${pending.wait.timeoutMs} ms`);
     this.#giveUp(pending, { end: 'timeout', example });
   }
@@ -165,13 +181,14 @@ export class MessageWaits<Message extends { readonly text: string }> {
   #succeed(pending: PendingWait<Message>, message: Message, atMs: number): void {
     // The kernel can have received the message before the wait was due.
     const waitedMs = Math.max(0, atMs - pending.wait.dueMs);
-    if (!pending.wait.isReply) this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
+    this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
     pending.step?.longest.record(waitedMs, atMs);
     this.#record(pending, waitedMs, pending.wait.judge?.(message, waitedMs) ?? true);
     pending.resolve({ end: 'matched', message, atMs });
   }
 
   #giveUp(pending: PendingWait<Message>, result: WaitResult<Message>): void {
+    if (pending.step !== null) pending.step.hasGoneUnanswered = true;
     this.#record(pending, this.#init.clock.nowMs() - pending.wait.dueMs, false);
     pending.resolve(result);
   }

@@ -13,16 +13,17 @@ function createWaits() {
   const log: string[] = [];
   const note = (label: string) => (value: unknown) => void log.push(`${label} ${value}`);
   const seriesOf = (metric: string) => ({ record: note(metric), add: note(metric) });
+  const series = createWebsocketSeries({ trend: seriesOf, rate: seriesOf, counter: seriesOf } as unknown as Recorder);
   const waits = new MessageWaits<{ text: string }>({
     clock,
-    series: createWebsocketSeries({ trend: seriesOf, rate: seriesOf, counter: seriesOf } as unknown as Recorder),
+    series,
     responses: { begin() {}, set: note('delivered'), attempt: note('delivered') },
     redactor: undefined,
     fail: (cause, example) => note(cause)(example),
   });
   const wait = (text: string, isReply = true) =>
     waits.wait({ name: 'ask', dueMs: 0, timeoutMs: 10_000, isReply, matches: (message) => message.text === text });
-  return { clock, log, waits, wait };
+  return { clock, log, series, waits, wait };
 }
 
 it('times a reply from its scheduled start, and never takes an earlier message for it', async () => {
@@ -92,4 +93,20 @@ it.each([
   await clock.advance(10_000);
   const outcomes = log.filter((line) => line === 'ws_step_failed true' || line === 'ws_interrupted 1');
   expect([(await result).end, outcomes]).toEqual([end, [end === 'left' ? 'ws_interrupted 1' : 'ws_step_failed true']]);
+});
+
+it.each([
+  ['has always been answered', 100, false, 'left'],
+  ['was already overdue', 1000, false, 'timeout'],
+  ['has gone unanswered before', 100, true, 'timeout'],
+])('ends the last wait of a leaving endpoint for a reply that %s', async (_, waitMs, hasGoneUnanswered, end) => {
+  const { clock, log, series, waits, wait } = createWaits();
+  void wait('first');
+  waits.offer({ text: 'first' }, 100);
+  series.step('ask').hasGoneUnanswered = hasGoneUnanswered;
+  const result = wait('a');
+  await clock.advance(waitMs);
+  waits.leave(12_000);
+  await clock.advance(10_000);
+  expect([(await result).end, log.includes('delivered false')]).toEqual([end, end === 'timeout']);
 });
