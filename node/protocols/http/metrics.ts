@@ -10,6 +10,7 @@ import {
   EMPTY_LISTS,
   FAILURE_STREAK,
   ITERATIONS_LEFT,
+  isClientError,
   isLoginPage,
   REDIRECT_DURATION,
   REDIRECTED,
@@ -259,6 +260,8 @@ export function createRequestMetrics(recorder: Recorder, name: string, method: s
       if (ended !== 'failed' || redirects > 0 || !Number.isNaN(sentMs)) durationOf(status).record(endMs - chainDueMs);
       if (isExpected === null || !hasOutcome) return;
       failed.add(!isExpected);
+      // A used-up quota or a sold-out item is rejected until the end, although the request still works.
+      if (!isExpected && isClientError(status)) return;
       // The start time keeps the timeouts that trail the last success from looking like a streak.
       failures.record(isExpected, response.dispatchedMs);
     },

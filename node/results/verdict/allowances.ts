@@ -16,6 +16,7 @@ import type { RequestRules } from '../aggregate/request-tally.ts';
 import type { StreamDelivery, ThresholdResult } from '../schemas/summary-types.ts';
 import { deliveredRatio, streamCount } from './delivery.ts';
 import {
+  clientErrorCountOf,
   type FailureSeries,
   failedFraction,
   failureSeriesOf,
@@ -75,20 +76,23 @@ export class Allowances {
   }
 
   /** Returns the series of each kind of request that failed more often than the built-in limit allows, and has no threshold. */
-  failingRequestsOf(group: string, excusedCount = 0): FailureSeries[][] {
+  failingRequestsOf(group: string, excusedCount = 0, clientErrors: 'excused' | 'counted' = 'excused'): FailureSeries[][] {
     const unlimited = this.failuresOf(group).filter((series) => series.request !== undefined && this.#limitsOn(series).length === 0);
     return [...Map.groupBy(unlimited, ({ metric }) => metric)].flatMap(([metric, series]) => {
       const stream = interruptedStreamOf(metric);
       if (stream === null || this.#deliveryLimitsOn(group, stream).length > 0) return [];
       const { failed, total } = lossOf(series);
-      const unexcused = failed - excusedCount - this.#allowedSessionCount(group);
+      // The client errors may be those of the requests that have a threshold.
+      const limitedCount = lossOf(this.failuresOf(group).filter((each) => each.metric === metric)).failed - failed;
+      const rejectedCount = clientErrors === 'excused' ? Math.max(0, clientErrorCountOf(this.#aggregate, group, metric) - limitedCount) : 0;
+      const unexcused = failed - rejectedCount - excusedCount - this.#allowedSessionCount(group);
       return unexcused < VERDICT_LIMITS.failedRequestsMin || isWithinBuiltInLimit(unexcused, total) ? [] : [series];
     });
   }
 
   /** Returns whether these series of one request may fail as often as they did. */
   allowsFailures(group: string, series: readonly FailureSeries[], loss = lossOf(series)): boolean {
-    if (lossOf(series).failed <= this.#allowedSessionCount(group)) return true;
+    if (lossOf(series).failed <= this.#unexplainedSessionCount(group, series)) return true;
     const checks = series[0]?.metric === CONTENT_FAILED ? this.failuresOf(group).filter(({ metric }) => metric === METRIC.checks) : [];
     return this.#countUnallowed([...series, ...checks], (limit, { scale }) => holdsFor(limit, scale, loss)) === 0;
   }
@@ -202,6 +206,15 @@ export class Allowances {
     const { failed = 0, started = 0 } = this.#aggregate.groups.get(group) ?? {};
     const limits = this.#limitsOn({ metric: METRIC.failed, tags: { group }, scale: 'count' });
     return limits.some((limit) => holdsFor(limit, 'count', { failed, total: started })) ? failed : 0;
+  }
+
+  /** Returns how many of the allowed failed sessions can be due to these series, and not to the group's other requests. */
+  #unexplainedSessionCount(group: string, series: readonly FailureSeries[]): number {
+    const requests = this.failuresOf(group).filter(({ request, metric }) => request !== undefined && interruptedStreamOf(metric) !== null);
+    const { started = 0 } = this.#aggregate.groups.get(group) ?? {};
+    const allowed = this.#allowedSessionCount(group);
+    // If all sessions failed, none is left in which an unrelated request could have.
+    return allowed >= started ? allowed : Math.max(0, allowed - lossOf(requests.filter((each) => !series.includes(each))).failed);
   }
 
   #seriesOf(metric: string, tags: Tags): SeriesTotals[] {

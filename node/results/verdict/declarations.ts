@@ -47,6 +47,14 @@ class GroupLosses {
     };
   }
 
+  /** Describes the failure rates that are within the built-in limit only because 4xx statuses do not count. */
+  clientErrorRemarks(): string[] {
+    if (this.#failingRequests().length > 0 || isRejected(this.#group)) return [];
+    return this.#failingRequests('counted').map(
+      (series) => `${failingRequestsText(series)}, so add one unless the 4xx statuses are intended`,
+    );
+  }
+
   lostStreams(): StreamDelivery[] {
     return this.#streams.filter((row) => isStreamLost(row) && !this.#allowances.allowsLostStreams(row));
   }
@@ -125,10 +133,10 @@ class GroupLosses {
   }
 
   /** The failures during outages are left to the rules for outages. */
-  #failingRequests(): FailureSeries[][] {
+  #failingRequests(clientErrors?: 'counted'): FailureSeries[][] {
     if (this.#isDisturbed) return [];
     const { streams = {} } = this.#declared;
-    const failing = this.#allowances.failingRequestsOf(this.name, sum(this.#group.outages.map(({ failures }) => failures)));
+    const failing = this.#allowances.failingRequestsOf(this.name, sum(this.#group.outages.map(({ failures }) => failures)), clientErrors);
     return failing.filter(([series]) => streams[interruptedStreamOf(series!.metric) ?? ''] !== 'optional');
   }
 }
@@ -156,6 +164,7 @@ export function withDeclarations(facts: VerdictFacts, aggregate: Aggregate, run:
   const remaining: VerdictFacts = {
     ...facts,
     groups: groups.map((group) => group.remainingFacts()),
+    remarks: [...facts.remarks, ...groups.flatMap((group) => group.clientErrorRemarks())],
     requests: requests && {
       ...requests,
       rows: requests.rows.filter((row) => isRequestLost(row) && inAnyGroup((group) => group.lostRequest(row))),

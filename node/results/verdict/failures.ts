@@ -1,7 +1,7 @@
 // Collects the failed requests of a run in one form, whatever metric an endpoint type records them in.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { CONTENT_FAILED, FAILURE_STREAK } from '../../stats/metrics/journey-metrics.ts';
+import { CONTENT_FAILED, FAILURE_STREAK, isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
@@ -84,6 +84,15 @@ export function failureSeriesOf(aggregate: Aggregate, rules: RequestRules): Fail
     const intended = metric === 'http_req_failed' ? countOf(INTENDED_FAILURES, { group: tags.group ?? '', name: tags.name ?? '' }) : 0;
     return [{ ...identity, scale, failed: Math.max(0, failed - intended), total: series.total }];
   });
+}
+
+const METRICS_WITH_HTTP_STATUS: readonly string[] = ['http_req_failed', 'ws_connect_failed'];
+
+/** Returns how many of a group's failures in this metric can be responses with a 4xx status. */
+export function clientErrorCountOf(aggregate: Aggregate, group: string, metric: string): number {
+  if (!METRICS_WITH_HTTP_STATUS.includes(metric)) return 0;
+  const errors = [...aggregate.errors.values()].filter((error) => error.group === group);
+  return sum(errors.map(({ cause, count }) => (isClientError(Number(/^status-(\d+)$/.exec(cause)?.[1])) ? count : 0)));
 }
 
 /** Returns the requests that worked at first, and then failed until the end on some worker. */

@@ -38,3 +38,6 @@ export const SCRIPT_MISTAKES = {
 export const SCRIPT_ERROR = 'script-error';
 /** The cause of a generator error that is an exception in an endpoint plug-in, or a violation of its contract. */
 export const PLUGIN_ERROR = 'plugin-error';
+
+/** A healthy server sends these too (RFC 9110, 15.5), and tests provoke them. 408 reports a timeout. */
+export const isClientError = (status: number): boolean => status >= 400 && status < 500 && status !== 408;

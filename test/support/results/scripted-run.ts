@@ -12,7 +12,7 @@ import { sampleFacts } from './sample-run.ts';
 import { CLEAN_HEALTH } from './windows.ts';
 
 export const SECONDS = 30;
-export type RunScript = (recorder: Recorder, second: number) => void;
+export type RunScript = (recorder: Recorder, second: number, fail: (cause: string) => void) => void;
 
 /** Parses `selector: expression`. */
 export function thresholdOf(line: string): Threshold {
@@ -47,7 +47,7 @@ export function scriptedRun(script: RunScript, changes: Partial<SummaryFacts> = 
   const statistics = createStatistics();
   const load = [{ group: 'users', owned: 0, active: 0, started: 0, finished: 0, failed: 0, claims: [] }];
   for (let second = 0; second < SECONDS; second++) {
-    script(statistics.tagged({ group: 'users' }), second);
+    script(statistics.tagged({ group: 'users' }), second, (cause) => statistics.error('target', 'users', cause, ''));
     const time = { number: second + 1, startMs: facts.t0SwarmMs! + second * 1000, durationMs: 1000 };
     addWindowToAggregate(aggregate, 'node-1', { ...time, ...statistics.snapshot(), load, health: CLEAN_HEALTH });
   }

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { requestRules } from '../../../../node/results/aggregate/request-tally.ts';
 import { stepLossesOf } from '../../../../node/results/capacity/losses.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { ISOLATED_FAILURE } from '../../../../node/stats/delivery-account.ts';
 import type { Recorder } from '../../../../node/stats/stats-types.ts';
 import { type RunScript, recordRequests, SECONDS, scriptedRun, thresholdOf } from '../../../support/results/scripted-run.ts';
@@ -92,6 +93,32 @@ it.each([
   if (code === '' || code === 'threshold-failed') return expect(declarations).toEqual([]);
   expect(declarations).toHaveLength(1);
   if (declarations[0]!.under === 'thresholds') expect(runOf(target, line, declarations[0]!.line).summary.verdict.exit).toBe('pass');
+});
+
+it.each([
+  [[429, 429], 'pass'],
+  [[401, 404], 'pass'],
+  [[429, 503], 'thresholdFailed'],
+  [[408, 408], 'thresholdFailed'],
+])('reports that half of the requests get the statuses %j, with the result %s', (statuses, exit) => {
+  const { verdict } = scriptedRun((recorder, _, fail) => {
+    recordRequests(recorder, 'home', 2, 2);
+    for (const status of statuses) fail(`status-${status}`);
+  }).summary;
+  expect(verdict.exit).toBe(exit);
+  expect(verdict.reasons.filter(({ message }) => message.includes('60 of 120 requests failed'))).toHaveLength(1);
+});
+
+it('does not let allowed login failures hide another request that always fails', () => {
+  const { aggregate, facts } = scriptedRun(
+    (recorder) => {
+      recordRequests(recorder, 'login', 98, 2);
+      recordRequests(recorder, 'buy', 0, 1);
+    },
+    { thresholds: [thresholdOf('ep_failed: count<100')] },
+  );
+  aggregate.groups.set('users', { started: 3000, finished: 2940, failed: 60 });
+  expect(summarize(aggregate, facts).verdict.reasons.map(({ code }) => code)).toContain('request-lost');
 });
 
 it('keeps the verdict of a run of an earlier revision', () => {
