@@ -32,6 +32,11 @@ const RATE_PROBLEM: Problem = {
   hint: 'use the executor constant-arrival-rate in the script, or limit its requests with --rps',
 };
 
+const VERDICT_NOTE: Problem = {
+  code: 'QUILT_K6_OPTION',
+  message: 'unlike in k6, a target that does not serve the load (exit 99) or an exception (exit 116) can fail this run without a threshold',
+};
+
 /** This program's own variables hold tickets and keys. */
 const systemVariables = (): Variables =>
   Object.fromEntries(
@@ -98,7 +103,7 @@ export async function scenarioOfK6Script(
     flagsOf(run, flags, total, survey, { ...variables, ...given.value }),
     hookMs > HOOK_TIMEOUT_MS ? hookMs + HOOK_OVERHEAD_MS : undefined,
   );
-  const notes = environmentNotes(passed, ignored, includesSystem && survey.variables.isIndirect);
+  const notes = [...environmentNotes(passed, ignored, includesSystem && survey.variables.isIndirect), VERDICT_NOTE];
   return text.ok ? ok({ text: text.value, variables, notes }) : text;
 }
 

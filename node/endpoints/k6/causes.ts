@@ -1,6 +1,7 @@
 // Maps k6's error codes (the tag `error_code`) and Go's error messages to the causes that the other endpoint types use.
 
 import type { NetworkCause } from '../../base/network-cause.ts';
+import { HOOK_ABORTED, HOOK_THREW } from '../../stats/metrics/builtin-metrics.ts';
 import type { Tags } from '../../stats/stats-types.ts';
 
 export const TARGET_REFUSED = 'target-refused';
@@ -22,6 +23,15 @@ const BY_MESSAGE: readonly (readonly [RegExp, NetworkCause['side'], string])[] =
 export function causeOfMessage(message: string): NetworkCause | null {
   const found = BY_MESSAGE.find(([pattern]) => pattern.test(message));
   return found === undefined ? null : { side: found[1], cause: found[2] };
+}
+
+export const isJsonError = (message: string): boolean => message.includes('cannot parse json due to an error');
+
+/** Returns null unless the target explains why `setup()` or `teardown()` ended. A timeout already has k6's exit code. */
+export function causeOfHookFailure(message: string, hasTargetFailed: boolean): string | null {
+  const isExplained = hasTargetFailed || isJsonError(message) || causeOfMessage(message)?.side === 'target';
+  if (!isExplained || message.includes('() execution timed out')) return null;
+  return /(^|\d: )test aborted/.test(message) ? HOOK_ABORTED : HOOK_THREW;
 }
 
 const INVALID_URL_CODE = '1020';

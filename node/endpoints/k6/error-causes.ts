@@ -8,7 +8,11 @@ export const ERROR_CAUSES: ErrorCauses = {
   'script-failed':
     'The script called `fail()`, could not parse a response as JSON, or threw after a ' +
     'failed request or check. This is an error of the target.',
-  'script-error': 'The script threw an exception that no failure of the target explains. The run is tainted.',
+  'script-error':
+    'The script threw more exceptions than its requests and checks had failures. The run is tainted, ' +
+    'unless the target had errors too and the run fails with exit 99.',
+  'hook-threw': '`setup()` or `teardown()` threw after a failure of the target (exit 107).',
+  'hook-aborted': '`setup()` or `teardown()` called `test.abort()` after a failure of the target (exit 108).',
   'dropped-iterations':
     'k6 dropped iterations. This is an error of the target if the time spent waiting for it would ' +
     'have sufficed to run them, or if requests timed out or hung. Otherwise, the run is tainted. ' +

@@ -5,9 +5,9 @@ import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { secretsIn } from '../../base/secrets.ts';
 import { HOOK_DURATION } from '../../stats/metrics/builtin-metrics.ts';
 import type { Series } from '../../stats/stats-types.ts';
-import { TARGET_REFUSED } from './causes.ts';
+import { causeOfHookFailure, TARGET_REFUSED } from './causes.ts';
 import type { K6Options } from './options.ts';
-import { K6Process } from './process.ts';
+import { K6ApiError, K6Process } from './process.ts';
 import type { RecordSample, SampleHandlers } from './sample-lines.ts';
 import { SampleRecorder } from './samples.ts';
 
@@ -46,8 +46,10 @@ export async function runHook(
 ): Promise<unknown> {
   const { signal } = context;
   let refusal: string | null = null;
+  let hasTargetFailed = false;
   const recorder = new SampleRecorder(group, 0, {
     onError({ side, cause }, example, fields) {
+      hasTargetFailed ||= side === 'target';
       if (cause === TARGET_REFUSED) refusal ??= example;
       else if (side === 'target') context.fail(cause, example, fields);
       else context.reportGeneratorError(cause, example);
@@ -64,8 +66,8 @@ export async function runHook(
     await k6.paused;
     if (hook === 'teardown') await k6.sendSetupData();
     const startMs = group.clock.nowMs();
-    const { data } = await k6.call('POST', hook);
-    group.recorder.counter(HOOK_DURATION).add(group.clock.nowMs() - startMs);
+    const recordDuration = (): void => group.recorder.counter(HOOK_DURATION).add(group.clock.nowMs() - startMs);
+    const { data } = await k6.call('POST', hook).finally(recordDuration);
     for (const secret of secretsIn(data, '', false)) group.redactor?.add(secret);
     return data ?? undefined;
   };
@@ -78,6 +80,9 @@ export async function runHook(
   samples.release();
   gauges.push(...recorder.takeGauges(context.tags));
   if (refusal !== null) throw new Error(refusal);
-  if (outcome.status === 'rejected') throw outcome.reason;
-  return outcome.value;
+  if (outcome.status === 'fulfilled') return outcome.value;
+  const { reason } = outcome;
+  const cause = reason instanceof K6ApiError ? causeOfHookFailure(reason.message, hasTargetFailed) : null;
+  if (cause !== null) context.fail(cause, `${hook}(): ${reason.message}`);
+  throw reason;
 }

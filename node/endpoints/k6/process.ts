@@ -61,6 +61,9 @@ function archiveOf({ options, scenarioFolder, trace }: GroupContext<K6Options>, 
   return withVariables(withUniqueVuNumbers(archive, share), options.environment);
 }
 
+/** k6 responded to a call with an error, such as an exception of the script. */
+export class K6ApiError extends Error {}
+
 export class K6Process {
   /** Resolves when k6 is ready to be resumed. Rejects with the reason if it ends before that. */
   readonly paused: Promise<void>;
@@ -96,7 +99,7 @@ export class K6Process {
   call(method: string, path: string, body?: unknown): Promise<Record<string, unknown>> {
     return this.#request(method, `/v1/${path}`, body).then((json) => {
       const { data, errors } = json === '' ? { data: null, errors: undefined } : JSON.parse(json);
-      if (errors !== undefined) throw new Error(describeException(String(errors[0]?.detail)));
+      if (errors !== undefined) throw new K6ApiError(describeException(String(errors[0]?.detail)));
       return data?.attributes ?? {};
     });
   }

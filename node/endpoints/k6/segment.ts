@@ -11,7 +11,7 @@ import { SEGMENT_DURATION, TEST_ABORTED, UNANSWERED } from '../../stats/metrics/
 import { matchesTags } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
 import { ExceptionAttribution, reportDrops } from './attribution.ts';
-import { causeOfMessage, TARGET_REFUSED } from './causes.ts';
+import { causeOfMessage, isJsonError, TARGET_REFUSED } from './causes.ts';
 import { segmentFlags } from './command.ts';
 import { describeException, summaryOf } from './log.ts';
 import type { K6Options } from './options.ts';
@@ -231,7 +231,7 @@ export class Segment {
   /** `fail()` is the script's judgment of a response, `json()` rejects an error page, and k6's socket clients throw network errors. */
   readonly #onException = (message: string): void => {
     const network = /^(Uncaught \(in promise\) )?GoError: /.test(message) ? causeOfMessage(summaryOf(message)) : null;
-    const isBadResponse = message.includes('(*K6).Fail') || message.includes('cannot parse json due to an error');
+    const isBadResponse = message.includes('(*K6).Fail') || isJsonError(message);
     if (network === null && !isBadResponse) return this.#exceptions.addException(describeException(message), this.#group.wallNowMs());
     this.#onError(network ?? { side: 'target', cause: 'script-failed' }, describeException(message));
     if (network?.side === 'target') this.#onResponse(false);

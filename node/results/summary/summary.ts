@@ -3,8 +3,9 @@
 // `report` can rebuild it from a run folder.
 
 import type { NodeId } from '../../core/messages.ts';
-import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
-import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { BUILTIN_METRICS, HOOK_ABORTED, HOOK_THREW, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { SCRIPT_ERROR } from '../../stats/metrics/journey-metrics.ts';
+import type { ErrorCount, MetricDeclaration } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { abortReasonOf, gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
 import { incidentEvents } from '../aggregate/incidents.ts';
@@ -285,14 +286,26 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   };
 }
 
-function generatorErrorFacts(
+/** One failed login can make every later iteration throw, and k6 does not say which virtual user an exception belongs to. */
+function ambiguousExceptionsOf(aggregate: Aggregate, facts: SummaryFacts): ErrorCount[] {
+  if (revisionOf(facts) < REVISION.declarations) return [];
+  const errors = sortedErrors(aggregate);
+  const failingGroups = new Set(errors.filter(({ side }) => side === 'target').map(({ group }) => group));
+  const k6Groups = new Set(facts.groups.filter(({ type }) => type === 'k6').map(({ group }) => group));
+  return errors.filter(({ cause, group }) => cause === SCRIPT_ERROR && k6Groups.has(group) && failingGroups.has(group));
+}
+
+function errorFacts(
   aggregate: Aggregate,
-  { groups }: SummaryFacts,
-): Pick<VerdictFacts, 'scriptErrors' | 'generatorErrors' | 'generatorErrorSummary'> {
+  facts: SummaryFacts,
+): Pick<VerdictFacts, 'hookFailure' | 'scriptErrors' | 'ambiguousExceptions' | 'generatorErrors' | 'generatorErrorSummary'> {
   const errors = sortedErrors(aggregate).filter(({ side }) => side === 'generator');
-  const others = errors.filter((error) => !isScriptError(error));
+  const ambiguousExceptions = ambiguousExceptionsOf(aggregate, facts);
+  const others = errors.filter((error) => !isScriptError(error) && !ambiguousExceptions.includes(error));
   return {
-    scriptErrors: scriptErrorsText(errors.filter(isScriptError)) || unmeasuredScriptsText(aggregate, groups),
+    ambiguousExceptions,
+    hookFailure: sortedErrors(aggregate).find(({ cause }) => cause === HOOK_THREW || cause === HOOK_ABORTED)?.cause,
+    scriptErrors: scriptErrorsText(errors.filter(isScriptError)) || unmeasuredScriptsText(aggregate, facts.groups),
     generatorErrors: others.reduce((sum, { count }) => sum + count, 0),
     generatorErrorSummary: others.slice(0, 3).map(generatorErrorText).join('; '),
   };
@@ -399,7 +412,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
-    ...generatorErrorFacts(aggregate, facts),
+    ...errorFacts(aggregate, facts),
     ...teardownFacts(facts),
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),

@@ -3,7 +3,7 @@
 import type { StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
-import type { Tags } from '../../stats/stats-types.ts';
+import type { ErrorCount, Tags } from '../../stats/stats-types.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { FaultReasons } from '../impact/reasons.ts';
 import type { RequestsSummary, StreamDelivery, ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
@@ -91,6 +91,10 @@ export interface VerdictFacts {
   readonly contractBreaks: number;
   /** Description of the exceptions in scripts, or empty if there were none. */
   readonly scriptErrors?: string;
+  /** The cause with which the target made a k6 script's setup or teardown fail. */
+  readonly hookFailure?: string | undefined;
+  /** Exceptions of k6 scripts that an earlier error of the target may have caused. */
+  readonly ambiguousExceptions?: readonly ErrorCount[];
   /** Number of generator errors of any other cause. */
   readonly generatorErrors: number;
   /** Description of their most frequent causes. */

@@ -2,7 +2,9 @@
 // 105 even if thresholds failed. An invalid measurement (tainted windows, missing windows of surviving nodes, undelivered
 // load) also outranks thresholds, because a threshold on such data proves nothing.
 
+import type { ExitName } from '../../base/errors.ts';
 import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
+import { HOOK_ABORTED, HOOK_THREW } from '../../stats/metrics/builtin-metrics.ts';
 import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/units.ts';
 import { OUTAGE_MS_MIN } from '../aggregate/outages.ts';
 import { stopBreachText } from './breaches.ts';
@@ -34,6 +36,16 @@ import {
 
 export const STORAGE_FAILED = 'the results could not be written to disk';
 
+/** Gives k6's exit code to a setup or teardown that the target broke. A run that was cut short keeps the code of its end. */
+const hookRow = (cause: string, exit: ExitName, action: string): VerdictRule => ({
+  code: cause,
+  description: `The setup or teardown of a k6 script ${action} after a failure of the target.`,
+  when: (facts) => facts.hookFailure === cause && endedBy('setup-failed', 'completed')(facts),
+  level: 'fail',
+  exit,
+  message: ({ end }) => `the k6 script ${action} after the target had failed${end === 'completed' ? ' in teardown()' : ''}`,
+});
+
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly VerdictRule[] = [
   // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
@@ -49,6 +61,8 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
   },
   endRow('storage-failed', 'storageFailed', 'The results could not be written to disk.', STORAGE_FAILED),
+  hookRow(HOOK_THREW, 'simulatorBrokeContract', 'threw an exception'),
+  hookRow(HOOK_ABORTED, 'abortedByScenario', 'aborted the test'),
   {
     code: 'setup-failed',
     description: 'The setup of the scenario, a group or the meetings failed.',
@@ -225,6 +239,18 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     level: 'fail',
     exit: 'thresholdFailed',
     message: failedThresholdsText,
+  },
+  // These exceptions must neither hide the target's failure nor let a run pass whose iterations were cut short.
+  {
+    code: 'ambiguous-exceptions',
+    description: 'A k6 script threw more exceptions than the target had errors, so either may be the cause.',
+    when: ({ ambiguousExceptions = [] }) => ambiguousExceptions.length > 0,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: ({ ambiguousExceptions = [] }) => {
+      const total = ambiguousExceptions.reduce((sum, { count }) => sum + count, 0);
+      return `an earlier error of the target or a bug in the script caused ${plural(total, 'exception')}: ${ambiguousExceptions[0]?.example}`;
+    },
   },
   {
     code: 'teardown-failed',

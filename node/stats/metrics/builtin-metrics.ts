@@ -45,6 +45,9 @@ export const SEGMENT_DURATION = 'k6_segment_duration';
 export const HOOK_DURATION = 'k6_hook_duration';
 /** A generator error with this cause aborts the run, with its example as the reason. */
 export const TEST_ABORTED = 'test-aborted';
+/** Errors of the target after which a k6 script's setup or teardown threw, or aborted the test. */
+export const HOOK_THREW = 'hook-threw';
+export const HOOK_ABORTED = 'hook-aborted';
 
 /**
  * These metrics have the `group` tag (errors also `side` and `cause`), but no tags from the scenario, because their

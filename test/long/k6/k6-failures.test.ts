@@ -152,6 +152,28 @@ describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_
     expect(reasonsOf(summary)).toMatch(/test\.js:2:\d+: Error: no data/);
   });
 
+  const FAILED_CHECK = "check(get('/login'), { 'logged in': () => false })";
+
+  it.each([
+    ['setup', "throw new Error('no token')", 107],
+    ['setup', "exec.test.abort('no token')", 108],
+    ['teardown', "throw new Error('no token')", 107],
+  ])("has k6's exit code if the target fails in %s(), followed by %s", async (hook, statement, expected) => {
+    const { code, summary } = await run(`export function ${hook}() { ${FAILED_CHECK}; ${statement}; } export default () => get('/');`);
+    expect([code, reasonsOf(summary)]).toEqual([expected, expect.stringContaining('no token')]);
+  });
+
+  it.each([
+    ['rate==1', ['threshold-failed', 'ambiguous-exceptions']],
+    ['rate>=0', ['ambiguous-exceptions']],
+  ])('does not blame the generator for the exceptions after one failed login, with %s', async (threshold, expected) => {
+    const { summary } = await run(`export const options = { iterations: 5, thresholds: { checks: ['${threshold}'] } };
+      export function setup() { ${FAILED_CHECK}; return {}; }
+      export default (session) => (get('/'), session.user.id);`);
+    const reasons = summary.verdict.reasons.filter(({ level, code }) => level !== 'note' && code !== 'tainted');
+    expect(reasons.map(({ code }) => code)).toEqual(expected);
+  });
+
   it('reports a missing k6, and launches with one from --with', async () => {
     const { swarm, server } = harness;
     const folder = join(swarm.folder, 'sent');
