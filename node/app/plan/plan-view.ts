@@ -7,7 +7,7 @@ import { overloadWarning } from '../../plan/overload.ts';
 import type { Hook, Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { formatCores } from '../../stats/units.ts';
+import { formatCores, plural } from '../../stats/units.ts';
 
 export interface NodeAllocation {
   readonly node: string;
@@ -41,7 +41,7 @@ function linesOf(view: TerminalPlanView): string[] {
     `${plan.endpointCount} endpoint sessions`,
     `at most ${plan.activeMax} concurrent`,
     ...(scenario.meetings === null ? [] : [`${scenario.meetings.count} meetings`]),
-    `${plan.shards.length} shards`,
+    plural(plan.shards.length, 'shard'),
   ];
   return [
     [scenario.name, scenario.description].filter((part) => part !== '').join(': '),
@@ -131,7 +131,7 @@ function nodeTable({ nodes, plan, unplaceable }: TerminalPlanView): string[] {
     ...section('idle', idle > 0 && unplaceable.length === 0 ? [idleText] : []),
     ...section(
       'unplaceable',
-      unplaceable.map(({ reason, shards }) => `${shards} shards: ${reason}`),
+      unplaceable.map(({ reason, shards }) => `${plural(shards, 'shard')}: ${reason}`),
     ),
   ];
 }

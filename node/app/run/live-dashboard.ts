@@ -5,6 +5,7 @@
 import { isColorDisabled } from '../../adapters/environment.ts';
 import { canReadKeys } from '../../adapters/keyboard.ts';
 import { columns, err, isTty, onResize, terminalRows, write } from '../../adapters/terminal.ts';
+import { isOverloadWarning } from '../../plan/overload.ts';
 import { createScoreboard } from '../../results/render/terminal/live/live.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
@@ -47,6 +48,14 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
   let isStopped = false;
   let sealedPolls = 0;
   let lastReason: string | null = null;
+  let hasWarnedOfOverload = false;
+
+  const reportOverload = ({ notes }: StatusView): void => {
+    const warning = notes.find(({ text }) => isOverloadWarning(text));
+    if (warning === undefined || hasWarnedOfOverload) return;
+    hasWarnedOfOverload = true;
+    dashboard.print(`warning: ${warning.text}`);
+  };
 
   /** Explains a slow shutdown, and again whenever the reason changes. */
   const reportWait = (reason: string | null): void => {
@@ -61,6 +70,7 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
       .then((current) => {
         // After the seal, nodes leave one by one, which would look like a failure. The summary follows instead.
         if (current === null || isStopped) return;
+        reportOverload(current);
         if (current.phase !== 'sealed') dashboard.show(current.board);
         else reportWait(current.waitingFor);
       })
