@@ -25,6 +25,8 @@ const TARGET_REASON_CODES: ReadonlySet<string> = new Set([
   'aborted-by-threshold',
   'stopped-answering',
   'setup-failed',
+  'hook-threw',
+  'hook-aborted',
 ]);
 
 /** After a run that passed, the first note with one of these codes is repeated in the closing sentence. */
