@@ -33,7 +33,7 @@ export interface RtpGroup {
   readonly admitTarget: (url: string) => void;
   /** Opens a port for one stream. Closing a shared port has no effect. */
   readonly openPort: () => Promise<MediaPort>;
-  /** Resolves a hostname to an IP address. */
+  /** Resolves a host name to its IP addresses. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
   readonly countFailure: (cause: string) => void;
 }

@@ -27,9 +27,10 @@ export class NamedServer {
     const resolver = resolverOf(clock);
     const name = host.toLowerCase();
     const addresses = await resolver.addressesOf(name);
-    // Media sockets cannot fail over to another family, and most servers listen on IPv4 only, also as `localhost`.
     const listed = addresses.find((address) => isAdmitted(admitTarget, `${uriHost(address)}:${port}`));
-    return new NamedServer(resolver, name, port, preferFamily(addresses, listed === undefined ? 4 : familyOf(listed)));
+    // Media sockets cannot fail over to another family. The system chooses it, but most servers on `localhost` listen on IPv4 only.
+    const systemFamily = addresses[0] === '::1' ? 4 : familyOf(addresses[0] as string);
+    return new NamedServer(resolver, name, port, preferFamily(addresses, listed === undefined ? systemFamily : familyOf(listed)));
   }
 
   private constructor(resolver: Resolver, name: string, port: number, addresses: readonly string[]) {
