@@ -79,6 +79,7 @@ export class HttpExchange implements HttpResponse {
   bodyBytes = 0;
   dueMs = Number.NaN;
   dispatchedMs = Number.NaN;
+  dequeuedMs = Number.NaN;
   sentMs = Number.NaN;
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
@@ -168,6 +169,7 @@ export class HttpExchange implements HttpResponse {
     this.dueMs = dueMs;
     if (redirects === 0) this.chainDueMs = dueMs;
     this.dispatchedMs = nowMs;
+    this.dequeuedMs = Number.NaN;
     this.sentMs = Number.NaN;
     this.firstByteMs = Number.NaN;
     this.endMs = Number.NaN;

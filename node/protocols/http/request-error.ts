@@ -45,13 +45,19 @@ export function requestErrorOf(
   if (response.error instanceof StreamError)
     return { side: 'target', cause: response.error.code, example: `${label}: ${response.error.message}`, fields };
   const symptom = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
-  const waited = `${Math.round(endMs - dueMs)} ms`;
+  const waited = `${Math.round(endMs - dueMs)} ms${queueNote(response)}`;
   if (ended === 'interrupted')
     return { side: 'target', cause: UNANSWERED, example: `${label}: ${symptom} in ${waited}, then the endpoint stopped`, fields };
   if (ended === 'timeout') return { side: 'target', cause: 'timeout', example: `${label}: ${symptom} within ${waited}`, fields };
   const error = response.error ?? {};
   const example = `${label}: ${networkDetail(error, fields.address)}`;
   return { ...networkCause(error), example, fields: { ...fields, ...networkFields(error) } };
+}
+
+/** Names the generator's part of a wait. */
+function queueNote({ dispatchedMs, dequeuedMs, endMs }: HttpResponse): string {
+  const queuedMs = Math.round(Math.min(dequeuedMs, endMs) - dispatchedMs);
+  return queuedMs > 0 ? ` (${queuedMs} ms of them in the generator's queue for a free connection)` : '';
 }
 
 /** Returns text such as `returned 404: {"error":...`. `otherSecrets` are masked in addition to those that the request itself carries. */

@@ -75,6 +75,8 @@ export interface HttpResponse {
    */
   readonly dueMs: number;
   readonly dispatchedMs: number;
+  /** When the request left the queue of a full connection pool. Infinite while it waits there, and NaN if it never did. */
+  readonly dequeuedMs: number;
   readonly sentMs: number;
   readonly firstByteMs: number;
   readonly endMs: number;

@@ -12,7 +12,7 @@ async function run(behavior: object, answer: Parameters<typeof startRecordingSer
   const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups: { users } }), targets: [server.address] });
   onTestFinished(() => worker.close());
   await worker.runAll();
-  return { server, metric: worker.metric, causes: worker.errors().map(({ side, cause }) => `${side} ${cause}`) };
+  return { server, metric: worker.metric, errors: worker.errors(), causes: worker.errors().map(({ side, cause }) => `${side} ${cause}`) };
 }
 
 it('fails a sent and a queued request that time out while their user leaves', async () => {
@@ -20,6 +20,15 @@ it('fails a sent and a queued request that time out while their user leaves', as
   const { metric } = await run({ timeout: '1s', connections: 'shared', connectionsMax: 1, requests }, () => {}, '900ms');
   expect(rateOf(metric('http_req_failed'))).toMatchObject({ pass: 2, total: 2 });
   expect(['http_req_interrupted', 'http_reqs_queued'].map((name) => counterOf(metric(name)))).toEqual([0, 1]);
+});
+
+it("names the generator's queue in the timeout of a request that waited there", async () => {
+  const requests = [{ url: '/', forEach: 2, concurrency: 2 }];
+  let received = 0;
+  const { errors } = await run({ timeout: '1s', connections: 'shared', connectionsMax: 1, requests }, (_request, response) => {
+    if (received++ === 0) setTimeout(() => response.end(), 10);
+  });
+  expect(JSON.stringify(errors)).toMatch(/no response within \d+ ms \(\d+ ms of them in the generator's queue/);
 });
 
 it('sends chunks, follows a UTF-8 location, and times the redirect', async () => {

@@ -30,6 +30,7 @@ export class Http1Pool implements RequestDispatcher {
     const client = this.#free.pop() ?? this.#createClient();
     if (client !== undefined) return client.dispatch(request, exchange);
     this.#init.sockets.countQueued();
+    exchange.dequeuedMs = Number.POSITIVE_INFINITY;
     this.#queue.push({ request, exchange });
   }
 
@@ -67,7 +68,9 @@ export class Http1Pool implements RequestDispatcher {
         this.#queueHead = 0;
       }
       // Skip requests that timed out or were interrupted while queued.
-      if (!exchange.isAbandoned) return client.dispatch(request, exchange);
+      if (exchange.isAbandoned) continue;
+      exchange.dequeuedMs = this.#init.nowMs();
+      return client.dispatch(request, exchange);
     }
     this.#free.push(client);
   }
