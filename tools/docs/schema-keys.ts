@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import type { ZodType } from 'zod';
 import { formatDuration } from '../../node/base/duration.ts';
+import type { SchemaDefinition } from '../../node/base/yaml/key-aliases.ts';
 import { standardKey } from '../../node/base/yaml/key-aliases.ts';
 import * as option from '../../node/plan/option-schemas.ts';
 import { spreadSchema } from '../../node/scenario/schema.ts';
@@ -32,18 +33,9 @@ export interface Key {
   readonly isRequired: boolean;
 }
 
-interface Definition {
-  readonly type: string;
-  readonly shape?: Readonly<Record<string, ZodType>>;
-  readonly innerType?: ZodType;
-  readonly in?: ZodType;
-  readonly out?: ZodType;
-  readonly element?: ZodType;
-  readonly valueType?: ZodType;
-  readonly options?: readonly ZodType[];
+interface Definition extends SchemaDefinition {
   readonly items?: readonly ZodType[];
   readonly defaultValue?: unknown;
-  readonly getter?: () => ZodType;
 }
 
 const definitionOf = (schema: ZodType): Definition => schema.def as unknown as Definition;

@@ -42,7 +42,7 @@ export const withStandardKeys = (example: unknown): unknown =>
     ? Object.fromEntries(Object.entries(example).map(([key, value]) => [standardKey(key), value]))
     : example;
 
-interface SchemaDefinition {
+export interface SchemaDefinition {
   readonly type: string;
   readonly shape?: Readonly<Record<string, ZodType>>;
   readonly innerType?: ZodType;
