@@ -286,6 +286,7 @@ export function readCurl(args: readonly string[]): Result<readonly CurlCommand[]
 function toCurlCommand(command: CurlOptions): CurlCommand {
   const { urls, method, data, isJson, isInQuery, isHead, login, options, requestOptions, tls, notes, proxyUser } = command;
   const body = isInQuery ? null : bodyOf(command);
+  if (body !== null && command.hasHeader('range')) notes.push('with a body, curl sends --range as Content-Range; check the header range');
   if (isJson) {
     if (!command.hasHeader('content-type')) command.headers.push(['content-type', 'application/json']);
     if (!command.hasHeader('accept')) command.headers.push(['accept', 'application/json']);
