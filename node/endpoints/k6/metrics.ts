@@ -2,6 +2,7 @@
 // multiply the series of each request by nine.
 
 import { BUILTIN_METRICS, HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/builtin-metrics.ts';
+import { INTENDED_REQUESTS } from '../../stats/metrics/intended-requests.ts';
 import { SOURCE_TAG } from '../../stats/series.ts';
 import type { MetricDeclaration, MetricKind, MetricUnit } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
@@ -45,9 +46,8 @@ const metric = (name: string, kind: MetricKind, unit: MetricUnit, help: string, 
   tags,
 });
 
-export const INTENDED_REQUESTS = 'http_reqs_intended';
 /** Plain k6 does not have these. */
-export const ADDED_METRICS: readonly string[] = [INTENDED_REQUESTS, SEGMENT_DURATION, HOOK_DURATION];
+export const ADDED_METRICS: readonly string[] = [INTENDED_REQUESTS.name, SEGMENT_DURATION, HOOK_DURATION];
 
 const K6_METRICS: readonly MetricDeclaration[] = [
   metric('http_reqs', 'counter', 'count', 'requests made', REQUEST_TAGS),
@@ -59,7 +59,7 @@ const K6_METRICS: readonly MetricDeclaration[] = [
     requests: { by: 'name', count: 'http_reqs', failed: 'http_req_failed' },
   },
   metric('http_req_failed', 'rate', 'percent', 'fraction of requests with no response or an unexpected status', REQUEST_TAGS),
-  metric(INTENDED_REQUESTS, 'counter', 'count', 'requests that k6 counts as failed, but whose status a check expects', ['name']),
+  INTENDED_REQUESTS,
   metric('http_req_blocked', 'trend', 'ms', 'time spent waiting for a connection'),
   metric('http_req_connecting', 'trend', 'ms', 'time to establish a TCP connection'),
   metric('http_req_tls_handshaking', 'trend', 'ms', 'time of the TLS handshake'),

@@ -6,12 +6,13 @@ import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import type { NetworkCause } from '../../base/network-cause.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { INTENDED_REQUESTS } from '../../stats/metrics/intended-requests.ts';
 import { matchesTags, OVERFLOW_TAGS, SOURCE_TAG, seriesKey } from '../../stats/series.ts';
 import type { MetricDeclaration, Series, Tags } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { IterationTotals } from './attribution.ts';
 import { causeOfRequest, TARGET_REFUSED } from './causes.ts';
-import { customMetric, INTENDED_REQUESTS, isK6Metric, metricNameOf, metricsOf, selectorOf, tagNameOf } from './metrics.ts';
+import { customMetric, isK6Metric, metricNameOf, metricsOf, selectorOf, tagNameOf } from './metrics.ts';
 import type { K6Options } from './options.ts';
 import type { RecordSample, SampleHandlers } from './sample-lines.ts';
 import { needsNegativeValues } from './thresholds.ts';
@@ -216,7 +217,7 @@ export class SampleRecorder implements SampleHandlers {
       if (failed === 0) return onResponse(true);
       const { url = '', error, status } = k6Tags;
       if (error === undefined && this.#isChecked(status)) {
-        this.#group.recorder.counter(INTENDED_REQUESTS, name === undefined ? {} : { name }).add(1);
+        this.#group.recorder.counter(INTENDED_REQUESTS.name, name === undefined ? {} : { name }).add(1);
         return onResponse(true);
       }
       const cause = causeOfRequest(k6Tags);

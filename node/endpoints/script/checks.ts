@@ -43,6 +43,12 @@ function evaluate<Value>(condition: Conditions<Value>[string] | undefined, value
   }
 }
 
+/** Whether a condition compares with exactly this status, as `r.status === 401` and `[200, 401].includes(r.status)` do. */
+function namesStatus<Value>(conditions: Conditions<Value>, status: number): boolean {
+  const comparison = new RegExp(String.raw`\bstatus\s*===?\s*${status}\b|\b${status}\b[\d,\s]*\]\.includes\([\w.]*status\)`);
+  return Object.values(conditions).some((condition) => comparison.test(String(condition)));
+}
+
 export function check<Value>(session: ScriptSession, value: Value, conditions: Conditions<Value>, tags?: Tags): boolean {
   if (typeof conditions !== 'object' || conditions === null)
     throw new TypeError("check needs a value and named conditions: user.check(response, { 'is 200': (r) => r.status === 200 })");
@@ -78,5 +84,6 @@ export function check<Value>(session: ScriptSession, value: Value, conditions: C
     session.countFailure(`check-failed:${name}`, exampleOf(session, series, value), route === null ? {} : { request: route.name });
   }
   if (response?.ok) route?.metrics.addContent?.(isRight);
+  else if (response !== null && isRight && namesStatus(conditions, response.status)) ScriptResponse.markIntended(response);
   return isRight;
 }

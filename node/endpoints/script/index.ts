@@ -13,6 +13,7 @@ import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
+import { INTENDED_REQUESTS } from '../../stats/metrics/intended-requests.ts';
 import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
@@ -26,7 +27,7 @@ import * as publicModule from './public.ts';
 import { countException, describeException, isCounted } from './session.ts';
 import { socketMetrics } from './sockets/open.ts';
 
-const METRICS: readonly MetricDeclaration[] = [...httpMetrics, ...socketMetrics, ...scriptMetrics];
+const METRICS: readonly MetricDeclaration[] = [...httpMetrics, INTENDED_REQUESTS, ...socketMetrics, ...scriptMetrics];
 
 type ScriptModule = Readonly<Record<'default' | 'setup' | 'teardown', ScriptFunction>>;
 

@@ -1,6 +1,7 @@
 // Collects the failed requests of a run in one form, whatever metric an endpoint type records them in.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { INTENDED_REQUESTS } from '../../stats/metrics/intended-requests.ts';
 import { CONTENT_FAILED, FAILURE_STREAK, isClientError } from '../../stats/metrics/journey-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { matchesTags } from '../../stats/series.ts';
@@ -10,9 +11,6 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
 import { type RequestRules, requestName } from '../aggregate/request-tally.ts';
 import type { LostSeries } from './facts.ts';
-
-/** Counts the requests that a k6 script expects to fail. `http_req_failed` includes them, as in k6. */
-const INTENDED_FAILURES = 'http_reqs_intended';
 
 /** What the value of a metric is: the rate of failures, the rate of successes, or the number of failures. */
 export type LossScale = 'failed' | 'passed' | 'count';
@@ -81,7 +79,7 @@ export function failureSeriesOf(aggregate: Aggregate, rules: RequestRules): Fail
     }
     if (series.kind !== 'rate') return [];
     const failed = scale === 'failed' ? series.pass : series.total - series.pass;
-    const intended = metric === 'http_req_failed' ? countOf(INTENDED_FAILURES, { group: tags.group ?? '', name: tags.name ?? '' }) : 0;
+    const intended = metric === 'http_req_failed' ? countOf(INTENDED_REQUESTS.name, { group: tags.group ?? '', name: tags.name ?? '' }) : 0;
     return [{ ...identity, scale, failed: Math.max(0, failed - intended), total: series.total }];
   });
 }

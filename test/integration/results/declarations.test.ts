@@ -122,6 +122,19 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
     (await run('pasted.yaml', yaml)).expectPassed();
   });
 
+  it.each([
+    ['(r) => r.status === 401', true],
+    ['(r) => [200, 401, 403].includes(r.status)', true],
+    ['(r) => r.duration < 40100', false],
+  ])("takes a script's check %s as a declaration: %s", async (condition, isDeclared) => {
+    const script = `
+      export const options = { load: ${JSON.stringify(users(3, 2))} };
+      export default async (user) => { user.check(await user.fetch('/private'), { denied: ${condition} }); await user.sleep('50ms'); };`;
+    const verdict = await run('denied.js', script, '--target', `http://${address}`);
+    if (isDeclared) verdict.expectPassed();
+    else expect(verdict.exitCode).toBe(99);
+  });
+
   it('prints the line for a script as JavaScript', async () => {
     const script = (line: string): string => `
       export const options = { load: ${JSON.stringify(users(4, 2))}, streams: { response: 'may-end' }, thresholds: { ${line} } };

@@ -5,6 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { bodySuffix, secretsSent } from '../../../protocols/http/excerpt.ts';
 import { bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
 import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
+import { INTENDED_REQUESTS } from '../../../stats/metrics/intended-requests.ts';
 import type { Response, ResponseHead, ResponseHeaders, TargetError } from '../public.ts';
 import type { ScriptSession } from '../session.ts';
 import type { HttpRoute } from './service.ts';
@@ -58,6 +59,7 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   /** Null if the body was too long to keep. */
   readonly #content: Buffer | null;
   #text: string | null = null;
+  #isIntended = false;
 
   constructor(session: ScriptSession, route: HttpRoute, response: HttpResponse, isExpected: boolean) {
     super(response, isExpected);
@@ -70,9 +72,18 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     this.#content = content.length < response.bodyBytes ? null : content;
   }
 
-  /** These two are static, so that they are not part of what a script sees. */
+  /** These three are static, so that they are not part of what a script sees. */
   static routeOf(response: ScriptResponse): HttpRoute {
     return response.#route;
+  }
+
+  /** Withdraws the failure of an unexpected status from the built-in verdict rules. */
+  static markIntended(response: ScriptResponse): void {
+    if (response.#isIntended) return;
+    response.#isIntended = true;
+    const route = response.#route;
+    route.recorder.counter(INTENDED_REQUESTS.name, { name: route.name }).add(1);
+    response.#session.account(true, route);
   }
 
   static describe(response: ScriptResponse): string {
