@@ -53,6 +53,7 @@ const HINTS: Readonly<Record<string, string>> = {
   'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
   'storage-failed': 'free some space, or choose another disk with --run-folder or --data',
   'script-error': '`quilt-swarm run --once` runs one user and prints every step',
+  'pool-exhausted': 'raise `connectionsMax`, or use `connections: per-endpoint`',
   tainted: SEE_GENERATOR,
   'load-short': SEE_GENERATOR,
   'load-missing': SEE_GENERATOR,

@@ -33,6 +33,7 @@ import { withDeclarations } from '../verdict/declarations.ts';
 import { deliverySummary, wrongResponseTexts } from '../verdict/delivery.ts';
 import type { GroupVerdictFacts, VerdictFacts } from '../verdict/facts.ts';
 import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/missing-load.ts';
+import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
@@ -354,7 +355,11 @@ function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFact
     ...(facts.end === 'completed' ? idleStopConditionNotes(aggregate, facts.stopConditions ?? [], metrics) : []),
     ...guessedScaleNotes(facts.thresholds, found.thresholds, metrics),
   ];
-  return computeVerdict({ ...withDeclarations(found, aggregate, facts), thresholdWarnings });
+  const declared = { ...withDeclarations(found, aggregate, facts), thresholdWarnings };
+  const verdict = computeVerdict(declared);
+  // A queue only makes results worse, so it casts no doubt on a pass.
+  const hasFailed = verdict.reasons.some(({ level }) => level === 'fail');
+  return hasFailed ? computeVerdict({ ...declared, exhaustedPools: exhaustedPoolsText(aggregate, declared) }) : verdict;
 }
 
 /** `hasClockProblems` means that some windows were found to have invalid times. */

@@ -68,6 +68,8 @@ export interface VerdictFacts {
   readonly allowedStreams?: readonly StreamDelivery[];
   /** The lines that would allow the remaining losses. */
   readonly declarations?: readonly Declaration[];
+  /** Description of the groups whose connection pool may have caused the run's failure. */
+  readonly exhaustedPools?: string;
   readonly thresholdWarnings?: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;
   /** The number of load nodes in the roster, and the number of them that were lost. */

@@ -74,7 +74,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   endRow(
     'unplaceable',
     'capacityNeverReached',
-    'The nodes lacked the capacity, endpoint types or labels that the load needs.',
+    'The nodes lacked the endpoint types or labels that the load needs.',
     'the load could not be assigned to the available nodes',
   ),
   endRow('capacity-never-reached', 'capacityNeverReached', 'The expected nodes did not join in time.', 'the expected nodes did not join'),
@@ -125,6 +125,14 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   endRow('wall-limit', 'budgetReached', 'The run reached its time limit.', 'the time limit of the run was reached'),
   endRow('cost-limit', 'budgetReached', 'The run reached its cost limit.', 'the cost limit of the run was reached'),
   endRow('stopped', 'stoppedByOperator', 'The operator stopped the run.', 'the run was stopped early'),
+  {
+    code: 'pool-exhausted',
+    description: `The run failed with slow or unanswered requests, and more than ${limitText(VERDICT_LIMITS.taintedFractionMax)} of a group's requests had waited for a shared HTTP/1.1 connection, which made them slower than any response of the target.`,
+    when: ({ exhaustedPools = '' }) => exhaustedPools !== '',
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: ({ exhaustedPools = '' }) => exhaustedPools,
+  },
   {
     code: 'not-in',
     description: `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's users failed to join, were disconnected or had no successful request.`,

@@ -19,6 +19,7 @@ const server = createServer(({ url = '' }, response) => {
   const count = (requestCounts.get(url) ?? 0) + 1;
   requestCounts.set(url, count);
   if (url === '/some-hang' && count % 3 === 0) return;
+  if (url === '/slow') return void setTimeout(() => response.end(), 100);
   const isFailure = (url === '/often-fails' && count % 3 === 0) || (url === '/rarely-fails' && count % 40 === 0);
   response.writeHead(isFailure ? 500 : (STATUSES[url] ?? 200), { location: '/ok', 'x-cache': 'MISS' }).end('{}');
 });
@@ -133,6 +134,16 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
     const verdict = await run('denied.js', script, '--target', `http://${address}`);
     if (isDeclared) verdict.expectPassed();
     else expect(verdict.exitCode).toBe(99);
+  });
+
+  it.each([
+    ['/slow', 'p(95)<500', true],
+    ['/slow', 'p(95)<60000', false],
+    ['/often-fails', 'p(95)<60000', false],
+  ])('with one connection to %s and %s is tainted by its pool: %s', async (url, limit, isTainted) => {
+    const group = http(users(12, 2), [{ url }], { connections: 'shared', connectionsMax: 1 });
+    const { reasons } = await run('pool.yaml', yamlOf({ pooled: group }, [`http_req_duration: ${limit}`]));
+    expect(reasons[0]?.code === 'pool-exhausted').toBe(isTainted);
   });
 
   it('prints the line for a script as JavaScript', async () => {
