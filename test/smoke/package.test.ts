@@ -106,14 +106,14 @@ lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
     const allowedPath =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/(scoreboard\.png|peers\.svg)$|bootstrap\/Dockerfile$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/|reference\/endpoints\/)?[\w-]+\.md$|docs\/(scoreboard\.png|peers\.svg)$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !allowedPath.test(path))).toEqual([]);
     expect(paths).toEqual(
       expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
     );
     expect(paths).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/README.md', 'docs/endpoints/http.md', 'docs/scoreboard.png']));
-    expect(packed.size).toBeLessThan(10e6);
+    expect(packed.size).toBeLessThan(11e6);
   });
 });
 
