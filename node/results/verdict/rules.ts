@@ -227,13 +227,13 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   textRow(
     'request-stopped',
     'thresholdFailed',
-    'Without faults or impairment, a request that had worked failed until the end of the run, more often in a row than chance explains. Of the 4xx statuses, only 408 counts.',
+    'Without faults or impairment, a request that had worked failed until the end of the run, more often in a row than chance explains; of the 4xx statuses, only 408 counts.',
     brokenRequestsText,
   ),
   textRow(
     'requests-failed',
     'thresholdFailed',
-    `Without faults, impairment or a threshold on their failure rate, more than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's requests, and at least ${VERDICT_LIMITS.failedRequestsMin}, failed or timed out outside of outages. Of the 4xx statuses, only 408 counts.`,
+    `Without faults, impairment or a threshold on their failure rate, more than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's requests, and at least ${VERDICT_LIMITS.failedRequestsMin}, failed or timed out outside of outages; of the 4xx statuses, only 408 counts.`,
     failingGroupsText,
   ),
   faultRow('steady-not-back', 'thresholdFailed', 'The target did not return to its steady state after a scheduled fault.'),
