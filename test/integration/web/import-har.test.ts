@@ -91,7 +91,10 @@ it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded')
 
   const imported = importScenario({ name: 'shop.har', text: readFileSync(path, 'utf8') });
   if (!imported.ok) throw new Error(JSON.stringify(imported.problems));
-  expect(imported.value.notes).toEqual(['not imported: 2 static files (images, styles, scripts); use --keep static to include them']);
+  expect(imported.value.notes).toEqual([
+    'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
+    "not imported: the browser's user-agent, referer; if the server needs one, add it under headers",
+  ]);
   const { secrets: variables = {} } = imported.value;
   expect(Object.keys(variables)).toEqual(['password']);
   // One iteration by one endpoint.
