@@ -33,13 +33,24 @@ export function drawCombination(seed: number): Combination {
   const behavior = BEHAVIORS[Math.floor(seed / CLIENTS.length) % BEHAVIORS.length]!;
   const load = pick(LOAD_MODELS.filter((model) => model !== 'iterations' || client !== 'ws-listener'));
   const stayMs = TIMEOUT_MS + (load === 'stay-near-timeout' ? pick([-200, 0, 0, 40]) : 1_000);
-  // k6 does not try a second address.
-  const host = pick(client === 'k6' ? ['address', 'name', 'several'] : ['address', 'name', 'several', 'failover']);
+  const host = pick(['address', 'name', 'several', 'failover']);
   const transport = pick(isWebSocket({ client }) ? ['plain', 'tls'] : ['plain', 'tls', 'http2']);
   // The lightweight client has no proxy support, and k6 never uses a proxy for a loopback address.
   const canUseProxy = client !== 'ws-listener' && !(client === 'k6' && host === 'address');
   const hasProxy = canUseProxy && rng.below(4) === 0;
-  return { seed, client, behavior, load, stayMs, host, transport, hasProxy, method: pick(['GET', 'POST']), nodes: pick([1, 1, 1, 2]) };
+  const method = pick(['GET', 'POST']);
+  const combination = { seed, client, behavior, load, stayMs, host, transport, hasProxy, method, nodes: pick([1, 1, 1, 2]) };
+  return client === 'k6' ? forK6(combination) : combination;
+}
+
+/**
+ * Returns the nearest combination whose outcomes k6 can see. k6 does not try a second address. After a reset, Go silently
+ * repeats a GET over HTTP/1.1, and any request over HTTP/2.
+ */
+export function forK6(combination: Combination): Combination {
+  const { host, behavior, transport } = combination;
+  const reachable: Combination = { ...combination, client: 'k6', host: host === 'failover' ? 'name' : host };
+  return behavior === 'resetting' ? { ...reachable, method: 'POST', transport: transport === 'http2' ? 'tls' : transport } : reachable;
 }
 
 export function describeCombination({ seed, client, behavior, load, host, transport, hasProxy, nodes }: Combination): string {

@@ -119,13 +119,11 @@ function k6Script(combination: Combination, url: string): TestFile {
     'stay-near-timeout': { ...arrivals, gracefulStop: `${TIMEOUT_MS + 1_000}ms` },
   };
   const options = { scenarios: { users: executors[combination.load] }, thresholds: THRESHOLDS };
-  // Go silently repeats a GET whose reused connection is reset.
-  const method = combination.behavior === 'resetting' ? 'POST' : combination.method;
   const content = `import http from 'k6/http';
 import { sleep } from 'k6';
 export const options = ${JSON.stringify(options)};
 export default function () {
-  http.request('${method}', '${url}', null, { timeout: '${TIMEOUT}' });
+  http.request('${combination.method}', '${url}', null, { timeout: '${TIMEOUT}' });
   sleep(0.2);
 }
 `;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { WebLab } from '../web/lab.ts';
 import { counterOf, summaryOf } from '../web/summary.ts';
-import { type Combination, isBroken, isWebSocket } from './combination.ts';
+import { type Combination, forK6, isBroken, isWebSocket } from './combination.ts';
 import { handshakeMismatches, httpMismatches, isOverloaded, mismatch, pathMismatches, unservedCount, verdictMismatches } from './oracle.ts';
 import { k6Variables, plannedRequests, testFileOf } from './test-files.ts';
 
@@ -20,8 +20,7 @@ export interface Trial {
 
 async function runPlainK6(lab: WebLab, combination: Combination): Promise<string[]> {
   const client = lab.client(`k6-${combination.seed}`);
-  const host = combination.host === 'failover' ? 'name' : combination.host;
-  const file = testFileOf({ ...combination, client: 'k6', host }, client.name);
+  const file = testFileOf(combination, client.name);
   client.write(file.name, file.content);
   const command = ['k6', 'run', '--no-usage-report', '--quiet', '--address=', '--summary-export=summary.json', file.name];
   const { exitCode } = await client.run(...k6Variables(combination), ...command);
@@ -41,7 +40,7 @@ export async function runTrial(lab: WebLab, combination: Combination): Promise<T
   client.write('ca.pem', lab.certificate);
   const [run, k6Mismatches] = await Promise.all([
     client.quiltSwarm('run', file.name, ...file.args, '--nodes', String(combination.nodes), '--json'),
-    isWebSocket(combination) ? null : runPlainK6(lab, combination),
+    isWebSocket(combination) ? null : runPlainK6(lab, forK6(combination)),
   ]);
   const summary = summaryOf(run);
   const logged = client.requests();
