@@ -382,6 +382,8 @@ class RunningNode {
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
+    // The core sends each grant once. Without the one that came before the pool, workers would stop their load after a second.
+    this.#pool.grant(Math.max(0, this.#state.owner.grantUntilMs));
     this.#relay = new ProvisioningRelay(this.#state, this.#cipher, this.#pool);
     this.#relay.forwardMeetings();
   }

@@ -11,7 +11,9 @@ import { needsCapability } from '../../support/prerequisites.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 
 const webLab = needsCapability(missingForWebLab, 'nginx', 'k6', 'ip', 'unshare', 'nsenter');
-const SEEDS = Array.from({ length: 25 }, (_, index) => index + 1);
+/** 41: k6 repeats a reset HTTP/2 stream. 80: on a busy machine, workers missed their first grant. */
+const FORMER_FAILURES = [41, 80];
+const SEEDS = [...Array.from({ length: 25 }, (_, index) => index + 1), ...FORMER_FAILURES];
 
 vi.setConfig({ maxConcurrency: 3 });
 
