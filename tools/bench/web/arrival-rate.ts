@@ -1,4 +1,4 @@
-// arrival-rate: runs `quilt-swarm URL --rate 2000 --for 30s` with default settings against nginx by host name. Every arrival
+// arrival-rate: loads a URL of nginx by host name, with `--rate 2000 --for 30s` and otherwise default settings. Every arrival
 // opens a connection. The run must pass, and the figure is the percentage of its planned requests that nginx logged.
 
 import { EXIT } from '../../../node/base/errors.ts';
