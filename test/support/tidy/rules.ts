@@ -226,9 +226,9 @@ export function checkFile(file: SourceFile): Violation[] {
 
 const topLevelAllowed = new Set(
   [
-    ['package.json', 'package-lock.json', 'tsconfig.json', 'README.md', 'LICENSE', 'CHANGELOG.md'],
+    ['package.json', 'package-lock.json', 'tsconfig.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'SECURITY.md'],
     ['node', 'bootstrap', 'scenarios', 'tools', 'test', 'docs'],
-    ['.ci', '.biome.json', '.gitignore', '.gitattributes', '.npmrc'],
+    ['.ci', '.github', '.biome.json', '.gitignore', '.gitattributes', '.npmrc'],
   ].flat(),
 );
 
