@@ -1,35 +1,20 @@
-// Runs the artifact store compliance suite against a folder, fauxqs and real Swift, plus tests that are specific to one
-// of them.
+// Runs the artifact store compliance suite against a folder and fauxqs, plus tests that are specific to the folder.
 
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { createDirStore } from '../../node/adapters/dir-store.ts';
-import { needSwift } from '../support/clouds/swift-server.ts';
-import { closeSwift, openDirHarness, openFauxqsHarness, openSwiftHarness } from '../support/results/store-harnesses.ts';
+import { openDirHarness, openFauxqsHarness } from '../support/results/store-harnesses.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
-import { expectProblemWithHint, s3FaultSuite } from './artifact-s3-faults.ts';
+import { s3FaultSuite } from './artifact-s3-faults.ts';
 import { artifactStoreCompliance, causesOf, neverAborted, unwrapResult } from './artifact-store.ts';
 
 artifactStoreCompliance('artifact store dir', openDirHarness);
 artifactStoreCompliance('artifact store s3 (fauxqs)', openFauxqsHarness);
 s3FaultSuite('S3 faults (fauxqs)', openFauxqsHarness);
 
-const swift = needSwift();
 lowerTestPriority();
-describe.skipIf(swift.isMissing)(swift.title('real Swift'), () => {
-  afterAll(closeSwift);
-  artifactStoreCompliance('artifact store s3 (Swift)', openSwiftHarness);
-  s3FaultSuite('S3 faults (Swift)', openSwiftHarness);
-
-  it('distinguishes a wrong secret from denied access', { timeout: 120_000 }, async () => {
-    const harness = await openSwiftHarness();
-    const problems = await harness.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(neverAborted);
-    await harness.close();
-    expectProblemWithHint(problems, 'credentials', /AWS_SECRET_ACCESS_KEY/);
-  });
-});
 
 describe('the folder store', () => {
   it('detects an object that was modified on disk', async () => {

@@ -8,34 +8,52 @@
 import { isCi } from '../../node/adapters/environment.ts';
 import { declarePrograms, isBare } from './program-gate.ts';
 
-/** CI must have each of these: `doctor --for-tests --install` installs those that Debian does not always include. */
+/** CI must have each of these. tools/install-counterparts.ts installs those that Debian does not always include. */
 export type SystemProgram =
+  | 'atop'
   | 'baresip'
+  | 'busybox'
   | 'chromium'
   | 'curl'
+  | 'etcd'
   | 'faketime'
   | 'ffmpeg'
   | 'ffprobe'
   | 'git'
+  | 'install'
   | 'ip'
   | 'janus'
   | 'k6'
   | 'kamailio'
+  | 'kube-apiserver'
+  | 'kube-controller-manager'
+  | 'kube-scheduler'
   | 'linphone-daemon'
+  | 'mediamtx'
+  | 'mediasoup-worker'
+  | 'memcached'
   | 'mkfs.ext4'
+  | 'moto_server'
   | 'nft'
   | 'nginx'
   | 'nsenter'
   | 'openssl'
+  | 'podman'
   | 'prometheus'
+  | 'prometheus-node-exporter'
   | 'python3'
   | 'redis-cli'
   | 'redis-server'
+  | 'runc'
   | 'setpriv'
   | 'sipp'
   | 'ssh'
   | 'ssh-keygen'
   | 'sshd'
+  | 'swift-account-server'
+  | 'swift-container-server'
+  | 'swift-object-server'
+  | 'swift-proxy-server'
   | 'systemd-nspawn'
   | 'tc'
   | 'tshark'
@@ -52,7 +70,7 @@ export interface Prerequisite {
 
 /** Returns the prerequisite for a list of missing programs. Throws in CI, so that the file's tests fail instead of being skipped. */
 export function needOf(missing: readonly string[], isInCi: boolean): Prerequisite {
-  const reason = missing.length === 0 ? '' : `${missing.join(' and ')} not found; npm test -- --install may install it`;
+  const reason = missing.length === 0 ? '' : `${missing.join(' and ')} not found; npm run test:setup installs it`;
   if (reason !== '' && isInCi) throw new Error(`a part that this test needs is missing in CI: ${reason}`);
   return needFor(reason);
 }
@@ -72,6 +90,13 @@ export function needs(...parts: SystemProgram[]): Prerequisite {
   return needOf(missing, isCi() && !isBare);
 }
 
+/** For a counterpart that `npm run test:setup` installs outside the PATH. */
+export const needsInstalled = (name: string, isInstalled: boolean): Prerequisite =>
+  needOf(isInstalled && !isBare ? [] : [name], isCi() && !isBare);
+
+/** Returns the first prerequisite that is missing, if any is. */
+export const needsAll = (...prerequisites: Prerequisite[]): Prerequisite => prerequisites.find(({ isMissing }) => isMissing) ?? needFor('');
+
 /** Requires programs and a machine capability. `probe` may use the programs, and returns why the test cannot run, or ''. */
 export function needsCapability(probe: () => string, ...parts: SystemProgram[]): Prerequisite {
   const programs = needs(...parts);
@@ -82,7 +107,7 @@ export const needsRoot = (...parts: SystemProgram[]): Prerequisite =>
   needsCapability(() => (process.getuid?.() === 0 && !isBare ? '' : 'needs root'), ...parts);
 
 /** For an expensive additional case of something that `npm test` already covers. */
-export const long: Prerequisite = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:long runs it' : '');
+export const long: Prerequisite = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:all runs it' : '');
 
 /** For an expensive case that is the only coverage of a feature. */
 export const longOrCi: Prerequisite = isCi() ? needFor('') : long;

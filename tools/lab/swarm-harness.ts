@@ -105,8 +105,12 @@ async function close(folder: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** Runs `work` with a harness, and always cleans up afterward. */
-export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promise<T>): Promise<T> {
+async function buildProgram(dist: string): Promise<void> {
+  execFileSync(process.execPath, [join(rootPath, 'tools/build.ts'), '--out', dist], { cwd: rootPath, stdio: 'pipe' });
+}
+
+/** Runs `work` with a harness, and always cleans up afterward. `provideProgram` fills the folder of the built program. */
+export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promise<T>, provideProgram = buildProgram): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
   const onSignal = (signal: NodeJS.Signals): void => {
     for (const each of SIGNALS) process.removeListener(each, onSignal);
@@ -114,7 +118,7 @@ export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promi
   };
   for (const each of SIGNALS) process.on(each, onSignal);
   try {
-    execFileSync(process.execPath, [join(rootPath, 'tools/build.ts'), '--out', join(folder, 'dist')], { cwd: rootPath, stdio: 'pipe' });
+    await provideProgram(join(folder, 'dist'));
     return await work({
       folder,
       writeScenario(text) {

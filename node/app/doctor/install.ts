@@ -6,10 +6,13 @@ import { childEnvironment } from '../../adapters/environment.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type DoctorCheck, findExecutable } from './checks.ts';
 
-export type Packages = Pick<DoctorCheck, 'debianPackage' | 'condaPackage'>;
+export interface Packages extends Pick<DoctorCheck, 'debianPackage' | 'condaPackage'> {
+  /** The programs of the conda-forge package. The default is the package's name. */
+  readonly programs?: readonly string[];
+}
 
-const INSTALL_MINUTES_MAX = 5;
-const CONDA_FOLDER = '/usr/local/lib/quilt-swarm-tests';
+const INSTALL_MINUTES_MAX = 10;
+export const INSTALL_FOLDER = '/usr/local/lib/quilt-swarm-tests';
 const PROGRAM_FOLDER = '/usr/local/bin';
 
 function aptGet(...args: string[]): boolean {
@@ -45,20 +48,28 @@ function installFromDebian(missing: readonly Packages[], isSingleUseMachine: boo
   if (!aptGet('install', ...installArgs, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
 }
 
-/** Installs each package into its own folder, and links its program into the PATH. */
+const run = (program: string, args: readonly string[]): boolean =>
+  spawnSync(program, args, { stdio: ['ignore', 2, 2], timeout: INSTALL_MINUTES_MAX * 60_000 }).status === 0;
+
+/** Links the programs in the `bin` folder of `prefix` that the PATH lacks, and returns whether that succeeded. */
+export function linkIntoPath(prefix: string, programs: readonly string[]): boolean {
+  const missing = programs.filter((name) => findExecutable(name) === undefined);
+  return missing.every((name) => run('ln', ['-s', join(prefix, 'bin', name), PROGRAM_FOLDER]));
+}
+
+/** Installs each package into its own folder, and links its programs into the PATH. */
 function installFromCondaForge(missing: readonly Packages[]): void {
-  for (const name of missing.flatMap(({ condaPackage }) => condaPackage ?? [])) {
+  for (const { condaPackage, programs } of missing) {
+    if (condaPackage === undefined) continue;
+    const name = condaPackage.replace(/=.*/, '');
     if (findExecutable('micromamba') === undefined || process.getuid?.() !== 0) {
       err(`doctor: cannot install here (needs root and micromamba): ${name}`);
       continue;
     }
-    const prefix = join(CONDA_FOLDER, name);
-    const args = ['create', '-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge', name];
+    const prefix = join(INSTALL_FOLDER, name);
+    const args = ['create', '-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge', condaPackage];
     err(`doctor: micromamba ${args.join(' ')}`);
-    const run = (program: string, words: readonly string[]): boolean =>
-      spawnSync(program, words, { stdio: ['ignore', 2, 2], timeout: INSTALL_MINUTES_MAX * 60_000 }).status === 0;
-    if (!run('micromamba', args) || !run('ln', ['-s', join(prefix, 'bin', name), join(PROGRAM_FOLDER, name)]))
-      err(`doctor: could not install ${name} from conda-forge`);
+    if (!run('micromamba', args) || !linkIntoPath(prefix, programs ?? [name])) err(`doctor: could not install ${name} from conda-forge`);
   }
 }
 

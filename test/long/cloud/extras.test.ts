@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
@@ -59,7 +59,7 @@ describe.skipIf(need.isMissing)(need.title('a build passed with --with'), { time
     expectCleanRun(result);
   });
 
-  it.skipIf(long.isMissing)(long.title('is used from a git revision by the instances of a launch'), async () => {
+  it('is used from a git revision by the instances of a launch', async () => {
     writeFileSync(join(build, 'bin', 'probe.sh'), '#!/bin/sh\nexit 1\n');
     const result = await harness.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
     expectCleanRun(result);

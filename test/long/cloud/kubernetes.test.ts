@@ -137,27 +137,27 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
     await expectNothingLeft(namespace);
   }
 
-  it('names a missing permission', async () => {
+  it.concurrent('names a missing permission', async () => {
     const rules = documentedRules().filter(({ resources }) => !resources.includes('secrets'));
     const namespace = await cluster.addNamespace('forbidden', rules);
     const launcher = launch(namespace, 'c1m1=1', 3);
     await expectRefusal(namespace, launcher, EXIT.badConfiguration, 'cannot create resource "secrets"', '--permissions');
   });
 
-  it('reports a quota that admits only some of the pods', async () => {
+  it.concurrent('reports a quota that admits only some of the pods', async () => {
     const namespace = await cluster.addNamespace('quota');
     await cluster.api.request('POST', namespace.pathOf('resourcequotas'), { metadata: { name: 'small' }, spec: { hard: { pods: 2 } } });
     const launcher = launch(namespace, 'c1m1=3', 3);
     await expectRefusal(namespace, launcher, EXIT.capacityNeverReached, 'exceeded quota: small', 'raise the quota');
   });
 
-  it('reports an image that cannot be pulled', async () => {
+  it.concurrent('reports an image that cannot be pulled', async () => {
     const namespace = await cluster.addNamespace('image');
     const launcher = launch(namespace, 'c1m1=1', 3, '--image', 'registry.invalid/load:1', '--join-within', '20s');
     await expectRefusal(namespace, launcher, EXIT.capacityNeverReached, 'ErrImagePull', 'registry.invalid/load:1', 'imagePullSecrets');
   });
 
-  it('reports pods that cannot be scheduled', async () => {
+  it.concurrent('reports pods that cannot be scheduled', async () => {
     const namespace = await cluster.addNamespace('unschedulable');
     const launcher = launch(namespace, 'c2m512=1', 3, '--join-within', '20s');
     await expectRefusal(namespace, launcher, EXIT.capacityNeverReached, '3 Insufficient memory', 'fewer or smaller pods');

@@ -6,15 +6,16 @@ import { expect, it } from 'vitest';
 import { createPostgresTemplate, postgresPrograms } from '../../../tools/bench/faults/fault-safety/services.ts';
 import { runTrial, type Trial, UNSHARE, violationsOf } from '../../../tools/bench/faults/fault-safety/trials.ts';
 import { withSwarmHarness } from '../../../tools/lab/swarm-harness.ts';
-import { needsCapability } from '../../support/prerequisites.ts';
-import { declarePrograms } from '../../support/program-gate.ts';
+import { needsAll, needsCapability, needsInstalled } from '../../support/prerequisites.ts';
+import { linkProgram } from '../../support/shared-build.ts';
 
 const probe = (): string =>
   process.getuid?.() === 0 && spawnSync('unshare', [...UNSHARE.slice(1), 'true']).status === 0 ? '' : 'namespaces cannot be created here';
-const need = needsCapability(probe, 'unshare', 'setpriv', 'ip', 'nginx');
-/** CI does not install the databases, and then runs the trials on nginx alone. */
-const hasDatabases = declarePrograms('redis-server', 'runuser', 'install').length === 0 && postgresPrograms() !== undefined;
-const services: Trial['services'] = hasDatabases ? ['redis', 'postgres', 'nginx'] : ['nginx'];
+const need = needsAll(
+  needsCapability(probe, 'unshare', 'setpriv', 'ip', 'install', 'nginx', 'redis-server'),
+  needsInstalled('PostgreSQL', postgresPrograms() !== undefined),
+);
+const services: Trial['services'] = ['redis', 'postgres', 'nginx'];
 
 const CASES: readonly (readonly [Trial['fault'], Trial['interrupt'], exitCode: number | null])[] = [
   ['restart', 'ctrl-c', 105],
@@ -24,7 +25,7 @@ const CASES: readonly (readonly [Trial['fault'], Trial['interrupt'], exitCode: n
 
 it.skipIf(need.isMissing)(need.title(`interrupted faults do not harm ${services.join(', ')}`), { timeout: 400_000 }, () =>
   withSwarmHarness(async (harness) => {
-    if (hasDatabases) createPostgresTemplate(harness.folder);
+    createPostgresTemplate(harness.folder);
     for (const [fault, interrupt, exitCode] of CASES) {
       const trial = { fault, interrupt, services, forMs: 80_000, afterMs: 0 };
       const result = await runTrial(harness, trial);
@@ -34,5 +35,5 @@ it.skipIf(need.isMissing)(need.title(`interrupted faults do not harm ${services.
       if (exitCode === 114)
         expect(result.output).toMatch(/MAY STILL BE BROKEN: \w+ on lab.*QUILT_JOURNAL=\/mnt\/journal quilt-swarm heal --here/s);
     }
-  }),
+  }, linkProgram),
 );

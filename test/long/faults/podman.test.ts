@@ -15,12 +15,10 @@ import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.t
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { mockCluster, mockPod } from '../../support/faults/container-mocks.ts';
 import { faultOf, inject, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
-import { needFor, needsRoot } from '../../support/prerequisites.ts';
-import { declarePrograms } from '../../support/program-gate.ts';
+import { needsRoot } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
-const missing = declarePrograms('podman', 'runc', 'busybox');
-const need = missing.length > 0 ? needFor(`${missing.join(' and ')} not found`) : needsRoot('nft', 'tc', 'ip', 'nsenter');
+const need = needsRoot('podman', 'runc', 'busybox', 'nft', 'tc', 'ip', 'nsenter');
 const moduleOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
 const SCOUT_SETUP = `import { openHostFaultExecutor } from ${moduleOf('../../../node/app/faults/host-faults.ts')};
 import { faultOf, inject, PEER_CONTEXT } from ${moduleOf('../../support/faults/fault-harness.ts')};

@@ -14,7 +14,7 @@ import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { clipFolder } from '../../support/media/clip-files.ts';
 import { HOST, openVideoSocket, startEndpoint, startSippVideoPeer } from '../../support/media/video-peers.ts';
 import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
-import { needsMediamtx, startMediamtx } from '../../support/peers/mediamtx.ts';
+import { startMediamtx } from '../../support/peers/mediamtx.ts';
 import { freePort, isUdpPortTaken } from '../../support/peers/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf } from '../../support/swarm/worker-harness.ts';
@@ -144,7 +144,7 @@ describe.skipIf(programs.isMissing)(programs.title('ffmpeg'), { timeout: 90_000 
   it.each(cases)('decodes %s with %s, %s', (...given) => check(viaFfmpeg, ...given));
 });
 
-const mediamtx = needsMediamtx('ffmpeg', 'sipp');
+const mediamtx = needs('mediamtx', 'ffmpeg', 'sipp');
 describe.skipIf(mediamtx.isMissing)(mediamtx.title('MediaMTX'), { timeout: 90_000 }, () => {
   it.each(casesOf(['rtp', 'sip'], ['AV1']))('records %s with %s, %s', (...given) => check(viaMediamtx, ...given));
 });

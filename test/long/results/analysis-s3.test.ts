@@ -13,9 +13,10 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { exitCodeOverBudget } from '../../support/results/verdicts.ts';
+import { builtProgram } from '../../support/shared-build.ts';
 
 const curl = needs('curl');
-const MAIN = join(import.meta.dirname, '../../../node/main.ts');
+const program = await builtProgram();
 const SLOW_MS = 240_000;
 
 const outcome = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
@@ -36,7 +37,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       const { promise, resolve } = Promise.withResolvers<{ code: unknown; out: string; text: string }>();
       const { stdout } = execFile(
         process.execPath,
-        [MAIN, ...commandLine.split(' ')],
+        [program, ...commandLine.split(' ')],
         { cwd: s3.folder, env, timeout: SLOW_MS },
         (error, out, err) => resolve({ code: error === null ? 0 : error.code, out, text: out + err }),
       );
@@ -58,6 +59,8 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       env = {
         PATH: process.env.PATH,
         QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
+        QUILT_WORKERS: process.env.QUILT_WORKERS,
+        NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE,
         HOME: s3.folder,
         AWS_ENDPOINT_URL_S3: s3.url,
         AWS_ACCESS_KEY_ID: accessKeyId,

@@ -11,15 +11,16 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { baselineText } from '../../../node/app/history/compared-run.ts';
 import { syntheticRun } from '../../../tools/bench/results/regression-power/synthetic-run.ts';
 import { exitCodeOverBudget, readSummaryText } from '../../support/results/verdicts.ts';
+import { builtProgram } from '../../support/shared-build.ts';
 
-const MAIN = join(import.meta.dirname, '../../../node/main.ts');
+const program = await builtProgram();
 const SLOW = { timeout: 180_000 };
 const cwd = mkdtempSync(join(tmpdir(), 'quilt-baselines-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 const quilt = (commandLine: string): Promise<{ code: unknown; text: string }> =>
   new Promise((resolve) => {
-    execFile(process.execPath, [MAIN, ...commandLine.split(' ')], { cwd }, (error, out, err) =>
+    execFile(process.execPath, [program, ...commandLine.split(' ')], { cwd }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, text: out + err }),
     );
   });

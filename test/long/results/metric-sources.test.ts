@@ -1,12 +1,10 @@
 // Monitors one host with a real atop and with a real Prometheus and node exporter (test/support/results/real-sources.ts).
-// `doctor` does not install atop or the exporter, because their Debian packages start services.
 
 import { expect, it } from 'vitest';
 import type { MetricSourceData } from '../../../node/results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../../node/results/schemas/summary-types.ts';
 import { needsNetworkNamespace, runInNetworkNamespace } from '../../support/faults/network-namespace.ts';
-import { needFor } from '../../support/prerequisites.ts';
-import { declarePrograms } from '../../support/program-gate.ts';
+import { needs, needsAll } from '../../support/prerequisites.ts';
 import { scratchFolder } from '../../support/results/metric-source-harness.ts';
 
 interface Observations {
@@ -15,8 +13,7 @@ interface Observations {
   readonly later: readonly MetricSourceData[];
 }
 
-const missingPrograms = declarePrograms('atop', 'prometheus', 'prometheus-node-exporter');
-const need = missingPrograms.length > 0 ? needFor(`it needs the Debian packages ${missingPrograms.join(', ')}`) : needsNetworkNamespace();
+const need = needsAll(needs('atop', 'prometheus', 'prometheus-node-exporter'), needsNetworkNamespace());
 
 const valuesOf = ({ series }: MetricSourceData, name: string): number[] =>
   series.find((line) => line.name === name)?.values.filter((value) => value !== null) ?? [];

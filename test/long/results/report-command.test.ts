@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
+import { builtProgram } from '../../support/shared-build.ts';
 
 const released = resolve(import.meta.dirname, '../../golden/released');
-const entry = resolve(import.meta.dirname, '../../../node/main.ts');
+const entry = await builtProgram();
 
 let cwd = '';
 beforeEach(() => {

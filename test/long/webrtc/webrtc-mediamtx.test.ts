@@ -7,13 +7,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startDaemon } from '../../support/peers/daemon.ts';
-import { needsMediamtx, startMediamtx } from '../../support/peers/mediamtx.ts';
+import { startMediamtx } from '../../support/peers/mediamtx.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { writeScenario } from '../../support/web/once-helpers.ts';
 import { CODECS } from '../../support/webrtc/video-frames.ts';
 import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
-const need = needsMediamtx('ffmpeg');
+const need = needs('mediamtx', 'ffmpeg');
 const LOOP_FRAMES = 20;
 const SIZES = ['90x160', '180x320'];
 const ENCODERS = {

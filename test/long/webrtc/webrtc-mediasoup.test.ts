@@ -1,19 +1,15 @@
 // Runs the real mediasoup-client with its handler against a real mediasoup worker, which tools/lab/mediasoup/build.ts builds.
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { describe, expect, it, type TestContext } from 'vitest';
+import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { type MediasoupServerOptions, startMediasoupServer } from '../../../tools/lab/mediasoup/server.ts';
-import { needFor } from '../../support/prerequisites.ts';
-import { machineFolders } from '../../support/program-gate.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { counterOf, trendOf } from '../../support/swarm/worker-harness.ts';
 import { ORTC_PRELUDE, ortcRunner } from '../../support/webrtc/ortc-harness.ts';
 
-const workerPath =
-  machineFolders()
-    .map((folder) => join(folder, 'mediasoup-worker'))
-    .find(existsSync) ?? '';
-const mediasoup = needFor(workerPath === '' ? 'mediasoup-worker not found; tools/lab/mediasoup/build.ts builds it' : '');
+const mediasoup = needs('mediasoup-worker');
+const workerPath = findExecutable('mediasoup-worker') ?? '';
 
 /** One user consumes its own producers. What it asks the server for is the server's own view. */
 const SCRIPT = `${ORTC_PRELUDE}

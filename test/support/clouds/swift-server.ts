@@ -3,12 +3,11 @@
 // reads /etc/swift/swift.conf, which the packages install.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../peers/ports.ts';
-import { needFor, type Prerequisite } from '../prerequisites.ts';
-import { declarePrograms } from '../program-gate.ts';
+import { needsRoot, type Prerequisite } from '../prerequisites.ts';
 import { until } from '../until.ts';
 
 export interface SwiftServer {
@@ -21,18 +20,9 @@ export interface SwiftServer {
 const SERVERS = ['account', 'container', 'object'] as const;
 /** Debian's packages are installed for this interpreter, which may not be the first on the PATH. */
 const DEBIAN_PYTHON = '/usr/bin/python3';
-const PROGRAMS = ['setpriv', 'swift-proxy-server', ...SERVERS.map((name) => `swift-${name}-server`), 'memcached'];
+const PROGRAMS = ['setpriv', 'swift-proxy-server', ...SERVERS.map((name) => `swift-${name}-server` as const), 'memcached'] as const;
 
-const PACKAGES = 'swift-proxy swift-account swift-container swift-object memcached';
-
-/** Swift tests run only with `npm run test:swift`, because they take as long as both other stores together. */
-export function needSwift(): Prerequisite {
-  if (process.env.QUILT_TEST_SWIFT === undefined) return needFor('run with npm run test:swift');
-  const missing = declarePrograms(...PROGRAMS);
-  if (!existsSync('/etc/swift/swift.conf')) missing.push('/etc/swift/swift.conf');
-  if (missing.length > 0) throw new Error(`${missing.join(', ')} not found: apt-get install --no-install-recommends ${PACKAGES}`);
-  return needFor('');
-}
+export const needSwift = (): Prerequisite => needsRoot(...PROGRAMS);
 
 const serverConfig = (name: string, folder: string, port: number): string => `[DEFAULT]
 bind_ip = 127.0.0.1

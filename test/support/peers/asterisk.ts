@@ -7,13 +7,12 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { cachedDebian, type DebianRecipe, debianFolder } from '../../../tools/lab/boot/debian.ts';
-import { needFor, type Prerequisite } from '../prerequisites.ts';
-import { declarePrograms, withMachinePath } from '../program-gate.ts';
+import { ASTERISK_IMAGE, canRunAsterisk } from '../../../tools/lab/asterisk.ts';
+import { debianFolder } from '../../../tools/lab/boot/debian.ts';
+import { needFor, needsInstalled, type Prerequisite } from '../prerequisites.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort } from './ports.ts';
 
-const DEBIAN: DebianRecipe = { name: 'asterisk', suite: 'bullseye', packages: ['asterisk', 'asterisk-ooh323'] };
 const MODULES = [
   'res_timing_timerfd res_sorcery_config res_pjproject res_rtp_asterisk res_clioriginate pbx_config chan_ooh323',
   'codec_ulaw codec_alaw app_echo app_read app_senddtmf app_playtones app_verbose',
@@ -48,18 +47,9 @@ export interface Asterisk {
   readonly stop: () => Promise<void>;
 }
 
-/** Builds the Debian image if it does not exist. */
 export function needsAsterisk(): Prerequisite {
-  if (process.platform !== 'linux' || process.arch !== 'x64') return needFor('Asterisk is run on Linux for x64 only');
-  if (existsSync(debianFolder(DEBIAN))) return needFor('');
-  if (process.getuid?.() !== 0) return needFor('building the Debian image for Asterisk needs root');
-  if (declarePrograms('debootstrap').length > 0) return needFor('debootstrap not found: apt-get install debootstrap');
-  try {
-    withMachinePath(() => cachedDebian(DEBIAN));
-    return needFor('');
-  } catch (error) {
-    return needFor(`cannot build the Debian image for Asterisk: ${String(error).trim().split('\n').at(-1)}`);
-  }
+  if (!canRunAsterisk) return needFor('Asterisk is run on Linux for x64 only');
+  return needsInstalled('Asterisk', existsSync(debianFolder(ASTERISK_IMAGE)));
 }
 
 function configFilesOf(
@@ -92,7 +82,7 @@ function configFilesOf(
 }
 
 export async function startAsterisk(init: AsteriskInit = {}): Promise<Asterisk> {
-  const root = debianFolder(DEBIAN);
+  const root = debianFolder(ASTERISK_IMAGE);
   const folder = mkdtempSync(join(tmpdir(), 'quilt-asterisk-'));
   const port = await freePort();
   for (const [name, lines] of Object.entries(configFilesOf(root, folder, port, init)))

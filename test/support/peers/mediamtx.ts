@@ -1,16 +1,10 @@
-// Starts MediaMTX on loopback, with WHIP, WHEP and RTSP. Debian has no package of it, so tests that need it are skipped
-// in CI too.
+// Starts MediaMTX on loopback, with WHIP, WHEP and RTSP.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { needsCapability, type Prerequisite, type SystemProgram } from '../prerequisites.ts';
-import { declarePrograms } from '../program-gate.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort, isTcpPortListening } from './ports.ts';
-
-export const needsMediamtx = (...parts: SystemProgram[]): Prerequisite =>
-  needsCapability(() => (declarePrograms('mediamtx').length === 0 ? '' : 'mediamtx not found; conda-forge has it'), ...parts);
 
 /** Stops when the test finishes. `settings` are added to its configuration. */
 export async function startMediamtx(folder: string, settings: object = {}) {

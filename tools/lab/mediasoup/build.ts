@@ -4,7 +4,7 @@
 //   node tools/lab/mediasoup/build.ts FOLDER && export PATH=$PATH:FOLDER/bin
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 const VERSION = '3.32.2';
@@ -40,11 +40,24 @@ function compile(files: readonly string[], index: number): string {
 for (const name of ['build', 'bin']) mkdirSync(`${folder}/${name}`, { recursive: true });
 if (!existsSync(worker)) run('npm', 'install', '--prefix', '.', '--ignore-scripts', `mediasoup@${VERSION}`);
 if (!existsSync(`${folder}/env`))
-  run('micromamba', 'create', '-qy', '-p', `${folder}/env`, '-c', 'conda-forge', 'flatbuffers=24.3.25', 'libuv', 'unordered_dense');
+  run(
+    'micromamba',
+    'create',
+    '-qy',
+    '-p',
+    `${folder}/env`,
+    '--override-channels',
+    '-c',
+    'conda-forge',
+    'flatbuffers=24.3.25',
+    'libuv',
+    'unordered_dense',
+  );
 const style = ['--cpp', '--cpp-field-case-style', 'lower', '--reflect-names', '--scoped-enums', '--filename-suffix', ''];
 run('env/bin/flatc', ...style, '-o', 'build/FBS', ...globSync(`${worker}/fbs/*.fbs`));
 const sources = new Set(readFileSync(`${worker}/meson.build`, 'utf8').match(/(?<=')src\/\S+\.cpp/g));
 const objects = unitsOf([...sources].map((file) => `${worker}/${file}`)).map(compile);
 const libraries = ['env/lib/libuv.so', 'env/lib/libflatbuffers.a', `-Wl,-rpath,${folder}/env/lib`, '-lsrtp2', '-lssl', '-lcrypto'];
 run('g++', ...objects, ...libraries, '-o', `${worker}/mediasoup-worker`);
+rmSync(`${folder}/bin/mediasoup-worker`, { force: true });
 symlinkSync(`${worker}/mediasoup-worker`, `${folder}/bin/mediasoup-worker`);

@@ -1,0 +1,76 @@
+// `npm run test:setup`: installs every program that the tests run against, and exits with 1 if one is still missing.
+// It installs those of `doctor --for-tests`, and the larger ones that only the long tests use. It needs Debian, root and
+// micromamba. Several of the Debian packages start a service, so it is meant for a container or a CI machine.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { isCi } from '../node/adapters/environment.ts';
+import { err, out } from '../node/adapters/terminal.ts';
+import { findExecutable, runDoctorChecks } from '../node/app/doctor/checks.ts';
+import { INSTALL_FOLDER, installPackages, linkIntoPath, type Packages } from '../node/app/doctor/install.ts';
+import { ASTERISK_IMAGE, canRunAsterisk } from './lab/asterisk.ts';
+import { baseDebian, missingForBoots } from './lab/boot/base.ts';
+import { cachedDebian } from './lab/boot/debian.ts';
+
+type Counterpart = Packages & { readonly programs: readonly string[] };
+
+/** Nobody packages the worker, so it is compiled with these packages. */
+const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 'g++ libssl-dev libsrtp2-dev' };
+
+const COUNTERPARTS: readonly Counterpart[] = [
+  { programs: ['redis-server', 'redis-cli'], debianPackage: 'redis-server' },
+  { programs: ['pg_ctlcluster'], debianPackage: 'postgresql' },
+  { programs: ['podman', 'runc', 'busybox'], debianPackage: 'podman runc busybox-static' },
+  { programs: ['atop', 'prometheus-node-exporter'], debianPackage: 'atop prometheus-node-exporter' },
+  {
+    programs: ['swift-proxy-server', 'swift-account-server', 'swift-container-server', 'swift-object-server', 'memcached'],
+    debianPackage: 'swift-proxy swift-account swift-container swift-object memcached',
+  },
+  { programs: ['mediamtx'], condaPackage: 'mediamtx' },
+  { programs: ['etcd'], condaPackage: 'etcd' },
+  { programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'], condaPackage: 'kubernetes-server' },
+  { programs: ['moto_server'], condaPackage: 'moto' },
+  MEDIASOUP,
+];
+
+async function findMissing(): Promise<Counterpart[]> {
+  const failedChecks = (await runDoctorChecks(true)).filter(({ isOk }) => !isOk);
+  const installable = failedChecks.filter(({ debianPackage, condaPackage }) => (debianPackage ?? condaPackage) !== undefined);
+  return [
+    ...installable.map((check) => ({ ...check, programs: [check.name] })),
+    ...COUNTERPARTS.filter(({ programs }) => programs.some((name) => findExecutable(name) === undefined)),
+  ];
+}
+
+async function buildMediasoup(): Promise<void> {
+  out('compiling the mediasoup worker');
+  const folder = join(INSTALL_FOLDER, 'mediasoup');
+  const build = spawn(process.execPath, [join(import.meta.dirname, 'lab/mediasoup/build.ts'), folder], { stdio: 'inherit' });
+  const [status] = await once(build, 'exit');
+  if (status === 0) linkIntoPath(folder, MEDIASOUP.programs);
+}
+
+async function main(): Promise<number> {
+  if (process.getuid?.() !== 0) {
+    err('installing the test programs needs root; without them, their tests are skipped');
+    return 1;
+  }
+  const missing = await findMissing();
+  installPackages(missing, isCi());
+  // The compiler works while the images are downloaded.
+  const compiled = missing.includes(MEDIASOUP) ? buildMediasoup() : undefined;
+  try {
+    if (canRunAsterisk) cachedDebian(ASTERISK_IMAGE);
+    if (missingForBoots() === '') baseDebian();
+  } finally {
+    await compiled;
+  }
+  const stillMissing = missing.length === 0 ? [] : await findMissing();
+  for (const { programs } of stillMissing) out(`failed: could not install ${programs.join(', ')}`);
+  if (stillMissing.length > 0) return 1;
+  out('all test programs are installed');
+  return 0;
+}
+
+process.exitCode = await main();
