@@ -2,7 +2,7 @@
 // procedures is tested in both directions, and verified by the PIN that Asterisk reads and by the echo. DTMF is sent
 // over H.245, because this Asterisk does not read RFC 4733 in H.323 calls, not even its own.
 
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, type TestContext } from 'vitest';
 import { startTarget } from '../../../node/target/target.ts';
 import { type AsteriskInit, NUMBERS, needsAsterisk, startAsterisk } from '../../support/peers/asterisk.ts';
 import { freePort, isTcpPortListening } from '../../support/peers/ports.ts';
@@ -18,14 +18,14 @@ const ASTERISK_SETTINGS = BOOLEANS.flatMap((isFast) =>
 const POLL_OPTIONS = { timeout: 30_000 };
 const LEAVE = { leave: true };
 
-async function serve(init?: AsteriskInit) {
+async function serve({ onTestFinished }: TestContext, init?: AsteriskInit) {
   const asterisk = await startAsterisk(init);
   onTestFinished(asterisk.stop);
   return asterisk;
 }
 
 /** Runs one endpoint and one call for each behavior. */
-async function run(server: string, behaviors: readonly object[]) {
+async function run({ expect, onTestFinished }: TestContext, server: string, behaviors: readonly object[]) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
   const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
   const groups = Object.fromEntries(
@@ -46,11 +46,11 @@ async function run(server: string, behaviors: readonly object[]) {
 const need = needsAsterisk();
 
 describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () => {
-  it.each(ASTERISK_SETTINGS)('with %s and %s calls and is called under every procedure', async (...settings) => {
+  it.for(ASTERISK_SETTINGS)('with %s and %s calls and is called under every procedure', async (settings, test) => {
     const ports = new Set<number>();
     while (ports.size < OUR_PROCEDURES.length) ports.add(await freePort());
     const peerPorts = [...ports];
-    const asterisk = await serve({ settings, peerPorts });
+    const asterisk = await serve(test, { settings, peerPorts });
     const behaviors = OUR_PROCEDURES.flatMap((procedures, index) => [
       { ...procedures, call: NUMBERS.pin },
       { ...procedures, listenPort: peerPorts[index], answer: { after: '200ms' } },
@@ -58,6 +58,7 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
     const pins = behaviors.map((_, index) => `${10 + index}*`);
     const steps = [{ roundTrip: true }, { talk: '2s' }, LEAVE];
     const running = run(
+      test,
       asterisk.server,
       behaviors.map((each, index) => ({ ...each, pin: { digits: `${pins[index]}#`, after: '1s' }, do: steps })),
     );
@@ -70,41 +71,41 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
     expect([samples('rtp_first_packet'), sum('unexpected')]).toEqual([pins.length, 0]);
   });
 
-  it('reads a PIN in early media, and then answers', async () => {
-    const { server, pins } = await serve();
-    const { causes, samples } = await run(server, [{ call: NUMBERS.earlyPin, pin: { digits: '4711#', early: true } }]);
+  it.concurrent('reads a PIN in early media, and then answers', async (test) => {
+    const { server, pins } = await serve(test);
+    const { causes, samples } = await run(test, server, [{ call: NUMBERS.earlyPin, pin: { digits: '4711#', early: true } }]);
     expect([causes, pins(), samples('early_media'), samples('call_setup')]).toEqual([[], ['4711'], 1, 1]);
   });
 
-  it('sends unnegotiated DTMF events, and can be put on hold', async () => {
-    const { server } = await serve();
-    const { causes, samples, sum } = await run(server, [{ call: NUMBERS.pressing, do: [{ talk: '4s' }, { hold: '200ms' }, LEAVE] }]);
+  it.concurrent('sends unnegotiated DTMF events, and can be put on hold', async (test) => {
+    const { server } = await serve(test);
+    const { causes, samples, sum } = await run(test, server, [{ call: NUMBERS.pressing, do: [{ talk: '4s' }, { hold: '200ms' }, LEAVE] }]);
     expect([causes, ...['hold', 'resume'].map((method) => samples('request_duration', { method }))]).toEqual([[], 1, 1]);
     // Three digits are at least 15 packets. One audio packet can arrive after the call has been released.
     expect(sum('rtp_rejected')).toBeLessThan(15);
     expect(samples('mos')).toBeGreaterThan(0);
   });
 
-  it.each([
+  it.concurrent.for([
     ['busy', { call: NUMBERS.busy }],
     ['unavailable', { call: NUMBERS.congestion }],
     ['ended-no-common-codec', { call: NUMBERS.echo, media: { audio: { codec: 'G722' } } }],
-  ])('is the cause of %s', async (cause, behavior) => {
-    const { server } = await serve();
-    expect((await run(server, [behavior])).causes).toEqual([cause]);
+  ] as const)('is the cause of %s', async ([cause, behavior], test) => {
+    const { server } = await serve(test);
+    expect((await run(test, server, [behavior])).causes).toEqual([cause]);
   });
 
-  it.each([
+  it.concurrent.for([
     ['rfc2833', { event: 3, input: 0 }],
     ['h245signal', { event: 0, input: 3 }],
     ['h245alphanumeric', { event: 0, input: 3 }],
     ['q931keypad', { event: 0, input: 3 }],
-  ])('calls the embedded target, which reads its DTMF by %s', async (mode, digits) => {
+  ] as const)('calls the embedded target, which reads its DTMF by %s', async ([mode, digits], test) => {
     const h323Port = await freePort();
     const target = await startTarget({ h323Port });
-    onTestFinished(async () => void (await target.stop()));
-    const asterisk = await serve({ settings: [`dtmfmode=${mode}`], peerPorts: [h323Port] });
+    test.onTestFinished(async () => void (await target.stop()));
+    const asterisk = await serve(test, { settings: [`dtmfmode=${mode}`], peerPorts: [h323Port] });
     await asterisk.call(h323Port, 'echo', NUMBERS.pressing);
-    await expect.poll(() => target.stats().h323?.digits, POLL_OPTIONS).toEqual(digits);
+    await test.expect.poll(() => target.stats().h323?.digits, POLL_OPTIONS).toEqual(digits);
   });
 });

@@ -1,10 +1,11 @@
 // Runs k6 scripts with the real k6 while something goes wrong. None of these runs may pass.
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { statFieldsOf } from '../../../node/base/programs/process-status.ts';
+import { readTextOrEmpty } from '../../../node/faults/scout/processes.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createK6Harness, errorsOf, type K6Harness, reasonsOf, startRequestLog } from '../../support/swarm/k6-harness.ts';
@@ -18,7 +19,7 @@ const STEADY = "export const options = { vus: 2, duration: '8s' }; export defaul
 function k6Below(ancestor: number): number[] {
   const descends = (pid: number): boolean => pid > 1 && (pid === ancestor || descends(Number(statFieldsOf(pid)[1])));
   const pids = readdirSync('/proc').map(Number).filter(descends);
-  return pids.filter((pid) => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'k6\n');
+  return pids.filter((pid) => readTextOrEmpty(`/proc/${pid}/comm`) === 'k6\n');
 }
 
 describe.skipIf(k6.isMissing)(k6.title('the k6 type'), { timeout: SWARM_TIMEOUT_MS }, () => {

@@ -16,7 +16,7 @@ beforeAll(async () => {
 }, SWARM_TIMEOUT_MS);
 afterAll(() => harness.close());
 
-test('broken calls and players fail a run as they do in groups of their own types', async () => {
+test('broken calls and players fail a run as they do in groups of their own types', { timeout: SWARM_TIMEOUT_MS }, async () => {
   const serve = async (options: Partial<TargetOptions>) => {
     const target = await startTarget({ h323Port: 0, ...options });
     onTestFinished(async () => void (await target.stop()));

@@ -4,7 +4,7 @@
 
 import { mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, type TestContext } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { createH323Stack } from '../../../node/protocols/h323/stack.ts';
@@ -37,13 +37,13 @@ const sdpOf = (codec: VideoCodec, port: number): string =>
   ['v=0', `o=- 1 1 IN IP4 ${HOST}`, 's=-', `c=IN IP4 ${HOST}`, 't=0 0', ...videoLines(codec, port), ''].join('\r\n');
 
 /** A decoder receives RTP at `port`. The function that it returns gives a hash of each picture, and throws on any error. */
-type Decoder = (codec: VideoCodec, port: number) => Promise<() => Promise<string[]>>;
+type Decoder = (codec: VideoCodec, port: number, test: TestContext) => Promise<() => Promise<string[]>>;
 
-const viaFfmpeg: Decoder = async (codec, port) => {
+const viaFfmpeg: Decoder = async (codec, port, test) => {
   const input = `-protocol_whitelist file,udp,rtp -localaddr ${HOST} -buffer_size 2000000 -i ${write(`${port}.sdp`, sdpOf(codec, port))}`;
   const output = `-frames:v ${FRAMES} -fps_mode passthrough -enc_time_base -1 -f framemd5 -`;
   const ffmpeg = startDaemon('ffmpeg', `-nostdin -v error -xerror -threads 1 -analyzeduration 1M ${input} ${output}`.split(' '), folder);
-  onTestFinished(ffmpeg.stop);
+  test.onTestFinished(ffmpeg.stop);
   await whenReady(ffmpeg, () => isUdpPortTaken(port));
   return async () => {
     const code = await ffmpeg.ended;
@@ -52,24 +52,28 @@ const viaFfmpeg: Decoder = async (codec, port) => {
   };
 };
 
-const viaMediamtx: Decoder = async (codec, port) => {
+const viaMediamtx: Decoder = async (codec, port, test) => {
   const home = mkdtempSync(join(folder, 'mediamtx-'));
   const recording = { record: true, recordPath: './%path/%s-%f', recordSegmentDuration: '5s' };
-  const server = await startMediamtx(home, {
-    paths: { in: { source: `udp+rtp://${HOST}:${port}`, rtpSDP: sdpOf(codec, port), ...recording } },
-  });
+  const server = await startMediamtx(
+    home,
+    {
+      paths: { in: { source: `udp+rtp://${HOST}:${port}`, rtpSDP: sdpOf(codec, port), ...recording } },
+    },
+    test.onTestFinished,
+  );
   await whenReady(server, () => isUdpPortTaken(port));
   return async () => {
     // The second segment begins when the first is complete.
     const segments = () => readdirSync(join(home, 'in')).sort();
-    await expect.poll(() => segments().length, POLL).toBeGreaterThan(1);
+    await test.expect.poll(() => segments().length, POLL).toBeGreaterThan(1);
     expect(server.output()).not.toMatch(/WAR|ERR/);
     return picturesIn(join(home, 'in', segments()[0] as string)).slice(0, FRAMES);
   };
 };
 
 /** Answers H.323 calls, and asks for the video at `port`. */
-async function startH323Peer(codec: VideoCodec, port: number): Promise<{ server: string; call: string }> {
+async function startH323Peer(codec: VideoCodec, port: number, test: TestContext): Promise<{ server: string; call: string }> {
   const network = createUdpNetwork({ nowMs: monotonicNowMs });
   const clock = createTimers({ nowMs: monotonicNowMs, onFired() {}, onError: (error) => expect.unreachable(String(error)) });
   const stack = createH323Stack({
@@ -81,7 +85,7 @@ async function startH323Peer(codec: VideoCodec, port: number): Promise<{ server:
     product: 'peer',
     onCount() {},
   });
-  onTestFinished(() => stack.close().then(() => network.close()));
+  test.onTestFinished(() => stack.close().then(() => network.close()));
   const video = { codecs: [codec], bitsPerSecond: 2_000_000, rtp: { host: HOST, port }, rtcp: { host: HOST, port } };
   const terminal = await stack.createTerminal({
     role: 'mcu',
@@ -98,28 +102,28 @@ async function startH323Peer(codec: VideoCodec, port: number): Promise<{ server:
   return { server: `h323:${HOST}:${terminal.address?.port}`, call: 'room' };
 }
 
-async function behaviorOf([type, codec, source]: Case, port: number): Promise<object> {
+async function behaviorOf([type, codec, source]: Case, port: number, test: TestContext): Promise<object> {
   const video = source === 'file' ? { codec, file: 'builtin', height: 180 } : { codec, framesPerSecond: 30, keyframeEvery: '1600ms' };
   if (type === 'rtp') return { streams: [{ to: `${HOST}:${port}`, video, receive: false }] };
   const media = { video, firstPacketWithin: '2m' };
-  if (type === 'sip') return { ...(await startSippVideoPeer(videoLines(codec, port))), media };
-  return { ...(await startH323Peer(codec, port)), media: { ...media, audio: false } };
+  if (type === 'sip') return { ...(await startSippVideoPeer(videoLines(codec, port), test.onTestFinished)), media };
+  return { ...(await startH323Peer(codec, port, test)), media: { ...media, audio: false } };
 }
 
-async function check(decoder: Decoder, ...given: Case): Promise<void> {
+async function check(decoder: Decoder, given: Case, test: TestContext): Promise<void> {
   const [type, codec, source] = given;
   const decoderPort = await freePort();
-  const decode = await decoder(codec, decoderPort);
+  const decode = await decoder(codec, decoderPort, test);
   let packets = 0;
   const peer = await openVideoSocket((packet) => {
     peer.socket.send(packet, decoderPort, HOST);
     if (++packets === 40 || packets === 45) void peer.requestKeyframe(packets === 40 ? 'pli' : 'fir', type === 'h323' ? 1 : 0);
-  });
-  const harness = await startEndpoint(type, await behaviorOf(given, peer.port), folder);
+  }, test.onTestFinished);
+  const harness = await startEndpoint(type, await behaviorOf(given, peer.port, test), folder, test.onTestFinished);
   const pictures = await decode();
   expect(pictures).toHaveLength(FRAMES);
   const requests = () => counterOf(harness.metric(type === 'rtp' ? 'rtp_keyframe_requests' : `${type}_rtp_keyframe_requests`));
-  await expect.poll(requests, POLL).toBe(type === 'sip' ? 3 : 2);
+  await test.expect.poll(requests, POLL).toBe(type === 'sip' ? 3 : 2);
   expect(harness.errors()).toEqual([]);
   if (source === 'synthetic') return expect(new Set(pictures).size > 1).toBe(codec === 'H264' || codec === 'H263');
   const original = picturesOf(load('builtin', { codecs: [codec as 'H264'], height: 180 }));
@@ -141,10 +145,10 @@ describe.skipIf(programs.isMissing)(programs.title('ffmpeg'), { timeout: 90_000 
     ...casesOf(['h323'], ['H264']),
     ['h323', 'H263', 'synthetic'] as const,
   ];
-  it.each(cases)('decodes %s with %s, %s', (...given) => check(viaFfmpeg, ...given));
+  it.concurrent.for(cases)('decodes %s with %s, %s', (given, test) => check(viaFfmpeg, given, test));
 });
 
 const mediamtx = needs('mediamtx', 'ffmpeg', 'sipp');
 describe.skipIf(mediamtx.isMissing)(mediamtx.title('MediaMTX'), { timeout: 90_000 }, () => {
-  it.each(casesOf(['rtp', 'sip'], ['AV1']))('records %s with %s, %s', (...given) => check(viaMediamtx, ...given));
+  it.concurrent.for(casesOf(['rtp', 'sip'], ['AV1']))('records %s with %s, %s', (given, test) => check(viaMediamtx, given, test));
 });

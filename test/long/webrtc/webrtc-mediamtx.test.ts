@@ -31,7 +31,7 @@ const AUDIO = {
   AV1: { codec: 'PCMA' },
 } as const;
 
-describe.skipIf(need.isMissing)(need.title('against MediaMTX'), () => {
+describe.skipIf(need.isMissing)(need.title('against MediaMTX'), { timeout: SWARM_TIMEOUT_MS }, () => {
   let harness: SwarmHarness;
   beforeAll(async () => {
     harness = await createSwarmHarness();

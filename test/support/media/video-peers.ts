@@ -1,4 +1,5 @@
 // Runs one endpoint against a peer that receives its video at a socket of the test, which can also request keyframes.
+// A concurrent test passes the `onTestFinished` of its own context as `defer`.
 
 import { createSocket, type RemoteInfo } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,10 +11,10 @@ import { startWorkerHarness, type WorkerHarness } from '../swarm/worker-harness.
 export const HOST = '127.0.0.1';
 
 /** `onPacket` gets each RTP packet. */
-export async function openVideoSocket(onPacket: (packet: Buffer) => void = () => {}) {
+export async function openVideoSocket(onPacket: (packet: Buffer) => void = () => {}, defer = onTestFinished) {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 1 << 21 }).bind(0, HOST);
   await once(socket, 'listening');
-  onTestFinished(() => void socket.close());
+  defer(() => void socket.close());
   const first = Promise.withResolvers<{ ssrc: string; from: RemoteInfo }>();
   socket.on('message', (packet, from) => {
     if ((packet[1] as number) >= 200 && (packet[1] as number) <= 206) return;
@@ -33,22 +34,27 @@ export async function openVideoSocket(onPacket: (packet: Buffer) => void = () =>
 }
 
 /** Starts SIPp, which answers with the lines `video` and then sends picture_fast_update. Returns the keys of a caller's behavior. */
-export async function startSippVideoPeer(video: readonly string[]): Promise<{ server: string; call: string }> {
+export async function startSippVideoPeer(video: readonly string[], defer = onTestFinished): Promise<{ server: string; call: string }> {
   const xml = readFileSync(new URL('../sip/sipp/uas-video.xml', import.meta.url), 'utf8');
   const uas = await startSippUas(xml.replace('{VIDEO}', video.join('\n')));
-  onTestFinished(uas.stop);
+  defer(uas.stop);
   return { server: `sip:${HOST}:${uas.port}`, call: `sip:uas@${HOST}:${uas.port}` };
 }
 
 /** The endpoint stays until the test finishes. */
-export async function startEndpoint(type: string, behavior: object, scenarioFolder: string): Promise<WorkerHarness> {
+export async function startEndpoint(
+  type: string,
+  behavior: object,
+  scenarioFolder: string,
+  defer = onTestFinished,
+): Promise<WorkerHarness> {
   const group = { type, load: { endpoints: 1, shape: [{ step: 1, for: '5m' }] }, behavior };
   const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'video', groups: { group } }),
     targets: [`${HOST}:*`],
     scenarioFolder,
   });
-  onTestFinished(() => harness.close());
+  defer(() => harness.close());
   void harness.runAll();
   return harness;
 }

@@ -7,7 +7,7 @@ import { startDaemon, whenReady } from './daemon.ts';
 import { freePort, isTcpPortListening } from './ports.ts';
 
 /** Stops when the test finishes. `settings` are added to its configuration. */
-export async function startMediamtx(folder: string, settings: object = {}) {
+export async function startMediamtx(folder: string, settings: object = {}, defer = onTestFinished) {
   const [webrtcPort, rtspPort] = [await freePort(), await freePort()];
   const configuration = {
     rtmp: false,
@@ -25,7 +25,7 @@ export async function startMediamtx(folder: string, settings: object = {}) {
   };
   writeFileSync(join(folder, 'mediamtx.yml'), JSON.stringify(configuration));
   const daemon = startDaemon('mediamtx', ['mediamtx.yml'], folder);
-  onTestFinished(daemon.stop);
+  defer(daemon.stop);
   await whenReady(daemon, () => isTcpPortListening(webrtcPort) && isTcpPortListening(rtspPort));
   return {
     ...daemon,
