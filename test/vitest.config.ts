@@ -2,25 +2,23 @@
 // processes on the Node that started Vitest (the pinned Node 24). tools/run-tests.ts adds the reporter that prints the
 // count line.
 //
-// There are three projects. `quick` is CPU-bound: its files share a few processes, because starting one costs more than
-// most of these tests. `real` starts programs and opens ports: each file has its own process, with more processes than
-// cores because they mostly wait. `alone` runs last, when nothing else is running.
+// The four projects run one after another. The files of `cpu` share one process per core. Those of `real` start programs
+// and open ports: each has its own process, with more processes than cores because they mostly wait. Those of `long` are
+// heavier, so fewer run at once. The files of `alone` run one at a time.
 
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { ALONE, CPU_BOUND, QUICK } from './suites.ts';
 import { LongestFirst } from './support/longest-first.ts';
 
-const cpuBoundTests = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** Read by tools/run-tests.ts. */
+    quickFiles: typeof QUICK;
+  }
+}
 
-/** Tests whose timing assertions need an otherwise idle machine: a full run, a viewer on a slow link, and the quality of healthy media. */
-const isolatedTests = [
-  'test/integration/run.test.ts',
-  'test/integration/web/hls-oracle.test.ts',
-  'test/compliance/degradation/media.test.ts',
-];
-
-/** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
-const longTests = ['test/long/**/*.test.ts'];
+const LONG = ['test/long/**/*.test.ts'];
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -39,30 +37,17 @@ export default defineConfig({
     allowOnly: false,
     passWithNoTests: false,
     sequence: { sequencer: LongestFirst },
+    provide: { quickFiles: QUICK },
+    coverage: {
+      include: ['{node,bootstrap}/**/*.ts'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportOnFailure: true,
+    },
     projects: [
-      {
-        extends: true,
-        test: { name: 'quick', include: cpuBoundTests, isolate: false, maxWorkers: 2, sequence: { groupOrder: 0 } },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'real',
-          include: ['test/**/*.test.ts'],
-          exclude: [...cpuBoundTests, ...isolatedTests, ...longTests],
-          maxWorkers: 5,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'alone',
-          include: process.env.QUILT_TEST_LONG === undefined ? isolatedTests : [...isolatedTests, ...longTests],
-          maxWorkers: 1,
-          sequence: { groupOrder: 2 },
-        },
-      },
-    ],
+      { name: 'cpu', include: CPU_BOUND, maxWorkers: 2, isolate: false },
+      { name: 'real', include: ['test/**/*.test.ts'], exclude: [...CPU_BOUND, ...LONG, ...ALONE], maxWorkers: 4 },
+      { name: 'long', include: LONG, exclude: ALONE, maxWorkers: 3 },
+      { name: 'alone', include: ALONE, maxWorkers: 1 },
+    ].map((project, groupOrder) => ({ extends: true, test: { ...project, sequence: { groupOrder } } })),
   },
 });

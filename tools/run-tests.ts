@@ -1,152 +1,139 @@
-// `npm test`: checks types and lint, runs vitest, boots machines, and ends with a count line. Each step other than vitest
-// counts as one test, so the line and the exit code always agree, and a failed step does not hide what the others find.
-//
-// Nothing is installed on a developer's machine: tests whose programs are missing are skipped, and the output ends with
-// the packages that provide them. In CI, and with `--install`, doctor installs them while the tests that need none run.
-//
-//   npm test -- test/unit         runs only the files with this in their path, and no other step
-//   npm test -- --install         installs missing Debian packages
-//   npm test -- --bare            treats every optional program as missing
-//   npm test -- --report FILE     writes the duration of each file as JSON
+// `npm test` and `npm run test:all`: runs the tests, and ends with the skips, the failures and a count line. Each step
+// other than Vitest counts as one test, so the line and the exit code always agree, and a failed step does not hide what
+// the others find. docs/develop/testing.md describes the options.
 
 import { spawn } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createVitest, type TestSpecification } from 'vitest/node';
 import { isCi } from '../node/adapters/environment.ts';
-import { err, errLines, out } from '../node/adapters/terminal.ts';
-import { type Counts, countLine, countReporter, type FileCost, slowestFiles } from './count-reporter.ts';
+import { errLines, out } from '../node/adapters/terminal.ts';
+import { countLine, countReporter, type FileCost, fileLine, skipLines } from './count-reporter.ts';
 import { missingForBoots } from './lab/boot/base.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const binary = (name: string): string => join(rootPath, 'node_modules', '.bin', name);
 const { values: options, positionals: filters } = parseArgs({
   allowPositionals: true,
-  options: { install: { type: 'boolean', default: isCi() }, bare: { type: 'boolean', default: false }, report: { type: 'string' } },
+  options: {
+    all: { type: 'boolean', default: false },
+    install: { type: 'boolean', default: isCi() },
+    bare: { type: 'boolean', default: false },
+    coverage: { type: 'boolean', default: false },
+    report: { type: 'string' },
+    after: { type: 'string' },
+  },
 });
 const isInstalling = options.install && !options.bare;
+const isFiltered = filters.length > 0;
+const isQuickRun = !options.all && !isFiltered;
+const isFullRun = options.all && !isFiltered;
+const earlierFiles: FileCost[] = options.after === undefined ? [] : JSON.parse(readFileSync(options.after, 'utf8'));
 
-interface Step {
-  readonly name: string;
-  readonly command: string;
-  readonly args: readonly string[];
-}
+const reporter = countReporter({
+  onFile(file) {
+    if (isFullRun || isCi()) out(fileLine(file));
+  },
+  onFailure(line, error) {
+    // A filtered run has Vitest's own reporter.
+    if (isFiltered) return;
+    out(`failed: ${line}`);
+    if (error !== undefined) vitest.logger.printError(error);
+  },
+});
+const vitest = await createVitest('test', {
+  config: join(rootPath, 'test', 'vitest.config.ts'),
+  watch: false,
+  env: options.bare ? { QUILT_TEST_BARE: '1' } : {},
+  reporters: isFiltered ? ['default', reporter] : [reporter],
+  coverage: { enabled: options.coverage },
+});
 
-const types: Step = { name: 'types', command: binary('tsc'), args: ['-p', 'tsconfig.json'] };
-const pageTypes: Step = { name: 'console page types', command: binary('tsc'), args: ['-p', 'node/console/page'] };
-const lint: Step = { name: 'lint', command: binary('biome'), args: ['check', '--config-path=.', '--error-on-warnings', '.'] };
-const doctor: Step = {
-  name: 'doctor',
-  command: process.execPath,
-  args: ['node/quilt-swarm.mjs', 'doctor', '--for-tests', '--json', ...(isInstalling ? ['--install'] : [])],
-};
-const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/lab/boot/run.ts', '--required'] };
-
-const total: Counts = { passed: 0, failed: 0, skipped: 0 };
-const failedSteps: string[] = [];
 const FAILED_OUTPUT_CHARS = 600;
 
-/** Runs a step alongside Vitest. Its output is printed in one piece at the end, and only on failure. */
-async function runStep({ name, command, args }: Step): Promise<string> {
-  let [stdout, output] = ['', ''];
+/** Runs a command as one test. Its output is printed in one piece at the end, and only on failure. */
+async function runStep(name: string, command: string, args: readonly string[]): Promise<void> {
+  let output = '';
   const status = await new Promise<number | string | null>((resolve) => {
     if (!existsSync(command)) return resolve(`${command} does not exist; run npm ci`);
     const child = spawn(command, args, { cwd: rootPath, stdio: ['ignore', 'pipe', 'pipe'] });
-    child.stdout.on('data', (text) => {
-      stdout += text;
-      output += text;
-    });
-    child.stderr.on('data', (text) => (output += text));
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
     child.once('error', (error) => resolve(error.message));
     child.once('close', resolve);
   });
-  total[status === 0 ? 'passed' : 'failed']++;
-  if (status !== 0) {
-    errLines(output);
-    failedSteps.push(`${name}: ${output.replace(/\s+/g, ' ').slice(-FAILED_OUTPUT_CHARS)}`);
+  if (status === 0) {
+    reporter.counts.passed++;
+    return out(`passed: ${name}`);
   }
-  out(status === 0 ? `passed: ${name}` : `FAILED: ${name} (${status})`);
-  return stdout;
+  errLines(output);
+  reporter.fail(`${name} (${status}): ${output.replace(/\s+/g, ' ').slice(-FAILED_OUTPUT_CHARS)}`);
+}
+
+async function checkSources(): Promise<void> {
+  await runStep('types', binary('tsc'), ['-p', 'tsconfig.json']);
+  await runStep('console page types', binary('tsc'), ['-p', 'node/console/page']);
+  await runStep('lint', binary('biome'), ['check', '--config-path=.', '--error-on-warnings', '.']);
 }
 
 /** The Debian image is downloaded only if installing is allowed. */
-async function maybeBoot(): Promise<void> {
-  const missing = isInstalling ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
-  if (missing === '') return void (await runStep(boots));
-  total.skipped++;
-  out(`skipped: ${boots.name} (${missing})`);
+async function bootMachines(): Promise<void> {
+  const missing = isInstalling ? missingForBoots() : 'the step `boots` needs --install; npm run test:boot runs it alone';
+  if (missing !== '') return reporter.skip(missing);
+  const tests = ['test/integration/cloud/boot', 'keeper-systemd'];
+  await runStep('boots', process.execPath, ['tools/lab/boot/run.ts', '--required', '--kills', '2', ...tests]);
 }
 
 /**
  * A file that declares no program has already run without any. The others run again with every program missing, which
- * finds tests that use a declared program but are not skipped without it.
+ * finds tests that use a declared program but are not skipped without it. For test/long, that would take too long.
  */
-function bareStep(fileCosts: readonly FileCost[]): Step {
-  const declaring = fileCosts.filter(({ programs }) => programs.length > 0).map(({ path }) => path);
-  return { name: 'bare machine', command: process.execPath, args: ['tools/run-tests.ts', '--bare', ...declaring] };
+async function checkBareMachine(files: readonly FileCost[]): Promise<void> {
+  const declaring = files.filter(({ path, programs }) => programs.length > 0 && !path.startsWith('test/long/'));
+  await runStep('bare machine', process.execPath, ['tools/run-tests.ts', '--bare', ...declaring.map(({ path }) => path)]);
 }
 
-interface MissingPart {
-  readonly name: string;
-  readonly isOk: boolean;
-  readonly debianPackage?: string;
+function selectFiles(files: readonly TestSpecification[]): TestSpecification[] {
+  const { include, exclude } = vitest.getProvidedContext().quickFiles;
+  const quickPaths = new Set(globSync(include, { cwd: rootPath, exclude }));
+  const earlierPaths = new Set(earlierFiles.map(({ path }) => path));
+  return files.filter(({ moduleId }) => {
+    const path = relative(rootPath, moduleId);
+    return !earlierPaths.has(path) && (quickPaths.has(path) || !isQuickRun);
+  });
 }
 
-/** Returns the install command for the skipped tests' packages, or undefined if no package is missing. */
-function installLine(doctorOutput: string): string | undefined {
-  const { parts } = JSON.parse(doctorOutput || '{"parts":[]}') as { parts: readonly MissingPart[] };
-  const missing = parts.filter(({ isOk, debianPackage }) => !isOk && debianPackage !== undefined);
-  if (missing.length === 0) return undefined;
-  const packages = missing.map(({ debianPackage }) => debianPackage).join(' ');
-  return `missing: ${missing.map(({ name }) => name).join(', ')}; to test with them: sudo apt-get install --no-install-recommends ${packages}`;
+async function runFiles(files: TestSpecification[]): Promise<void> {
+  if (files.length > 0) await vitest.runTestSpecifications(files, !isFiltered);
 }
 
-const reporter = countReporter();
-const config = join(rootPath, 'test', 'vitest.config.ts');
-const vitest = await createVitest('test', {
-  config,
-  watch: false,
-  env: options.bare ? { QUILT_TEST_BARE: '1' } : {},
-  reporters: ['default', reporter],
-});
+async function runWithSteps(files: TestSpecification[]): Promise<void> {
+  await checkSources();
+  // The boots mostly wait, for minutes, so they run beside the files that tolerate a busy machine best. Vitest reports the
+  // coverage of one batch, so in that case the files stay together.
+  const early = options.coverage ? [] : files.filter(({ project }) => ['cpu', 'real'].includes(project.name));
+  await Promise.all([runFiles(early), bootMachines()]);
+  await runFiles(files.filter((file) => !early.includes(file)));
+  if (isCi() && !options.bare) await checkBareMachine([...earlierFiles, ...reporter.files]);
+}
+
 await vitest.standalone();
-const files = await vitest.globTestSpecifications(filters);
-const run = async (specifications: readonly TestSpecification[]): Promise<void> => {
-  if (specifications.length > 0) await vitest.runTestSpecifications([...specifications]);
-};
-
-const isFullRun = filters.length === 0;
-const parts = isFullRun || isInstalling ? runStep(doctor) : Promise.resolve('');
-const checks = isFullRun
-  ? runStep(types)
-      .then(() => runStep(pageTypes))
-      .then(() => runStep(lint))
-  : undefined;
-// Start the boot tests early: they mostly wait, for minutes, and would otherwise finish last.
-const booted = isFullRun ? parts.then(maybeBoot) : undefined;
-const filesOf = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
-// The quick tests need no external programs. The others use what doctor may still be installing.
-await run(filesOf('quick'));
-const doctorOutput = await parts;
-await Promise.all([run(filesOf('real')), checks, booted]);
-await run(filesOf('alone'));
-if (isFullRun && isCi() && !options.bare) await runStep(bareStep(reporter.files));
-
-for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];
-// A filter that matches nothing is a failure, so that a renamed file does not silently drop out of a list such as CI's.
+const matching = await vitest.globTestSpecifications(filters);
+const selected = selectFiles(matching);
+// A filter that matches nothing is a failure, so that a renamed file does not silently drop out of a list.
 for (const filter of filters) {
-  if ((await vitest.globTestSpecifications([filter])).length > 0) continue;
-  err(`no test file has ${filter} in its path`);
-  total.failed++;
+  if ((await vitest.globTestSpecifications([filter])).length === 0) reporter.fail(`no test file has ${filter} in its path`);
 }
+if (isInstalling) await runStep('doctor', process.execPath, ['node/quilt-swarm.mjs', 'doctor', '--for-tests', '--install']);
+if (isQuickRun) out(`Running ${selected.length} test files, which takes about three minutes on two cores.`);
+await (isFullRun ? runWithSteps(selected) : runFiles(selected));
 await vitest.close();
+
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
-for (const line of slowestFiles(reporter.files)) out(line);
-for (const skip of reporter.skips) out(`skipped: ${skip}`);
-for (const failure of [...reporter.failures, ...failedSteps]) out(`failed: ${failure}`);
-const installHint = installLine(doctorOutput);
-if (installHint !== undefined) out(installHint);
-process.exitCode = total.failed === 0 ? 0 : 1;
-out(countLine(total));
+for (const line of skipLines(reporter.skips)) out(line);
+if (isQuickRun)
+  out(`Left to npm run test:all: ${matching.length - selected.length} slower files (test/suites.ts), types, lint and the boot lab.`);
+for (const failure of reporter.failures) out(`failed: ${failure}`);
+process.exitCode = reporter.counts.failed === 0 ? 0 : 1;
+out(countLine(reporter.counts));

@@ -13,25 +13,29 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const PASSES = 'echo "5 passed, 0 failed"';
 
-/** `long` runs twice: for the list of long tests, and for the single test beside them. */
-function runWith(install: string, test: string, long: string) {
-  writeFileSync(join(folder, 'npm'), `#!/bin/sh\ncase $1 in ci) ${install};; test) ${test};; run) ${long};; esac\n`, { mode: 0o755 });
+function runWith(install: string, test: string, rest: string, setup = 'true') {
+  const npm = `case "$*" in ci) ${install};; *test:setup) ${setup};; *test:all*) ${rest};; test*) ${test};; esac`;
+  writeFileSync(join(folder, 'npm'), `#!/bin/sh\n${npm}\n`, { mode: 0o755 });
   const { stdout, status } = spawnSync(script, { encoding: 'utf8', env: { PATH: [folder, process.env.PATH].join(delimiter) } });
   return { lines: stdout.trimEnd().split('\n'), status };
 }
 
 it.each([
-  ['everything passes', 'true', 'echo "10 passed, 0 failed, 2 skipped"', PASSES, '20 passed, 0 failed, 2 skipped', 0],
-  ['npm test fails', 'true', 'echo "8 passed, 2 failed"; echo npm error; exit 1', PASSES, '18 passed, 2 failed', 1],
-  ['the long tests end without a count', 'true', PASSES, 'exit 124', '5 passed, 2 failed', 1],
-  ['only the test beside them crashes', 'true', PASSES, `[ $# -gt 4 ] && ${PASSES}`, '10 passed, 1 failed', 1],
+  ['everything passes', 'true', 'echo "10 passed, 0 failed, 2 skipped"', PASSES, '15 passed, 0 failed, 2 skipped', 0],
+  ['npm test fails', 'true', 'echo "8 passed, 2 failed"; echo npm error; exit 1', PASSES, '13 passed, 2 failed', 1],
+  ['the other tests end without a count', 'true', PASSES, 'exit 124', '5 passed, 1 failed', 1],
   ['the installation fails', 'exit 1', PASSES, PASSES, '0 passed, 1 failed', 1],
-])('ends with one count when %s', (_when, install, test, long, line, exitCode) => {
-  const { lines, status } = runWith(install, test, long);
+])('ends with one count when %s', (_when, install, test, rest, line, exitCode) => {
+  const { lines, status } = runWith(install, test, rest);
   expect([lines.at(-1), status]).toEqual([line, exitCode]);
 });
 
 it('repeats the failures of an earlier stage before the count', () => {
   const { lines } = runWith('true', 'echo "failed: a.test.ts > one: wrong"; echo "0 passed, 1 failed"; exit 1', PASSES);
-  expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '10 passed, 1 failed']);
+  expect(lines.slice(-2)).toEqual(['failed: a.test.ts > one: wrong', '5 passed, 1 failed']);
+});
+
+it('fails if a counterpart cannot be installed, and still runs the tests', () => {
+  const { lines, status } = runWith('true', PASSES, PASSES, 'exit 1');
+  expect([...lines.slice(-2), status]).toEqual(['failed: npm run test:setup exited with code 1', '10 passed, 1 failed', 1]);
 });

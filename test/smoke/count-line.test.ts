@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { startVitest } from 'vitest/node';
-import { countLine, countReporter } from '../../tools/count-reporter.ts';
+import { countLine, countReporter, skipLines } from '../../tools/count-reporter.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-count-'));
@@ -30,28 +30,25 @@ async function countOf(sources: Record<string, string>) {
     include: ['test/*.test.ts'],
     reporters: [reporter],
     pool: 'threads',
+    maxWorkers: 1,
   });
   await vitest.close();
   // The inner run sets a failing exit code on this process, which is expected here.
   process.exitCode = exitCode;
-  return { line: countLine(reporter.counts), skips: reporter.skips, failures: reporter.failures };
+  return { line: countLine(reporter.counts), skips: skipLines(reporter.skips), failures: reporter.failures };
 }
 
 describe('the count line', () => {
-  it('counts passed and failed tests, and names every skip and failure with its reason', async () => {
+  it('counts passed and failed tests, names every failure, and groups the skips by reason', async () => {
     const { line, skips, failures } = await countOf({
       'a.test.ts': `it('one', () => {}); it('two', () => { expect(1).toBe(2); });
         it('three', (context) => context.skip('no radio'));
-        describe.skipIf(true)('four (skipped: no lamp)', () => { it('inner', () => {}); });`,
+        describe.skipIf(true)('four (skipped: no lamp)', () => { it('inner', () => {}); it('other (skipped: no oil)', () => {}); });`,
       'b.test.ts': `it('five', () => {}); it.skipIf(true)('six', () => {});`,
     });
-    expect(line).toBe('2 passed, 1 failed, 3 skipped');
+    expect(line).toBe('2 passed, 1 failed, 4 skipped');
     expect(failures).toEqual(['test/a.test.ts > two (line 2): expected 1 to be 2 // Object.is equality']);
-    expect(skips).toEqual([
-      'test/a.test.ts > three (skipped: no radio)',
-      'test/a.test.ts > four (skipped: no lamp) > inner',
-      'test/b.test.ts > six (skipped: no reason given)',
-    ]);
+    expect(skips).toEqual(['skipped 2: no lamp', 'skipped 1: no radio', 'skipped 1: no reason given in test/b.test.ts']);
   });
 
   it('counts a test in a skipped suite of a skipped suite as skipped', async () => {

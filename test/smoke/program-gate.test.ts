@@ -30,7 +30,7 @@ for (const [name, source] of Object.entries(GENERATED_TESTS)) {
     import { needs } from ${JSON.stringify(join(rootPath, 'test/support/prerequisites.ts'))};`;
   writeFileSync(join(folder, `${name}.test.ts`), `${imports}\n${source}`);
 }
-// One process runs both files, as in the `quick` project: a declaration must not outlast its file.
+// One process runs both files, as in the `cpu` project: a declaration must not outlast its file.
 const setupFiles = [config.test?.setupFiles ?? []].flat().map((path) => join(rootPath, path));
 writeFileSync(
   join(folder, 'vitest.config.mjs'),

@@ -1,0 +1,48 @@
+// Says which test files `npm test` runs, and how the files share the machine. Patterns are relative to the repository.
+// `npm run test:all` runs every file, and prints the wall time and CPU time of each.
+
+/** Files that only compute, on manual clocks. They share processes, because starting one costs more than most of them. */
+export const CPU_BOUND = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
+
+/** The files of `npm test`. Together they may use 330 s of CPU time, which keeps it under four minutes on two cores. */
+export const QUICK = {
+  include: [
+    ...CPU_BOUND,
+    'test/compliance/{endpoint,fault,metric,saved-files,cloud-gce,cloud-k8s}.test.ts',
+    'test/integration/{run,exec}.test.ts',
+    'test/integration/faults/{agent,proxy}.test.ts',
+    'test/integration/script/script.test.ts',
+    'test/integration/sip/sip-stack.test.ts',
+    'test/integration/swarm/mesh.test.ts',
+    'test/integration/web/{http-features,http-framing,http-outcomes,websocket-steps}.test.ts',
+    'test/integration/webrtc/webrtc-target.test.ts',
+    'test/smoke/{docs,reference}.test.ts',
+  ],
+  exclude: [
+    'test/property/{delivery,importers,sdp,sip}.test.ts',
+    'test/sim/{absence,alarms,departure,large-swarms}.test.ts',
+    'test/unit/bootstrap/clouds/gce/large-launch.test.ts',
+    'test/unit/runtime/{node-artifacts,statistics/statistics,worker/claim-load}.test.ts',
+  ],
+};
+
+/** Files that need an otherwise idle machine, because they require an untainted verdict or measure time or media quality. */
+export const ALONE = [
+  'test/compliance/degradation/media.test.ts',
+  'test/integration/console/console-browser.test.ts',
+  'test/integration/run.test.ts',
+  'test/integration/web/hls-oracle.test.ts',
+];
+
+/** Files that take minutes or mostly wait. They start first, so that no group ends with one of them on an idle machine. */
+export const FIRST = [
+  'test/golden/released.test.ts',
+  'test/sim/*.test.ts',
+  'test/compliance/{endpoint,artifact-store,cloud-aws,cloud-ssh,degradation/*}.test.ts',
+  'test/integration/swarm/{kill,control}.test.ts',
+  'test/integration/cloud/launch{,-ssh}.test.ts',
+  'test/integration/console/*.test.ts',
+  'test/integration/results/{*-run,declarations}.test.ts',
+  'test/smoke/package.test.ts',
+  'test/long/cloud/{three-providers,kubernetes}.test.ts',
+];
