@@ -3,8 +3,8 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-
 import { createDirStore } from '../../node/adapters/dir-store.ts';
+import { needFor } from '../support/prerequisites.ts';
 import { openDirHarness, openFauxqsHarness } from '../support/results/store-harnesses.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 import { s3FaultSuite } from './artifact-s3-faults.ts';
@@ -38,7 +38,8 @@ describe('the folder store', () => {
     await harness.close();
   });
 
-  it.skipIf(process.getuid?.() === 0)('reports a folder that is not writable', async () => {
+  const ordinaryUser = needFor(process.getuid?.() === 0 ? 'needs a user other than root' : '');
+  it.skipIf(ordinaryUser.isMissing)(ordinaryUser.title('reports a folder that is not writable'), async () => {
     const harness = await openDirHarness();
     mkdirSync(join(harness.folder, 'closed'));
     chmodSync(join(harness.folder, 'closed'), 0o500);

@@ -17,12 +17,13 @@ import {
   realAccess,
   realComponents,
 } from '../support/clouds/openstack-real.ts';
+import { needFor } from '../support/prerequisites.ts';
 import { cloudCompliance } from './cloud.ts';
 
-const title = REAL_REGION === undefined ? 'real OpenStack: SKIPPED, nothing tested: npm run test:openstack starts one' : 'real OpenStack';
+const lab = needFor(REAL_REGION === undefined ? 'npm run test:openstack runs it' : '');
 const neverAborted = new AbortController().signal;
 
-describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
+describe.skipIf(lab.isMissing)(lab.title('real OpenStack'), { timeout: 120_000 }, () => {
   cloudCompliance(cloudTypeNamed('openstack'), openRealOpenStackHarness);
 
   let harness: RealOpenStackHarness;

@@ -26,10 +26,17 @@ const FULL_TEXT = ['--summary-mode', 'full', '--out', 'html=/dev/null'];
 
 const start = (cwd: string, ...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd, encoding: 'utf8' });
 
+/** The commands only read, so tests that need the same one share its output. */
+const outputs = new Map<string, string>();
+
 /** Runs the program and returns its output. Fails with the error output if the program fails. */
 function quilt(cwd: string, ...args: string[]): string {
+  const key = JSON.stringify([cwd, args]);
+  const earlier = outputs.get(key);
+  if (earlier !== undefined) return earlier;
   const { status, stdout, stderr } = start(cwd, ...args);
   expect(status, stderr).toBe(0);
+  outputs.set(key, stdout);
   return stdout;
 }
 
@@ -135,7 +142,7 @@ describe.each(readdirSync(folder))('release %s', (release) => {
   });
 
   it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (command) => {
-    const accepted = parseFlags(quilt(path(), command, '--help')).flatMap((flag) => [flag, OLDER_FLAGS.get(flag) ?? flag]);
+    const accepted = parseFlags(quilt(folder, command, '--help')).flatMap((flag) => [flag, OLDER_FLAGS.get(flag) ?? flag]);
     expect(accepted).toEqual(expect.arrayContaining(parseFlags(read('help', `${command}.txt`))));
   });
 });
@@ -186,7 +193,7 @@ describe.each(['2615698b', 'e9befba5'])('release %s, which had baselines and sco
   });
 
   it('had a JSON Schema whose keys are still accepted', () => {
-    const accepted = new Set(schemaKeysOf(JSON.parse(quilt(path(), 'validate', '--schema'))));
+    const accepted = new Set(schemaKeysOf(JSON.parse(quilt(folder, 'validate', '--schema'))));
     const released = schemaKeysOf(JSON.parse(read('scenarios', 'scenario.schema.json')));
     expect(released).toContain('.groups.load.endpoints');
     expect(released.filter((key) => !accepted.has(key))).toEqual([]);

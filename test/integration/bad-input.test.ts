@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { linux } from '../support/prerequisites.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 const entry = await builtProgram();
@@ -89,7 +90,7 @@ it.each([
   expect([status, stdout]).toEqual([104, '']);
 });
 
-it.skipIf(process.platform !== 'linux')('folders that cannot be created', { timeout: TIMEOUT_MS }, () => {
+it.skipIf(linux.isMissing)(linux.title('folders that cannot be created'), { timeout: TIMEOUT_MS }, () => {
   for (const args of [
     ['run', 'plain.yaml', '--run-folder', '/proc/x'],
     ['seed', '--data', '/proc/x/y'],

@@ -22,7 +22,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/bundle/program-bundle.ts';
 import { serveBundle } from '../../bootstrap/bundle/server.ts';
 import { builtProgram } from '../../node/cli/commands/bundle.ts';
-import { long, needs } from '../support/prerequisites.ts';
+import { needs } from '../support/prerequisites.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 
 const need = needs('git');
@@ -77,7 +77,7 @@ describe('the program bundle', () => {
     expect(spawnSync('tar', ['-xzOf', path, './runtime/node'], { maxBuffer: 2 * runtime.length }).stdout.equals(runtime)).toBe(true);
   });
 
-  it.skipIf(long.isMissing)(long.title('contains the console page and is identical after a rebuild'), { timeout: 180_000 }, async () => {
+  it('contains the console page and is identical after a rebuild', { timeout: 180_000 }, async () => {
     const bundles = [];
     for (const name of ['first', 'second']) {
       const built = builtProgram(pathOf(name));

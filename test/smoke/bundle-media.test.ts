@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { linuxCalls } from '../../node/protocols/media/udp/linux-calls.ts';
+import { needFor } from '../support/prerequisites.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
 
 const scratchPath = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-bundle-media-')));
@@ -25,7 +26,8 @@ const scenario = {
   },
 };
 
-describe.skipIf(linuxCalls() === null)('the bundled worker', () => {
+const systemCalls = needFor(linuxCalls() === null ? 'needs Linux and the addon of koffi' : '');
+describe.skipIf(systemCalls.isMissing)(systemCalls.title('the bundled worker'), () => {
   const distPath = join(scratchPath, 'dist');
   beforeAll(() => linkProgram(distPath), BUILD_MS_MAX);
 

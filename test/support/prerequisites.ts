@@ -106,8 +106,4 @@ export function needsCapability(probe: () => string, ...parts: SystemProgram[]):
 export const needsRoot = (...parts: SystemProgram[]): Prerequisite =>
   needsCapability(() => (process.getuid?.() === 0 && !isBare ? '' : 'needs root'), ...parts);
 
-/** For an expensive additional case of something that `npm test` already covers. */
-export const long: Prerequisite = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:all runs it' : '');
-
-/** For an expensive case that is the only coverage of a feature. */
-export const longOrCi: Prerequisite = isCi() ? needFor('') : long;
+export const linux: Prerequisite = needFor(process.platform === 'linux' ? '' : 'needs Linux');

@@ -11,7 +11,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../../support/clouds/sshd.ts';
 import { freePort } from '../../support/peers/ports.ts';
-import { long } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 
@@ -34,7 +33,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeo
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it.skipIf(long.isMissing)(long.title('forms one swarm across both providers'), async () => {
+  it('forms one swarm across both providers', async () => {
     const hosts = HOSTS.slice(0, 2).map((host) => ({
       host,
       user: userInfo().username,

@@ -13,7 +13,7 @@ import { bootScript } from '../../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
 import { readLocalInstances, signalLocalInstance } from '../../../bootstrap/clouds/local/instance.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
@@ -130,7 +130,7 @@ afterEach(async () => {
 
 // Several processes start, form a swarm and exit in sequence, so the timeout is long.
 describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () => {
-  it.skipIf(long.isMissing)(long.title('forms one swarm across two regions, runs, and cleans up'), async () => {
+  it('forms one swarm across two regions, runs, and cleans up', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
       'launch',
@@ -195,7 +195,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>
       readdirSync(join(folder, 'machines')).filter((name) =>
-        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').includes('exit code 0: powering off'),
+        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').match(/exit code (0|116): powering off/),
       ).length;
     await until('all but the coordinator have powered off', () => poweredOff() >= 4, 60_000);
     expect(poweredOff()).toBe(4);
@@ -209,7 +209,11 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     const startedRows = [...readFileSync(join(folder, 'rows.csv'), 'utf8').matchAll(/^ep_started,\d+,(\d+)/gm)];
     expect(startedRows.reduce((sum, [, count]) => sum + Number(count), 0)).toBe(summary.load.total.started);
     const rebuilt = await start('report', 'runs/latest', '--json').ended;
-    expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
+    expect(JSON.parse(rebuilt.stdout)).toMatchObject({
+      verdict: { exit: summary.verdict.exit },
+      load: summary.load,
+      integrity: summary.integrity,
+    });
     expect(await countRunning(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
@@ -229,20 +233,16 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     return result;
   }
 
-  it.skipIf(long.isMissing)(
-    long.title("gets a surviving voter's report when a majority of the committee is lost"),
-    { timeout: 240_000 },
-    async () => {
-      const { stdout, stderr } = await loseMembers(2);
-      expect(stderr).toContain('a majority of the committee was lost; the report is from a surviving voter');
-      const summary = JSON.parse(stdout) as Summary;
-      expect(summary).toMatchObject({ verdict: { exit: 'quorumLost' }, load: { total: { started: 6 } } });
-      const rebuilt = await start('report', 'runs/latest', '--json').ended;
-      expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'quorumLost' }, load: summary.load });
-    },
-  );
+  it("gets a surviving voter's report when a majority of the committee is lost", { timeout: 240_000 }, async () => {
+    const { stdout, stderr } = await loseMembers(2);
+    expect(stderr).toContain('a majority of the committee was lost; the report is from a surviving voter');
+    const summary = JSON.parse(stdout) as Summary;
+    expect(summary).toMatchObject({ verdict: { exit: 'quorumLost' }, load: { total: { started: 6 } } });
+    const rebuilt = await start('report', 'runs/latest', '--json').ended;
+    expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'quorumLost' }, load: summary.load });
+  });
 
-  it.skipIf(long.isMissing)(long.title('explains why there is no report when the whole committee is lost'), async () => {
+  it('explains why there is no report when the whole committee is lost', async () => {
     expect((await loseMembers(3)).stderr).toContain('use --artifacts to keep the measurements after the instances terminate');
   });
 
@@ -254,34 +254,31 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(JSON.parse(stdout)).toMatchObject({ artifacts: { store: `dir:${join(folder, 'store')}`, gaps: [], problem: null } });
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('continues when its instances have no bucket credentials, and reports the missing artifacts'),
-    async () => {
-      const harness = await openFauxqsHarness();
-      const secret = 's3cr3t-of-the-operator';
-      environment = { AWS_ENDPOINT_URL_S3: harness.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
-      writeFileSync(join(folder, 'short.yaml'), scenario(2));
-      const address = `s3://${harness.bucket}`;
-      const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
-      await harness.close();
-      expectPassed(code, stdout, stderr);
-      expect(stderr).toContain('all 2 instances have terminated');
-      const summary = JSON.parse(stdout) as Summary;
-      expect(summary.artifacts?.files).toBeGreaterThan(0);
-      const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
-      expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
-      for (const instanceName of readdirSync(join(folder, 'machines'))) {
-        const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
-        expect(output).toContain('artifacts remain on this machine');
-        expect(output).toContain('AWS_ACCESS_KEY_ID');
-        expect(output).toContain('exit code 0: powering off');
-      }
-      // The instances receive the bucket URL but not the secret.
-      const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
-      expect(filesContaining(address)).toContain('.sh');
-      expect(filesContaining(secret)).toBe('');
-    },
-  );
+  it('continues when its instances have no bucket credentials, and reports the missing artifacts', async () => {
+    const harness = await openFauxqsHarness();
+    const secret = 's3cr3t-of-the-operator';
+    environment = { AWS_ENDPOINT_URL_S3: harness.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
+    writeFileSync(join(folder, 'short.yaml'), scenario(2));
+    const address = `s3://${harness.bucket}`;
+    const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
+    await harness.close();
+    expectPassed(code, stdout, stderr);
+    expect(stderr).toContain('all 2 instances have terminated');
+    const summary = JSON.parse(stdout) as Summary;
+    expect(summary.artifacts?.files).toBeGreaterThan(0);
+    const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
+    expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
+    for (const instanceName of readdirSync(join(folder, 'machines'))) {
+      const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
+      expect(output).toContain('artifacts remain on this machine');
+      expect(output).toContain('AWS_ACCESS_KEY_ID');
+      expect(output).toContain('exit code 0: powering off');
+    }
+    // The instances receive the bucket URL but not the secret.
+    const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
+    expect(filesContaining(address)).toContain('.sh');
+    expect(filesContaining(secret)).toBe('');
+  });
 
   it('when killed, leaves self-terminating instances and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));

@@ -17,7 +17,7 @@ import {
   usePageHarness,
   views,
 } from '../../support/console/page-harness.ts';
-import { long, longOrCi, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 
 const need = needs('chromium');
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
@@ -67,7 +67,7 @@ const findSmallTargets = (page: Page): Promise<string[]> =>
 describe.skipIf(need.isMissing)(need.title('accessibility of the console page'), () => {
   usePageHarness((created) => (harness = created));
 
-  it.skipIf(longOrCi.isMissing)(longOrCi.title('has no axe-core violations'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
+  it('has no axe-core violations', { timeout: ALL_VIEWS_MS_MAX }, async () => {
     const { demo, page } = await harness.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
@@ -82,38 +82,30 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     ['dark, on a desktop', { colorScheme: 'dark', viewport: DESKTOP }],
     ['light, on a phone', { colorScheme: 'light', viewport: PHONE }],
   ];
-  it.skipIf(long.isMissing).each(looks)(
-    long.title('has no violations with other colors or widths: %s'),
-    { timeout: ALL_VIEWS_MS_MAX },
-    async (_name, look) => {
-      const { demo, page } = await harness.open({}, look);
-      for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
-        await goToView(page, demo, view);
-        expect.soft(await violations(page), view.name).toEqual([]);
-      }
-    },
-  );
+  it.each(looks)('has no violations with other colors or widths: %s', { timeout: ALL_VIEWS_MS_MAX }, async (_name, look) => {
+    const { demo, page } = await harness.open({}, look);
+    for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
+      await goToView(page, demo, view);
+      expect.soft(await violations(page), view.name).toEqual([]);
+    }
+  });
 
-  it.skipIf(long.isMissing)(
-    long.title('fits and has large enough touch targets on phones and at 200 % and 400 % zoom'),
-    { timeout: ALL_VIEWS_MS_MAX },
-    async () => {
-      const { demo, page } = await harness.open({}, { viewport: PHONE, hasTouch: true });
-      const measure = async (name: string): Promise<void> => {
-        for (const viewport of NARROW_VIEWPORTS) {
-          await page.setViewportSize(viewport);
-          expect.soft(await persistentFindings(page, findOverflow), `${name} ${viewport.width}`).toEqual([]);
-          expect.soft(await persistentFindings(page, findSmallTargets), `${name} ${viewport.width}`).toEqual([]);
-        }
-      };
-      for (const view of views) {
-        await goToView(page, demo, view);
-        await measure(view.name);
+  it('fits and has large enough touch targets on phones and at 200 % and 400 % zoom', { timeout: ALL_VIEWS_MS_MAX }, async () => {
+    const { demo, page } = await harness.open({}, { viewport: PHONE, hasTouch: true });
+    const measure = async (name: string): Promise<void> => {
+      for (const viewport of NARROW_VIEWPORTS) {
+        await page.setViewportSize(viewport);
+        expect.soft(await persistentFindings(page, findOverflow), `${name} ${viewport.width}`).toEqual([]);
+        expect.soft(await persistentFindings(page, findSmallTargets), `${name} ${viewport.width}`).toEqual([]);
       }
-      await openLogin(page, demo);
-      await measure('login');
-    },
-  );
+    };
+    for (const view of views) {
+      await goToView(page, demo, view);
+      await measure(view.name);
+    }
+    await openLogin(page, demo);
+    await measure('login');
+  });
 
   it('has enough contrast on hover', async () => {
     const { demo, page } = await harness.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });

@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import {
   createSwarmHarness,
   nodeFolder,
@@ -128,47 +128,43 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await later.ran.ended;
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('shows the loss of a node to two viewers, and reconnects to a restarted console'),
-    { timeout: SWARM_TIMEOUT_MS * 2 },
-    async () => {
-      harness.scenario('mine', { holdS: 90 });
-      const evil = harness.scenario('evil', { holdS: 1 });
-      writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
-      const first = await startConsole();
-      const port = new URL(first.links[0] ?? '').port;
-      const { page } = await openVisitor(first.links[0]);
-      const { page: other } = await openVisitor(first.links[1]);
-      await page.getByRole('tab', { name: 'Catapult' }).click();
-      await page.getByText('<img src=x').first().waitFor();
-      expect(await page.locator('#app img').count(), 'names are rendered as text').toBe(0);
-      await page.getByRole('button', { name: /mine/ }).click();
-      await page.getByLabel('Nodes').fill('2');
-      await page.getByRole('button', { name: 'Start the run' }).click();
-      await expect
-        .poll(() => other.title(), { message: 'this viewer has not selected a tab', timeout: SWARM_TIMEOUT_MS })
-        .toBe('forming · quilt-swarm');
-      expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
-      for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
-      expect(await other.getByRole('button', { name: 'Pause' }).count(), 'a read-only session has no controls').toBe(0);
-      process.kill(harness.pidOf(nodeFolder(harness.runFolder(), 1)), 'SIGKILL');
-      for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
+  it('shows the loss of a node to two viewers, and reconnects to a restarted console', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    harness.scenario('mine', { holdS: 90 });
+    const evil = harness.scenario('evil', { holdS: 1 });
+    writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
+    const first = await startConsole();
+    const port = new URL(first.links[0] ?? '').port;
+    const { page } = await openVisitor(first.links[0]);
+    const { page: other } = await openVisitor(first.links[1]);
+    await page.getByRole('tab', { name: 'Catapult' }).click();
+    await page.getByText('<img src=x').first().waitFor();
+    expect(await page.locator('#app img').count(), 'names are rendered as text').toBe(0);
+    await page.getByRole('button', { name: /mine/ }).click();
+    await page.getByLabel('Nodes').fill('2');
+    await page.getByRole('button', { name: 'Start the run' }).click();
+    await expect
+      .poll(() => other.title(), { message: 'this viewer has not selected a tab', timeout: SWARM_TIMEOUT_MS })
+      .toBe('forming · quilt-swarm');
+    expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
+    for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
+    expect(await other.getByRole('button', { name: 'Pause' }).count(), 'a read-only session has no controls').toBe(0);
+    process.kill(harness.pidOf(nodeFolder(harness.runFolder(), 1)), 'SIGKILL');
+    for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
 
-      await page.evaluate('window.isSame = true');
-      first.ran.child.kill('SIGINT');
-      await first.ran.ended;
-      await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
-      expect(await page.getByRole('timer').count(), 'the last known data stays visible').toBe(1);
-      const run = harness.runFolder();
-      const second = harness.start('console', run, '--listen', port);
-      await until('it listens again', () => second.out().includes('\n'), SWARM_TIMEOUT_MS);
-      await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
-      expect(await page.evaluate('window.isSame'), 'without a reload').toBe(true);
-      await page.getByRole('button', { name: 'Drain and stop…' }).click();
-      await page.getByRole('button', { name: 'Drain and stop', exact: true }).click();
-      for (const watcher of [page, other]) await watcher.getByText('The run is over').waitFor();
-      second.child.kill('SIGINT');
-      await second.ended;
-    },
-  );
+    await page.evaluate('window.isSame = true');
+    first.ran.child.kill('SIGINT');
+    await first.ran.ended;
+    await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
+    expect(await page.getByRole('timer').count(), 'the last known data stays visible').toBe(1);
+    const run = harness.runFolder();
+    const second = harness.start('console', run, '--listen', port);
+    await until('it listens again', () => second.out().includes('\n'), SWARM_TIMEOUT_MS);
+    await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
+    expect(await page.evaluate('window.isSame'), 'without a reload').toBe(true);
+    await page.getByRole('button', { name: 'Drain and stop…' }).click();
+    await page.getByRole('button', { name: 'Drain and stop', exact: true }).click();
+    for (const watcher of [page, other]) await watcher.getByText('The run is over').waitFor();
+    second.child.kill('SIGINT');
+    await second.ended;
+  });
 });

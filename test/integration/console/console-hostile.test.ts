@@ -5,7 +5,7 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { DESKTOP, goToView, mockNodeLogs, type PageHarness, PHONE, usePageHarness, views } from '../../support/console/page-harness.ts';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 
 const need = needs('chromium');
 const LONG = 200_000;
@@ -66,28 +66,23 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
     ['on a phone', evil, PHONE],
     ['on a desktop', evil, DESKTOP],
     ['far too long, on a phone', huge, PHONE],
-  ] as const)(
-    'is escaped, limited in length, and keeps the layout intact: %s',
-    { timeout: 240_000 },
-    async ([name, hostile, viewport], { skip }) => {
-      skip(long.isMissing && name !== 'on a phone', 'npm run test:long runs it');
-      const { demo, page } = await harness.open({ hostile }, { viewport });
-      await mockNodeLogs(
-        page,
-        hostile,
-        JSON.stringify({ level: 'error', msg: hostile, rest: hostile }),
-        JSON.stringify({ level: hostile, msg: 7 }),
-      );
-      for (const view of shownViews) {
-        await goToView(page, demo, view);
-        const found = await inspect(page);
-        expect.soft(found, view.name).toMatchObject({ bad: [], made: 0, overflow: 0 });
-        expect.soft(found.textLength, view.name).toBeLessThan(TEXT_MAX);
-        expect.soft(found.height, view.name).toBeLessThan(HEIGHT_PX_MAX);
-      }
-      expect(await page.locator('#app').textContent()).toContain('<img src=x');
-    },
-  );
+  ] as const)('is escaped, limited in length, and keeps the layout intact: %s', { timeout: 240_000 }, async ([, hostile, viewport]) => {
+    const { demo, page } = await harness.open({ hostile }, { viewport });
+    await mockNodeLogs(
+      page,
+      hostile,
+      JSON.stringify({ level: 'error', msg: hostile, rest: hostile }),
+      JSON.stringify({ level: hostile, msg: 7 }),
+    );
+    for (const view of shownViews) {
+      await goToView(page, demo, view);
+      const found = await inspect(page);
+      expect.soft(found, view.name).toMatchObject({ bad: [], made: 0, overflow: 0 });
+      expect.soft(found.textLength, view.name).toBeLessThan(TEXT_MAX);
+      expect.soft(found.height, view.name).toBeLessThan(HEIGHT_PX_MAX);
+    }
+    expect(await page.locator('#app').textContent()).toContain('<img src=x');
+  });
 
   it('is escaped in scenario problems', async () => {
     const { demo, page } = await harness.open({}, { viewport: PHONE });

@@ -5,7 +5,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
@@ -39,50 +39,46 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
     expect(pageErrors).toEqual([]);
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('is confirmed, shows progress, runs to its end, and is repeated and stopped'),
-    { timeout: SWARM_TIMEOUT_MS * 2 },
-    async () => {
-      harness.scenario('mine', { holdS: 2 });
-      const consoleProcess = harness.start('console', '--listen', '0');
-      await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
-      const page = await visit(consoleProcess.out().split('\n')[0] ?? '');
-      await page.getByRole('button', { name: 'Clouds' }).click();
-      const rows = page.locator('.placement');
-      await rows.first().getByLabel('Region').fill('eu');
-      await page.getByRole('button', { name: 'Add instances' }).click();
-      await rows.nth(1).getByLabel('Region').fill('us');
-      await page.locator('#plan').getByText('local us 1').waitFor();
-      await page.getByRole('button', { name: 'Launch…' }).click();
-      const dialog = page.getByRole('dialog');
-      await dialog.getByText('These machines cost nothing.').waitFor();
-      await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
+  it('is confirmed, shows progress, runs to its end, and is repeated and stopped', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    harness.scenario('mine', { holdS: 2 });
+    const consoleProcess = harness.start('console', '--listen', '0');
+    await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
+    const page = await visit(consoleProcess.out().split('\n')[0] ?? '');
+    await page.getByRole('button', { name: 'Clouds' }).click();
+    const rows = page.locator('.placement');
+    await rows.first().getByLabel('Region').fill('eu');
+    await page.getByRole('button', { name: 'Add instances' }).click();
+    await rows.nth(1).getByLabel('Region').fill('us');
+    await page.locator('#plan').getByText('local us 1').waitFor();
+    await page.getByRole('button', { name: 'Launch…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('These machines cost nothing.').waitFor();
+    await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
 
-      const card = page.getByRole('region', { name: 'Launch' });
-      const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
-      await card.getByText(command, { exact: true }).waitFor();
-      await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
-      await page.getByRole('timer').waitFor();
-      await page.getByText('The run is over').waitFor();
-      await card.getByText('all 2 instances have terminated').waitFor();
-      expect(await card.locator('.chip').textContent()).toBe('over');
+    const card = page.getByRole('region', { name: 'Launch' });
+    const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
+    await card.getByText(command, { exact: true }).waitFor();
+    await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
+    await page.getByRole('timer').waitFor();
+    await page.getByText('The run is over').waitFor();
+    await card.getByText('all 2 instances have terminated').waitFor();
+    expect(await card.locator('.chip').textContent()).toBe('over');
 
-      await page.getByRole('tab', { name: 'Runs' }).click();
-      await page.getByRole('button', { name: /^Run .* again$/ }).click();
-      await dialog.getByText(command, { exact: true }).waitFor();
-      await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
-      await card.getByText('in progress').waitFor();
-      await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
-      // The stop button belongs either to the card or to the forming run.
-      await page
-        .getByRole('button', { name: /^(Stop…|Drain and stop…)$/ })
-        .first()
-        .click();
-      await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
-      await card.getByText(/^(stopped|over)$/).waitFor();
-      await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0);
-      consoleProcess.child.kill('SIGINT');
-      expect(await consoleProcess.ended).toBe(0);
-    },
-  );
+    await page.getByRole('tab', { name: 'Runs' }).click();
+    await page.getByRole('button', { name: /^Run .* again$/ }).click();
+    await dialog.getByText(command, { exact: true }).waitFor();
+    await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
+    await card.getByText('in progress').waitFor();
+    await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
+    // The stop button belongs either to the card or to the forming run.
+    await page
+      .getByRole('button', { name: /^(Stop…|Drain and stop…)$/ })
+      .first()
+      .click();
+    await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
+    await card.getByText(/^(stopped|over)$/).waitFor();
+    await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0);
+    consoleProcess.child.kill('SIGINT');
+    expect(await consoleProcess.ended).toBe(0);
+  });
 });

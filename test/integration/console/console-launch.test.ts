@@ -16,7 +16,7 @@ import type {
   ShareView,
   StartedProcessView,
 } from '../../../node/console/protocol.ts';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -270,13 +270,15 @@ describe('a run started from a terminal', () => {
     expect(await json(`runs/${row?.id}/again`, {})).toEqual({ command });
     const newest = async (): Promise<RunRow | undefined> => (await json<RunRow[]>('runs'))[0];
     await until(
-      'the new run has passed',
-      async () => (await newest())?.id !== row?.id && (await newest())?.exitCode === 0,
+      'the new run has ended',
+      async () => (await newest())?.id !== row?.id && typeof (await newest())?.exitCode === 'number',
       SWARM_TIMEOUT_MS,
     );
     const [rerun] = await json<RunRow[]>('runs');
-    expect(rerun).toMatchObject({ exitCode: 0, isKept: true });
-    expect(await json(`runs/${rerun?.id}/summary`)).toMatchObject({
+    const summary = await json(`runs/${rerun?.id}/summary`);
+    expectPassed(rerun?.exitCode, JSON.stringify(summary));
+    expect(rerun?.isKept).toBe(true);
+    expect(summary).toMatchObject({
       run: { tags: { team: 'blue' } },
       load: { total: { activePeakPlanned: 4 } },
     });
@@ -298,30 +300,26 @@ it('creates read-only links', async () => {
   expect(await request('share', {}, readerCookie)).toMatchObject({ status: 403 });
 });
 
-it.skipIf(long.isMissing || curl.isMissing)(
-  long.title(curl.title('a launch continues when its console is killed')),
-  { timeout: SWARM_TIMEOUT_MS },
-  async () => {
-    harness.scenario('mine', { holdS: 1 });
-    await until('no process is running', () => started()?.isRunning !== true, SWARM_TIMEOUT_MS);
-    const previousFolder = existsSync(join(harness.folder, 'runs')) ? harness.runFolder() : '';
-    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: instanceSpec(['local:eu:c1=1']) };
-    expect(await request('runs', body)).toMatchObject({ status: 200 });
-    await until(
-      'instances are launching',
-      () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
-      SWARM_TIMEOUT_MS,
-    );
-    consoleProcess.child.kill('SIGKILL');
-    await consoleProcess.ended;
-    // The launch must survive although no process reads its output.
-    await until(
-      'the run has ended',
-      () => harness.runFolder() !== previousFolder && existsSync(join(harness.runFolder(), 'summary.json')),
-      SWARM_TIMEOUT_MS,
-    );
-    const summary = readSummaryText(harness.runFolder());
-    expectPassed(JSON.parse(summary).verdict.exitCode, summary);
-    await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0, SWARM_TIMEOUT_MS);
-  },
-);
+it.skipIf(curl.isMissing)(curl.title('a launch continues when its console is killed'), { timeout: SWARM_TIMEOUT_MS }, async () => {
+  harness.scenario('mine', { holdS: 1 });
+  await until('no process is running', () => started()?.isRunning !== true, SWARM_TIMEOUT_MS);
+  const previousFolder = existsSync(join(harness.folder, 'runs')) ? harness.runFolder() : '';
+  const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: instanceSpec(['local:eu:c1=1']) };
+  expect(await request('runs', body)).toMatchObject({ status: 200 });
+  await until(
+    'instances are launching',
+    () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
+    SWARM_TIMEOUT_MS,
+  );
+  consoleProcess.child.kill('SIGKILL');
+  await consoleProcess.ended;
+  // The launch must survive although no process reads its output.
+  await until(
+    'the run has ended',
+    () => harness.runFolder() !== previousFolder && existsSync(join(harness.runFolder(), 'summary.json')),
+    SWARM_TIMEOUT_MS,
+  );
+  const summary = readSummaryText(harness.runFolder());
+  expectPassed(JSON.parse(summary).verdict.exitCode, summary);
+  await until('no launch remains', () => readdirSync(join(harness.folder, '.quilt', 'launches')).length === 0, SWARM_TIMEOUT_MS);
+});

@@ -25,6 +25,7 @@ import type { FaultSchedule } from '../../../node/plan/fault-types.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { type MockContainer, mockCluster, mockContainer, mockPod, serveRuntime } from '../../support/faults/container-mocks.ts';
 import { faultOf, inject, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { linux } from '../../support/prerequisites.ts';
 
 const types = await loadFaultTypes();
 const ID = 'a'.repeat(64);
@@ -195,7 +196,7 @@ describe('containers', () => {
     await expect(changeOf('restart', options)).rejects.toThrow('the restart policy of db');
   });
 
-  it.skipIf(process.platform !== 'linux')('selects again at the injection, and heals from the journal without the watchdog', async () => {
+  it.skipIf(linux.isMissing)(linux.title('selects again at the injection, and heals from the journal without the watchdog'), async () => {
     const journal = new FaultJournal(join(folder, 'journal'));
     const executor = openHostFaultExecutor(fileOf(), journal.folder);
     expect(await executor.preflight(faultOf('pause', 'db'), PEER_CONTEXT)).toBeNull();

@@ -12,6 +12,7 @@ import { FaultJournal } from '../../../node/faults/scout/journal.ts';
 import { startKeeper } from '../../../node/faults/scout/keeper.ts';
 import { ancestryOf, findByFaultTag, isProcessRunning, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { faultOf, inject, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
 const moduleOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
@@ -19,7 +20,7 @@ const SCOUT_SCRIPT = `import { openHostFaultExecutor } from ${moduleOf('../../..
 import { faultOf, inject } from ${moduleOf('../../support/faults/fault-harness.ts')};
 inject(openHostFaultExecutor(JSON.parse(process.argv[1]), process.argv[2]), faultOf('command', 'gated'));`;
 
-describe.skipIf(process.platform !== 'linux')('healing without the watchdog', () => {
+describe.skipIf(linux.isMissing)(linux.title('healing without the watchdog'), () => {
   let folder: string;
   let journal: FaultJournal;
   const pathOf = (name: string): string => join(folder, name);

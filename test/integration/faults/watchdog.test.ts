@@ -27,9 +27,10 @@ import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.t
 import { startWatchdog } from '../../../node/faults/scout/watchdog-process.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { faultOf, inject, LONG_MS, PEER_CONTEXT, type RunningInjection, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
-describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
+describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
   const root = mkdtempSync(join(tmpdir(), 'quilt-watchdog-'));
   const runtime = { ...localHostRuntime(), watchdogPath: join(root, 'watchdog.mjs') };
   const PAUSE = faultOf('pause', 'mixer');

@@ -14,14 +14,12 @@ import { CLIP_VIDEO_CODECS, type Clip, type ClipRequest } from '../../../node/pr
 import { derivedFilesOf } from '../../../node/scenario/derived-files.ts';
 import { videoFileOf } from '../../../tools/bench/shared/video-file.ts';
 import { AUDIO, BASELINE, clipFolder, PICTURE, TONE } from '../../support/media/clip-files.ts';
-import { long, needs } from '../../support/prerequisites.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 
 const ffmpeg = needs('ffmpeg');
 const { folder, make, write, read, resolve, load, problemOf, convert, picturesIn, picturesOf } = clipFolder();
 
-/** Returns the first `count` cases, or all in a long run. */
-const casesOf = <Case>(count: number, cases: Case[]): Case[] => (long.isMissing ? cases.slice(0, count) : cases);
 const dataOf = ({ frames }: Clip): Uint8Array[] => frames.map(({ data }) => data);
 const keyIndexes = ({ frames }: Clip): number[] => frames.flatMap(({ isKey }, index) => (isKey ? [index] : []));
 
@@ -79,25 +77,23 @@ describe('the built-in clip', () => {
 });
 
 describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
-  it.each(
-    casesOf(2, [
-      ['index-last.mp4', 'H264', BASELINE],
-      ['av1.webm', 'AV1', AV1],
-      ['index-first.mp4', 'H264', `${BASELINE} -movflags faststart`],
-      ['fragmented.mp4', 'H264', `${BASELINE} -movflags frag_keyframe+empty_moov`],
-      ['high.mov', 'H264', '-c:v libx264 -bf 0 -g 10'],
-      ['slices.mkv', 'H264', `${BASELINE} -slices 3`],
-      ['slices.h264', 'H264', `${BASELINE} -slices 3 -aud 1`],
-      ['vp8.webm', 'VP8', '-c:v libvpx -g 10'],
-      ['live.webm', 'VP8', '-c:v libvpx -g 10 -live 1'],
-      ['vp8.ivf', 'VP8', '-c:v libvpx -g 10'],
-      ['vp9.mp4', 'VP9', '-c:v libvpx-vp9 -g 10'],
-      ['vp9.ivf', 'VP9', '-c:v libvpx-vp9 -g 10'],
-      ['av1.mp4', 'AV1', AV1],
-      ['av1.ivf', 'AV1', AV1],
-      ['misnamed.ogg', 'H264', `${BASELINE} -f mp4`],
-    ]),
-  )('%s keeps its pictures, and decodes from a later key frame', (file, codec, flags) => {
+  it.each([
+    ['index-last.mp4', 'H264', BASELINE],
+    ['av1.webm', 'AV1', AV1],
+    ['index-first.mp4', 'H264', `${BASELINE} -movflags faststart`],
+    ['fragmented.mp4', 'H264', `${BASELINE} -movflags frag_keyframe+empty_moov`],
+    ['high.mov', 'H264', '-c:v libx264 -bf 0 -g 10'],
+    ['slices.mkv', 'H264', `${BASELINE} -slices 3`],
+    ['slices.h264', 'H264', `${BASELINE} -slices 3 -aud 1`],
+    ['vp8.webm', 'VP8', '-c:v libvpx -g 10'],
+    ['live.webm', 'VP8', '-c:v libvpx -g 10 -live 1'],
+    ['vp8.ivf', 'VP8', '-c:v libvpx -g 10'],
+    ['vp9.mp4', 'VP9', '-c:v libvpx-vp9 -g 10'],
+    ['vp9.ivf', 'VP9', '-c:v libvpx-vp9 -g 10'],
+    ['av1.mp4', 'AV1', AV1],
+    ['av1.ivf', 'AV1', AV1],
+    ['misnamed.ogg', 'H264', `${BASELINE} -f mp4`],
+  ])('%s keeps its pictures, and decodes from a later key frame', (file, codec, flags) => {
     const clip = load(make(file, `${PICTURE} ${flags}`));
     expect(clip).toMatchObject({ codec, width: 100, height: 60, frameCount: 30, cycleTicks: 90_000 });
     expect(keyIndexes(clip)).toEqual([0, 10, 20]);
@@ -115,7 +111,7 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
     expect(load(file, AUDIO).frames.map(({ ticks }) => ticks)).toEqual(Array.from({ length: 26 }, (_, index) => 1920 * index));
   });
 
-  describe.skipIf(long.isMissing)(long.title('of a rarer kind'), () => {
+  describe('of a rarer kind', () => {
     function withHiddenFrames(file: string, encoder: string): string {
       const flags = `-f lavfi -i testsrc2=s=160x96:r=30:d=2 ${encoder} -b:v 100k -auto-alt-ref 1 -lag-in-frames 16`;
       make(file, `${flags} -pass 1`);
@@ -188,50 +184,46 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('an accepted file'), () => {
 });
 
 describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('a refused file'), () => {
-  it.each(
-    casesOf<[string, string, string, Partial<ClipRequest>?]>(1, [
-      ["-it's $HOME: a `talk`.mp4", `${PICTURE} -c:v libx264`, 'has B-frames'],
-      ['b.h264', `${PICTURE} -c:v libx264`, 'has B-frames', { codecs: ['VP8'] }],
-      ['hevc.mp4', `${PICTURE} -c:v libx265`, 'has H.265 video', { codecs: ['VP9'] }],
-      ['raw.hevc', `${PICTURE} -c:v libx265`, 'has H.265 video', { codecs: ['AV1'] }],
-      ['mpeg4.mp4', `${PICTURE} -c:v mpeg4`, 'has "mp4v" video'],
-      ['theora.ogg', `${PICTURE} -c:v libtheora`, 'has Theora video'],
-      ['odd-444.mp4', `${PICTURE} -s 101x61 -c:v libx264 -bf 0 -pix_fmt yuv444p`, 'is not 8-bit 4:2:0'],
-      ['10-bit.mp4', `${PICTURE} -c:v libx264 -bf 0 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['10-bit-vp9.webm', `${PICTURE} -c:v libvpx-vp9 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['10-bit-av1.ivf', `${PICTURE} ${AV1} -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['10-bit-svt.ivf', `${PICTURE} -s 128x64 -c:v libsvtav1 -preset 12 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
-      ['interlaced.mp4', `${PICTURE} -c:v libx264 -bf 0 -flags +ildct`, 'is interlaced'],
-      ['no-key.h264', `${PICTURE} ${BASELINE} -intra-refresh 1 -bsf:v filter_units=remove_types=5`, 'has no key frame'],
-      ['fast.mp4', `${PICTURE} -r 240 ${BASELINE}`, 'has 240 frames per second'],
-      ['long.mp4', `-f lavfi -i testsrc2=s=32x32:r=1:d=400 ${BASELINE}`, 'is longer than 5 minutes'],
-      ['large.mov', `${PICTURE} -s 1280x720 -frames:v 10 -c:v rawvideo -pix_fmt uyvy422`, 'is larger than 16 MiB'],
-      ['other.webm', `${PICTURE} -c:v libvpx`, 'has VP8 video, but this group sends H264', { codecs: ['H264'] }],
-      ['stream.ts', `${PICTURE} ${BASELINE}`, 'is an MPEG transport stream'],
-      ['old.avi', PICTURE, 'is an AVI file'],
-      ['aac.m4a', TONE, 'has AAC audio', AUDIO],
-      ['song.mp3', TONE, 'is an MP3 file', AUDIO],
-      ['talk.wav', TONE, 'is a WAV file', AUDIO],
-      ['vorbis.ogg', `${TONE} -c:a libvorbis`, 'has Vorbis audio', AUDIO],
-      ['surround.ogg', `${TONE} -ac 6 -c:a libopus`, 'has 6 audio channels', AUDIO],
-      ['rich.ogg', `${TONE} -c:a libopus -ac 2 -b:a 500k -vbr off`, 'has an Opus frame of', AUDIO],
-    ]),
-  )('%s is accepted after the suggested conversion', (file, flags, cause, request) => {
+  it.each<[string, string, string, Partial<ClipRequest>?]>([
+    ["-it's $HOME: a `talk`.mp4", `${PICTURE} -c:v libx264`, 'has B-frames'],
+    ['b.h264', `${PICTURE} -c:v libx264`, 'has B-frames', { codecs: ['VP8'] }],
+    ['hevc.mp4', `${PICTURE} -c:v libx265`, 'has H.265 video', { codecs: ['VP9'] }],
+    ['raw.hevc', `${PICTURE} -c:v libx265`, 'has H.265 video', { codecs: ['AV1'] }],
+    ['mpeg4.mp4', `${PICTURE} -c:v mpeg4`, 'has "mp4v" video'],
+    ['theora.ogg', `${PICTURE} -c:v libtheora`, 'has Theora video'],
+    ['odd-444.mp4', `${PICTURE} -s 101x61 -c:v libx264 -bf 0 -pix_fmt yuv444p`, 'is not 8-bit 4:2:0'],
+    ['10-bit.mp4', `${PICTURE} -c:v libx264 -bf 0 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+    ['10-bit-vp9.webm', `${PICTURE} -c:v libvpx-vp9 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+    ['10-bit-av1.ivf', `${PICTURE} ${AV1} -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+    ['10-bit-svt.ivf', `${PICTURE} -s 128x64 -c:v libsvtav1 -preset 12 -pix_fmt yuv420p10le`, 'is not 8-bit 4:2:0'],
+    ['interlaced.mp4', `${PICTURE} -c:v libx264 -bf 0 -flags +ildct`, 'is interlaced'],
+    ['no-key.h264', `${PICTURE} ${BASELINE} -intra-refresh 1 -bsf:v filter_units=remove_types=5`, 'has no key frame'],
+    ['fast.mp4', `${PICTURE} -r 240 ${BASELINE}`, 'has 240 frames per second'],
+    ['long.mp4', `-f lavfi -i testsrc2=s=32x32:r=1:d=400 ${BASELINE}`, 'is longer than 5 minutes'],
+    ['large.mov', `${PICTURE} -s 1280x720 -frames:v 10 -c:v rawvideo -pix_fmt uyvy422`, 'is larger than 16 MiB'],
+    ['other.webm', `${PICTURE} -c:v libvpx`, 'has VP8 video, but this group sends H264', { codecs: ['H264'] }],
+    ['stream.ts', `${PICTURE} ${BASELINE}`, 'is an MPEG transport stream'],
+    ['old.avi', PICTURE, 'is an AVI file'],
+    ['aac.m4a', TONE, 'has AAC audio', AUDIO],
+    ['song.mp3', TONE, 'is an MP3 file', AUDIO],
+    ['talk.wav', TONE, 'is a WAV file', AUDIO],
+    ['vorbis.ogg', `${TONE} -c:a libvorbis`, 'has Vorbis audio', AUDIO],
+    ['surround.ogg', `${TONE} -ac 6 -c:a libopus`, 'has 6 audio channels', AUDIO],
+    ['rich.ogg', `${TONE} -c:a libopus -ac 2 -b:a 500k -vbr off`, 'has an Opus frame of', AUDIO],
+  ])('%s is accepted after the suggested conversion', (file, flags, cause, request) => {
     const problem = problemOf(make(file, flags), request);
     expect(problem.message).toContain(`${file} ${cause}`);
     const converted = resolve(convert(problem), request);
     expect(converted.ok && clipWarnings(converted.value, 'video.file')).toEqual([]);
   });
 
-  it.each(
-    casesOf<[string, string, Partial<ClipRequest>?]>(1, [
-      ['cut.webm', `${PICTURE} -c:v libvpx`],
-      ['cut-samples.mp4', `${PICTURE} ${BASELINE} -movflags faststart`],
-      ['cut-fragments.mp4', `${PICTURE} ${BASELINE} -movflags frag_keyframe+empty_moov`],
-      ['cut-frame.ivf', `${PICTURE} -c:v libvpx`],
-      ['cut.ogg', `${TONE} -c:a libopus -page_duration 100000`, AUDIO],
-    ]),
-  )('%s is truncated, and the suggested conversion saves the rest', (file, flags, request) => {
+  it.each<[string, string, Partial<ClipRequest>?]>([
+    ['cut.webm', `${PICTURE} -c:v libvpx`],
+    ['cut-samples.mp4', `${PICTURE} ${BASELINE} -movflags faststart`],
+    ['cut-fragments.mp4', `${PICTURE} ${BASELINE} -movflags frag_keyframe+empty_moov`],
+    ['cut-frame.ivf', `${PICTURE} -c:v libvpx`],
+    ['cut.ogg', `${TONE} -c:a libopus -page_duration 100000`, AUDIO],
+  ])('%s is truncated, and the suggested conversion saves the rest', (file, flags, request) => {
     const whole = read(make(file, flags));
     const problem = problemOf(write(file, whole.subarray(0, Math.floor(whole.length * 0.8))), request);
     expect(problem.message).toBe(`${file} is truncated`);

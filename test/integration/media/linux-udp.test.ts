@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { LinuxNetwork } from '../../../node/protocols/media/udp/linux.ts';
 import { type LinuxCalls, linuxCalls } from '../../../node/protocols/media/udp/linux-calls.ts';
+import { needFor } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
 /** `errors` fail the first calls of sendmmsg. */
@@ -34,7 +35,8 @@ async function setUp(...errors: string[]) {
   return { network, messageCounts, received, unsent, send, socket, store };
 }
 
-describe.skipIf(linuxCalls() === null)('Linux UDP network', () => {
+const systemCalls = needFor(linuxCalls() === null ? 'needs Linux and the addon of koffi' : '');
+describe.skipIf(systemCalls.isMissing)(systemCalls.title('Linux UDP network'), () => {
   it.each([
     { streams: 15, payload: 0, messages: 15 },
     { streams: 64, payload: 0, messages: 1 },

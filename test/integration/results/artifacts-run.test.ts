@@ -10,7 +10,6 @@ import type { ArtifactManifest } from '../../../node/results/artifacts/manifest.
 import type { ArtifactStore } from '../../../node/results/artifacts/store.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { neverAborted, unwrapResult } from '../../compliance/artifact-store.ts';
-import { long } from '../../support/prerequisites.ts';
 import { startFaultProxy } from '../../support/results/s3-fault-proxy.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { expectLoadMissing, expectPassed } from '../../support/results/verdicts.ts';
@@ -154,7 +153,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     return { seed, joined, store, data, status, joinAs };
   }
 
-  it.skipIf(long.isMissing)(long.title('has no gaps when a killed node restarts with its data folder'), async () => {
+  it('has no gaps when a killed node restarts with its data folder', async () => {
     const { seed, joined, store, data, status, joinAs } = await startSeparateNodes('back', 25);
     const killedNode = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
     joined[1]?.child.kill('SIGKILL');
@@ -177,7 +176,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     expect(log).toBe(readFileSync(join(data('n2'), 'node.log'), 'utf8').slice(0, log.length));
   });
 
-  it.skipIf(long.isMissing)(long.title('has a manifest from the reporting node when the coordinator was killed'), async () => {
+  it('has a manifest from the reporting node when the coordinator was killed', async () => {
     const { seed, joined, store, status, data } = await startSeparateNodes('heir', 60);
     const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
     const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
@@ -235,7 +234,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     expect(fromStore.load).toEqual(summary.load);
   });
 
-  it.skipIf(long.isMissing)(long.title('skips a hanging upload on the second Ctrl-C and still reports the verdict'), async () => {
+  it('skips a hanging upload on the second Ctrl-C and still reports the verdict', async () => {
     const proxy = await startFaultProxy(s3.url);
     // Lets the initial probe pass, which is the only request with this name.
     proxy.choose = ({ method, url }) => (method === 'PUT' && !url.includes('quilt-probe') ? { kind: 'silence' } : null);
@@ -277,7 +276,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     expect(harness.processes()).toEqual([]);
   });
 
-  it.skipIf(long.isMissing)(long.title('loads the S3 client only for a bucket'), async () => {
+  it('loads the S3 client only for a bucket', async () => {
     const { dist } = harness;
     const chunks = readdirSync(dist).filter((name) => name.endsWith('.mjs'));
     expect(chunks.filter((name) => readFileSync(join(dist, name), 'utf8').includes('ListObjectsV2Command'))).toEqual([]);

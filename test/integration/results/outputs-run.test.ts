@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { long } from '../../support/prerequisites.ts';
 import { readExposition } from '../../support/results/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../../support/results/metrics-receiver.ts';
 import { readWriteRequest } from '../../support/results/remote-write-reader.ts';
@@ -177,34 +176,30 @@ describe('a run with outputs', () => {
     expect(harness.processes()).toEqual([]);
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('is not harmed by receivers that reject, are overloaded, hang or are absent, or by a full disk'),
-    {
-      timeout: SWARM_TIMEOUT_MS,
-    },
-    async () => {
-      const statuses = [403, 503, 0];
-      const failingUrls = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
-      const urls = [...failingUrls, `http://127.0.0.1:${await closedPort()}`];
-      const outputFlags = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
-      const scenario = harness.scenario('harmless', { holdS: 6 });
-      const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--json', ...outputFlags, '--out', 'csv=/dev/full');
-      expectPassed(code, out());
-      const summary = JSON.parse(out()) as Summary;
-      expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
-      const log = readFileSync(join(nodeFolder(harness.runFolder(), 1), 'node.log'), 'utf8');
-      for (const expected of [
-        'rejected a batch with status 403: no room for this',
-        'returned 503',
-        'were not delivered',
-        'cannot be reached: ECONNREFUSED',
-      ])
-        expect(log).toContain(expected);
-      const seedLog = readFileSync(join(seedFolder(harness.runFolder()), 'node.log'), 'utf8');
-      expect(seedLog).toContain('--out csv=/dev/full stopped after a write error: ENOSPC');
-      expect(harness.processes()).toEqual([]);
-    },
-  );
+  it('is not harmed by receivers that reject, are overloaded, hang or are absent, or by a full disk', {
+    timeout: SWARM_TIMEOUT_MS,
+  }, async () => {
+    const statuses = [403, 503, 0];
+    const failingUrls = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
+    const urls = [...failingUrls, `http://127.0.0.1:${await closedPort()}`];
+    const outputFlags = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
+    const scenario = harness.scenario('harmless', { holdS: 6 });
+    const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--json', ...outputFlags, '--out', 'csv=/dev/full');
+    expectPassed(code, out());
+    const summary = JSON.parse(out()) as Summary;
+    expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
+    const log = readFileSync(join(nodeFolder(harness.runFolder(), 1), 'node.log'), 'utf8');
+    for (const expected of [
+      'rejected a batch with status 403: no room for this',
+      'returned 503',
+      'were not delivered',
+      'cannot be reached: ECONNREFUSED',
+    ])
+      expect(log).toContain(expected);
+    const seedLog = readFileSync(join(seedFolder(harness.runFolder()), 'node.log'), 'utf8');
+    expect(seedLog).toContain('--out csv=/dev/full stopped after a write error: ENOSPC');
+    expect(harness.processes()).toEqual([]);
+  });
 
   it.each([
     ['an unknown output', ['--out', 'oltp=http://127.0.0.1:1'], 'did you mean otlp?'],

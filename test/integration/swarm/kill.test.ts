@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
-import { long } from '../../support/prerequisites.ts';
 import { expectLoadMissing, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import {
   createSwarmHarness,
@@ -195,25 +194,21 @@ describe('kill -9', () => {
 });
 
 describe('stopping a seed', () => {
-  it.skipIf(long.isMissing)(
-    long.title('with SIGTERM hands the run over to the other nodes, even under `terminate`'),
-    { timeout: SWARM_TIMEOUT_MS * 2 },
-    async () => {
-      const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over');
-      const first = folders[0] as string;
-      process.kill(seed.pid, 'SIGTERM');
-      expect(await seed.ended).toBe(105);
-      expect(seed.err()).toContain('the run continues without this node');
-      await harness.untilStatus(
-        first,
-        'a load node coordinates the run',
-        ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
-      );
-      const key = join(harness.folder, 'handed-over-seed', 'operator.key');
-      await harness.start('stop', first, '--key', key).ended;
-      for (const ran of joined) expect(await ran.ended).toBe(105);
-    },
-  );
+  it('with SIGTERM hands the run over to the other nodes, even under `terminate`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over');
+    const first = folders[0] as string;
+    process.kill(seed.pid, 'SIGTERM');
+    expect(await seed.ended).toBe(105);
+    expect(seed.err()).toContain('the run continues without this node');
+    await harness.untilStatus(
+      first,
+      'a load node coordinates the run',
+      ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
+    );
+    const key = join(harness.folder, 'handed-over-seed', 'operator.key');
+    await harness.start('stop', first, '--key', key).ended;
+    for (const ran of joined) expect(await ran.ended).toBe(105);
+  });
 
   it('with Ctrl-C drains the run and prints its summary', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     const { seed, joined } = await startSeparateProcesses('reelect', 'drained');

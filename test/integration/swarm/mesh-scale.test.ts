@@ -11,6 +11,7 @@ import { createHost } from '../../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { createSeedConnector } from '../../../node/adapters/mesh/seeds.ts';
 import { fail, ok } from '../../../node/base/errors.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -134,7 +135,7 @@ it('distributes joiners across the reachable seeds, three seeds per joiner', asy
   expect(Math.max(...joiners.values())).toBeLessThan(360);
 });
 
-it.runIf(process.platform === 'linux')('accepts many pending connections per event loop iteration, and serves them', async () => {
+it.skipIf(linux.isMissing)(linux.title('accepts many pending connections per event loop iteration, and serves them'), async () => {
   const seed = await startMesh();
   const emit = vi.spyOn(Server.prototype, 'emit');
   onTestFinished(() => emit.mockRestore());

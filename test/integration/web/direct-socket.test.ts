@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DirectSocket, type SocketPoller, socketPoller } from '../../../node/protocols/tcp/direct-socket.ts';
+import { needFor } from '../../support/prerequisites.ts';
 
 /** `discardable` is given the number of bytes received so far. */
 async function open(discardable: (offset: number) => number = () => 0) {
@@ -29,7 +30,8 @@ async function open(discardable: (offset: number) => number = () => 0) {
   return { socket, direct: direct as DirectSocket, peer: peer as Socket, received, onPeerEnd: listener.onPeerEnd };
 }
 
-describe.runIf(socketPoller() !== null)('a direct socket', () => {
+const systemCalls = needFor(socketPoller() === null ? 'needs Linux and the addon of koffi' : '');
+describe.skipIf(systemCalls.isMissing)(systemCalls.title('a direct socket'), () => {
   it('receives all bytes in order, and then the end', async () => {
     const { direct, peer, received, onPeerEnd } = await open();
     const sent = Buffer.alloc(1_000_000, 'abcdefg');

@@ -10,6 +10,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { secureContextOf } from '../../../node/protocols/http/transport/secure-context.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const scenarioFolder = mkdtempSync(join(tmpdir(), 'quilt-tls-'));
@@ -73,7 +74,7 @@ it.each([
   expect(await handshakes(tls)).toMatchObject([expected, expected]);
 });
 
-it.skipIf(process.platform !== 'linux')('offers post-handshake authentication with a client certificate', async () => {
+it.skipIf(linux.isMissing)(linux.title('offers post-handshake authentication with a client certificate'), async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const secureContext = secureContextOf(serverPair, () => expect.unreachable());

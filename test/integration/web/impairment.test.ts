@@ -16,7 +16,6 @@ import { impairmentOf } from '../../../node/plan/impairment.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { freePort } from '../../support/peers/ports.ts';
-import { long } from '../../support/prerequisites.ts';
 import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 
@@ -135,7 +134,7 @@ it('spares the other groups of a scenario with calls, unless the fault names the
   expect(affectedGroups({ groups: ['web'], what }, groups)).toEqual({ ok: true, value: ['web'] });
 });
 
-it.skipIf(long.isMissing)(long.title('makes an HLS viewer step down when its link slows'), { timeout: 120_000 }, async () => {
+it('makes an HLS viewer step down when its link slows', { timeout: 120_000 }, async () => {
   const tv = { type: 'hls', behavior: { url: `${target.url}/live/master.m3u8` } };
   const { harness, impair } = await start({ tv }, { slow: { at: '1m', impairment: '3g' } });
   await until('the viewer plays the highest rendition', () => trendOf(harness.metric('hls_bitrate')).max > 2_500_000, 50_000);

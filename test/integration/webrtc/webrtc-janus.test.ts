@@ -10,7 +10,6 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import { MOUNTPOINT, ROOM } from '../../../tools/lab/janus/configuration.ts';
 import { type Janus, startJanus } from '../../../tools/lab/janus/janus.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
-import { long } from '../../support/prerequisites.ts';
 import { behaviorFromManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
 interface HandleInfo {
@@ -33,7 +32,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   beforeEach(() => expect.poll(async () => (await janus.handles()).length).toBe(0));
   afterAll(() => janus.stop());
 
-  it.skipIf(long.isMissing)(long.title('EchoTest receives every packet that is counted as sent'), async () => {
+  it('EchoTest receives every packet that is counted as sent', async () => {
     const participants = await startParticipants({ ...janusBehavior('echotest'), publish: LOW_BITRATE });
     await participants.waitUntil('several seconds of audio are echoed', () => participants.sum('packets_received:audio') >= 150);
     for (const kind of ['audio', 'video']) {
@@ -82,7 +81,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     for (const each of [listener, writer, speaker]) await each.leaveCleanly();
   });
 
-  it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
+  it('VideoRoom sends each viewer the layer that it requests', async () => {
     const room = janusBehavior('videoroom', ROOM);
     const camera = await startParticipants({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
     await camera.waitUntilJoined();
@@ -96,37 +95,31 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await camera.leaveCleanly();
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('VideoRoom: participants that join concurrently all see each other, and a viewer switches feeds when a publisher leaves'),
-    async () => {
-      const room = janusBehavior('videoroom', ROOM);
-      const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
-      const first = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 0 }, 1, 'first');
-      await viewer.waitForSamples('first_key_frame');
-      const others = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 9 }, 6);
-      await others.waitForSamples('first_key_frame', 6 * 6);
-      expect(viewer.values('first_key_frame')).toHaveLength(1);
-      await first.leaveCleanly();
-      await viewer.waitForSamples('first_key_frame', 2);
-      await others.leaveCleanly();
-      await viewer.leaveCleanly();
-    },
-  );
+  it('VideoRoom: participants that join concurrently all see each other, and a viewer switches feeds when a publisher leaves', async () => {
+    const room = janusBehavior('videoroom', ROOM);
+    const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
+    const first = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 0 }, 1, 'first');
+    await viewer.waitForSamples('first_key_frame');
+    const others = await startParticipants({ ...room, publish: LOW_BITRATE, subscribe: 9 }, 6);
+    await others.waitForSamples('first_key_frame', 6 * 6);
+    expect(viewer.values('first_key_frame')).toHaveLength(1);
+    await first.leaveCleanly();
+    await viewer.waitForSamples('first_key_frame', 2);
+    await others.leaveCleanly();
+    await viewer.leaveCleanly();
+  });
 
-  it.skipIf(long.isMissing).each(['videoroom', 'audiobridge'])(
-    long.title('%s reports the active speaker, also across ICE restarts'),
-    async (plugin) => {
-      const participants = await startParticipants(
-        { ...janusBehavior(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
-        2,
-      );
-      await participants.waitForSamples('speaker_switch', 3);
-      await participants.waitUntil('ICE has restarted', () => participants.sum('paths') >= 2 * participants.sum('connections'));
-      const before = participants.sum('packets_received');
-      await participants.waitUntil('audio continues', () => participants.sum('packets_received') > before + 50);
-      await participants.leaveCleanly();
-    },
-  );
+  it.each(['videoroom', 'audiobridge'])('%s reports the active speaker, also across ICE restarts', async (plugin) => {
+    const participants = await startParticipants(
+      { ...janusBehavior(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
+      2,
+    );
+    await participants.waitForSamples('speaker_switch', 3);
+    await participants.waitUntil('ICE has restarted', () => participants.sum('paths') >= 2 * participants.sum('connections'));
+    const before = participants.sum('packets_received');
+    await participants.waitUntil('audio continues', () => participants.sum('packets_received') > before + 50);
+    await participants.leaveCleanly();
+  });
 
   it('Streaming plays a mountpoint', async () => {
     const source = createSocket('udp4');

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLogger } from '../../../node/adapters/logger.ts';
+import { linux } from '../../support/prerequisites.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -74,7 +75,7 @@ describe('the log', () => {
     expect(tail.join('')).not.toContain('quilt1-');
   });
 
-  it.runIf(existsSync('/dev/full'))('only drops lines when the disk is full', () => {
+  it.skipIf(linux.isMissing)(linux.title('only drops lines when the disk is full'), () => {
     const log = createLogger({ path: '/dev/full' });
     for (let line = 0; line < 20; line++) log.info({ line }, 'x');
     log.flush();

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { identityFromSeed, verifyByNode } from '../../../node/adapters/identity.ts';
 import { openStore, type Store } from '../../../node/adapters/store.ts';
 import type { Entry } from '../../../node/core/messages.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { author, entryCodec, sampleEntries } from '../../support/swarm/wire-samples.ts';
 
 let folder = '';
@@ -86,7 +87,7 @@ describe('windows', () => {
     expect(await (await openOrThrow()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
   });
 
-  it.runIf(process.platform === 'linux')('of a long run keep at most 64 table files in memory', async () => {
+  it.skipIf(linux.isMissing)(linux.title('of a long run keep at most 64 table files in memory'), async () => {
     const store = await openOrThrow();
     // Each of these windows fills the write buffer, and so becomes a table file.
     const payload = new Uint8Array(1024 * 1024);

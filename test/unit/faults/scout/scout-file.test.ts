@@ -16,6 +16,7 @@ import { MONITOR_ONLY, parseScoutFile, readScoutFile } from '../../../../node/fa
 import { faultType as pause } from '../../../../node/faults/types/pause.ts';
 import { throttleChanges } from '../../../../node/faults/types/slow-disk.ts';
 import { faultOf, PEER_CONTEXT, scoutFileOf } from '../../../support/faults/fault-harness.ts';
+import { linux } from '../../../support/prerequisites.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-scout-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -92,7 +93,7 @@ describe('permissions', () => {
   });
 });
 
-describe.skipIf(process.platform !== 'linux')('fault targets', () => {
+describe.skipIf(linux.isMissing)(linux.title('fault targets'), () => {
   const contextOf = (input: unknown) => ({
     ...PEER_CONTEXT,
     host: inspectHost(),

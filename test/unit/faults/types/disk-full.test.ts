@@ -9,10 +9,11 @@ import { isCheckMet, performAction, shellCommandsOf } from '../../../../node/fau
 import type { ServiceRuntime } from '../../../../node/faults/scout/services.ts';
 import { faultType } from '../../../../node/faults/types/disk-full.ts';
 import { scoutFileOf } from '../../../support/faults/fault-harness.ts';
+import { linux } from '../../../support/prerequisites.ts';
 
 const ALL_BYTES = Number.MAX_SAFE_INTEGER;
 
-describe.skipIf(process.platform !== 'linux')('disk-full, on Linux', () => {
+describe.skipIf(linux.isMissing)(linux.title('disk-full, on Linux'), () => {
   const path = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-fill-')));
   afterAll(() => rmSync(path, { recursive: true }));
 

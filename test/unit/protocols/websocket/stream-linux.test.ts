@@ -7,9 +7,11 @@ import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { type LinuxCalls, linuxCalls } from '../../../../node/protocols/media/udp/linux-calls.ts';
 import { LinuxStreams } from '../../../../node/protocols/websocket/stream-linux.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+import { needFor } from '../../../support/prerequisites.ts';
 
-it.skipIf(linuxCalls() === null).each(['batched', 'prompt'] as const)(
-  'a %s stream ends with an error, and the next one works',
+const systemCalls = needFor(linuxCalls() === null ? 'needs Linux and the addon of koffi' : '');
+it.skipIf(systemCalls.isMissing).each(['batched', 'prompt'] as const)(
+  systemCalls.title('a %s stream ends with an error, and the next one works'),
   async (pace) => {
     const server = createServer((socket) => socket.on('error', () => {}).end('hello')).listen(0, '127.0.0.1');
     await once(server, 'listening');
