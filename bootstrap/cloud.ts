@@ -246,7 +246,7 @@ export interface CloudType {
    * do not indicate it.
    */
   readonly architectureOf?: (machineType: string) => 'amd64' | 'arm64';
-  /** Whether spot instances get an interruption notice that `join --watch-notice NAME` can receive. */
+  /** Whether spot instances get an interruption notice that `join --watch-interruption NAME` can receive. */
   readonly hasInterruptionNotice?: boolean;
   /**
    * Whether an instance has its reserved address from its first packet. Otherwise the address is attached as the launch

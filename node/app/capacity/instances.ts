@@ -34,7 +34,7 @@ export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): La
 const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMillicores }) => costMillicores));
 
 export const instancesInRegions = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof selectInstances> =>
-  selectInstances(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
+  selectInstances(planned, { on: [], mix, spotPercent: 0, machinesMax: INSTANCES_MAX });
 
 /** Returns null if no step passed. */
 export async function generatorSize(

@@ -11,14 +11,13 @@ import { solveIntegerProgram } from '../../adapters/integer-program.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { RosterMember } from '../../core/messages.ts';
 import { wholeNumber, wholePercent } from '../finish.ts';
-import { aliased } from '../options/flag-aliases.ts';
 import { costOfLaunch, type LaunchedPlan } from './cost.ts';
 import { currentPrices } from './price-tables.ts';
 
 export interface InstanceFlags {
   readonly on: readonly string[];
   readonly mix: readonly string[];
-  readonly spotShare: number;
+  readonly spotPercent: number;
   readonly machinesMax: number;
   readonly reserveAddresses?: boolean;
 }
@@ -37,7 +36,7 @@ export const instanceOptions = (): Option[] => [
   new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
     .argParser(collect)
     .default([], ''),
-  aliased(new Option('--spot-percent <percent>', 'with --mix, maximum percentage of CPU cores on spot instances'))
+  new Option('--spot-percent <percent>', 'with --mix, maximum percentage of CPU cores on spot instances')
     .argParser(wholePercent(0, PERCENT_MAX))
     .default(0),
   new Option('--machines-max <count>', 'with --mix, maximum number of instances')
@@ -107,7 +106,13 @@ async function findCheapestMix(planned: LaunchedPlan, flags: InstanceFlags): Pro
     hasAddress: true,
     networkUtilizationMax: NETWORK_UTILIZATION,
   });
-  const requirements = { cores, endpoints: activeMax, areas: areas.value, spotPercentMax: flags.spotShare, machinesMax: flags.machinesMax };
+  const requirements = {
+    cores,
+    endpoints: activeMax,
+    areas: areas.value,
+    spotPercentMax: flags.spotPercent,
+    machinesMax: flags.machinesMax,
+  };
   return cheapestMix(offers, requirements, solveIntegerProgram);
 }
 

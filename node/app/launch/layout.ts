@@ -19,7 +19,7 @@ export interface LayoutFlags extends CapacityFlags {
   readonly committee?: number;
   readonly seedOn?: readonly string[];
   readonly minNodes?: MinNodes;
-  readonly maxWall?: number;
+  readonly maxRunTime?: number;
   /** For these two, only presence matters. */
   readonly host?: unknown;
   readonly artifacts?: unknown;
@@ -160,7 +160,7 @@ const spaceFor = (bytes: number): Pick<InstanceRequest, 'dataGB'> =>
 function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly InstanceRequest[], flags: LayoutFlags): InstanceRequest[] {
   const { loadNodeBytes, voterBytes } = estimateDiskBytes({
     nodes: instanceCountOf(loadRequestsOf(requests)),
-    durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxWall ?? scenario.deadlineMs),
+    durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxRunTime ?? scenario.deadlineMs),
     groups: scenario.groups.length,
     hasArtifactStore: flags.artifacts !== undefined,
   });

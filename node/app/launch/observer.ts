@@ -154,7 +154,7 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       if (flags.artifacts === undefined)
         return withoutReport(`${reason}; use --artifacts to keep the measurements after the instances terminate`);
       const reportCommand = shellJoin('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
-      const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
+      const stored = await openRun(flags.artifacts, { ...flags, run: record.runId });
       if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${reportCommand}`);
       err(`${reason}; the report is from the artifact store: ${reportCommand}`);
       const { summary } = stored.value;

@@ -100,8 +100,8 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
       ...priceFlags(request, flags.reserveAddresses === true, wallNowMs()),
       ...(isSeed ? ['--as-seed'] : []),
       // A provider can reclaim many spot instances at once, and a majority of the voters with them.
-      ...((isSpot && !isSeed) || request.isSpare ? ['--spare'] : []),
-      ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-notice', cloud] : []),
+      ...((isSpot && !isSeed) || request.isSpare ? ['--non-voter'] : []),
+      ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-interruption', cloud] : []),
       ...extraJoinArgs,
     ],
     folder: type.boot === 'cloud-init' ? BOOT_FOLDER : 'machine',

@@ -77,7 +77,7 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     const targets = targetsOf(scenario);
     const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
     const stayMs = flags.for ?? STAY_MS_DEFAULT;
-    const limitMs = flags.maxWall ?? stayMs + LIMIT_MS_DEFAULT;
+    const limitMs = flags.maxRunTime ?? stayMs + LIMIT_MS_DEFAULT;
     const outcome = await Promise.race([executeOnce({ setup, timers, log, redactor, runs, stayMs, limitMs, interruption }), abandoned]);
     const { exit, text }: OnceOutcome =
       hasCrashed && outcome.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : outcome;

@@ -1,5 +1,5 @@
 // Older names of command-line flags and their environment variables. They keep working, but are hidden from the help
-// text and from completion. Both names store their value under the older name's attribute.
+// text and from completion. Both names store their value under the standard name's attribute.
 
 import { type Command, Option } from 'commander';
 
@@ -18,12 +18,6 @@ export const OLDER_FLAGS: ReadonlyMap<string, string> = new Map([
   ['QUILT_MAX_RUN_TIME', 'QUILT_MAX_WALL'],
 ]);
 
-/** Makes an option store its value under the attribute of its older name, if it has one. */
-export function aliased(option: Option): Option {
-  const older = OLDER_FLAGS.get(option.long ?? '');
-  return older === undefined ? option : Object.assign(option, { attributeName: () => new Option(older).attributeName() });
-}
-
 export const isOlderFlag = ({ long = '' }: Option): boolean => [...OLDER_FLAGS.values()].includes(long);
 
 /** Adds a hidden option for each older name. Using both names of a flag, or of a variable, is a usage error. */
@@ -33,6 +27,7 @@ export function addOlderFlags(command: Command): void {
     const olderName = OLDER_FLAGS.get(long);
     if (olderName === undefined || command.options.some((other) => other.long === olderName)) continue;
     const older = Object.assign(new Option(option.flags.replace(long, olderName)).hideHelp(), {
+      attributeName: () => option.attributeName(),
       parseArg: option.parseArg,
       envVar: OLDER_FLAGS.get(envVar),
     });

@@ -11,7 +11,6 @@ import { type SummaryMode, summaryModeOption } from '../run-report.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
-import { aliased } from './flag-aliases.ts';
 import { addK6Flags, type K6Flags } from './k6-flags.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
 import { targetOption } from './scenario-argument.ts';
@@ -53,8 +52,8 @@ export const runFlags = () => ({
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
-  maxWall: flag<number | undefined>(
-    aliased(new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)"))
+  maxRunTime: flag<number | undefined>(
+    new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)")
       .argParser(durationArgument)
       .env('QUILT_MAX_RUN_TIME'),
   ),

@@ -9,11 +9,11 @@ import { isStoreAddress, reportFromStore } from './stored-report.ts';
 
 export interface OpenFlags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'artifactsRegion'> {
   /** Selects the run in a store. A # is then treated as part of the address. */
-  readonly of?: string;
+  readonly run?: string;
 }
 
 export function openRun(location: string, flags: OpenFlags, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
   if (!isStoreAddress(location)) return rebuildReport(location, options);
-  const match = flags.of === undefined ? /^(.+)#([^#/]+)$/.exec(location) : null;
-  return reportFromStore({ ...flags, artifacts: match?.[1] ?? location, artifactsEvery: 0 }, match?.[2] ?? flags.of, options);
+  const match = flags.run === undefined ? /^(.+)#([^#/]+)$/.exec(location) : null;
+  return reportFromStore({ ...flags, artifacts: match?.[1] ?? location, artifactsEvery: 0 }, match?.[2] ?? flags.run, options);
 }

@@ -90,7 +90,7 @@ export async function driveRun(
       bundleHash,
       onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
       onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,
-      wallMsMax: flags.maxWall ?? scenario.deadlineMs,
+      wallMsMax: flags.maxRunTime ?? scenario.deadlineMs,
       costUsdMax: flags.maxCost,
     });
     // Send the faults before the manifest, so that any node with the manifest has all of them.

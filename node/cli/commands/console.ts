@@ -10,7 +10,6 @@ import { type ControlTarget, findTarget, localTarget } from '../../app/control/c
 import { keyOption } from '../../app/control/send-command.ts';
 import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
 import { tlsOf } from '../../app/options/console-listen.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import { type RunningConsole, startConsole } from '../../console/console-server.ts';
@@ -23,7 +22,7 @@ interface Flags {
   readonly share?: boolean;
   readonly token?: boolean;
   readonly operatorToken?: boolean;
-  readonly forget?: boolean;
+  readonly revokeAll?: boolean;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly insecure?: boolean;
@@ -59,7 +58,7 @@ async function openConsole(targetArgument: string | undefined, flags: Flags): Pr
     runLocation: () => targetArgument ?? startedRunFolder(),
     keyPath: flags.key,
     sessionsPath: SESSIONS_PATH,
-    revokeSessions: flags.forget === true,
+    revokeSessions: flags.revokeAll === true,
     newLinkHint: isInteractive ? NEW_LINK_BY_ENTER : NEW_LINK_BY_RESTART,
     // A run folder contains the operator's key; a ticket does not.
     canSteer: flags.key !== undefined || watched.value === null || watched.value.folder !== null,
@@ -113,7 +112,7 @@ export function command(): Command {
     .option('--share', 'also print a read-only link')
     .option('--token', 'print a read-only API token')
     .option('--operator-token', 'print an API token that can start and control runs')
-    .addOption(aliased(new Option('--revoke-all', 'revoke all existing sessions, links and tokens')))
+    .option('--revoke-all', 'revoke all existing sessions, links and tokens')
     .option('--tls-cert <file>', 'TLS certificate, needed to listen on a non-loopback address')
     .option('--tls-key <file>', 'TLS private key')
     .option('--insecure', 'allow a non-loopback address without TLS')

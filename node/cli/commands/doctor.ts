@@ -1,8 +1,7 @@
 // `quilt-swarm doctor`: checks this machine's prerequisites and shows the impact of each missing one. `--install`
 // installs missing Debian packages if it can (as root, with apt-get) and otherwise lists them. `--cloud` checks a
 // provider instead (app/doctor/clouds.ts), `--scout` a host under test (app/doctor/scout.ts) and `--source` metric
-// sources (app/report/sources.ts); `--artifacts` also checks an artifact store. `--permissions` is stored as `rights`,
-// its older name (app/options/flag-aliases.ts).
+// sources (app/report/sources.ts); `--artifacts` also checks an artifact store.
 //
 // Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
 
@@ -14,7 +13,6 @@ import { checkClouds, hasFailedCheck, minimumPermissionsText, printCloudReports 
 import { installPackages } from '../../app/doctor/install.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactsOption, openVerifiedStore, s3Options } from '../../app/options/artifact-store.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 
 function stateOf({ isOk, isRequired }: DoctorFinding): string {
@@ -45,13 +43,13 @@ interface Options extends Omit<ArtifactFlags, 'artifactsEvery'>, SourceFlags {
   readonly install?: boolean;
   readonly forTests?: boolean;
   readonly json?: boolean;
-  readonly rights?: boolean;
+  readonly permissions?: boolean;
   readonly scout?: string | true;
   readonly cloud: readonly string[];
 }
 
-async function doctorClouds({ cloud, rights, json }: Options): Promise<void> {
-  if (rights === true) {
+async function doctorClouds({ cloud, permissions, json }: Options): Promise<void> {
+  if (permissions === true) {
     const text = await minimumPermissionsText(cloud);
     return text.ok ? out(text.value) : finishWithProblems(text.problems);
   }
@@ -102,9 +100,7 @@ export function command(): Command {
       (text, aptArgs: string[]) => [...aptArgs, text],
       [],
     )
-    .addOption(
-      aliased(new Option('--permissions', 'with --cloud, print the minimum permissions for launch without contacting the provider')),
-    )
+    .addOption(new Option('--permissions', 'with --cloud, print the minimum permissions for launch without contacting the provider'))
     .addOption(
       new Option(
         '--scout [file]',

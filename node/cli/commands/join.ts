@@ -16,7 +16,6 @@ import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { durationArgument, labelOption, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
@@ -42,10 +41,10 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   paidSince?: number;
   extras?: string;
   gracePeriod?: number;
-  watchNotice?: NoticeProvider;
+  watchInterruption?: NoticeProvider;
   behindNat?: true;
   asSeed?: true;
-  spare?: true;
+  nonVoter?: true;
   withParent?: true;
 }
 
@@ -103,7 +102,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     workers: options.workers ?? workersFor(cores),
     isRelayed: options.behindNat === true,
     // Spot instances of one pool can all be reclaimed together, which could cost the committee its majority.
-    isVoter: options.spare !== true && options.watchNotice === undefined,
+    isVoter: options.nonVoter !== true && options.watchInterruption === undefined,
     waitsLongerForCoordinator: options.asSeed === true || options.withParent === true,
     version: programVersion(),
     extrasFolder: options.extras,
@@ -119,7 +118,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   if (artifacts.ok) void storeProblems(artifacts.value).then(warnArtifactsNotStored);
   const watch = watchJoining(composed.value, swarmId);
   const closeConsole = await openNodeConsole(options, { folder: dataFolder, canSteer: false, print: err });
-  const stopNotices = options.watchNotice === undefined ? () => {} : leaveOnNotice(node, options.watchNotice);
+  const stopNotices = options.watchInterruption === undefined ? () => {} : leaveOnNotice(node, options.watchInterruption);
   const { exit, message } = await exited;
   stopNotices();
   await closeConsole();
@@ -147,11 +146,9 @@ export function command(): Command {
     .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
     .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
     .addOption(
-      aliased(
-        new Option(
-          '--watch-interruption <provider>',
-          'hand over the load and leave on a spot interruption notice from this cloud provider; implies --non-voter',
-        ),
+      new Option(
+        '--watch-interruption <provider>',
+        'hand over the load and leave on a spot interruption notice from this cloud provider; implies --non-voter',
       ).choices(NOTICE_PROVIDERS),
     )
     .option(
@@ -161,7 +158,7 @@ export function command(): Command {
     )
     .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
     .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
-    .addOption(aliased(new Option('--non-voter', 'never choose this node as a voter, e.g. because its machine may disappear')))
+    .option('--non-voter', 'never choose this node as a voter, e.g. because its machine may disappear')
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))

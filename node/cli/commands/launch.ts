@@ -129,7 +129,7 @@ export async function launch(
   if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
-  const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
+  const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxRunTime, maxCostUsd: flags.maxCost };
   const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limits);
   const costProblems = await confirmCost(cost, flags);
   if (costProblems.length > 0) return finishWithProblems(costProblems);
@@ -174,7 +174,7 @@ const startInitOf = (file: string, argv: readonly string[], flags: LaunchFlags):
   with: [...flags.with],
   on: [...flags.on],
   mix: [...flags.mix],
-  spotSharePercent: flags.spotShare,
+  spotSharePercent: flags.spotPercent,
   machinesMax: flags.machinesMax,
   seedOn: [...flags.seedOn],
   reserveAddresses: flags.reserveAddresses === true,

@@ -7,7 +7,6 @@ import { err, out } from '../../adapters/terminal.ts';
 import { latestRun, localTarget } from '../../app/control/control-client.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 import { outputPathProblems, runInputsOf } from '../../app/output-paths.ts';
@@ -39,7 +38,7 @@ import { formatCount } from '../../stats/units.ts';
 
 interface Flags extends OpenFlags, SourceFlags {
   readonly out?: readonly ReportFile[];
-  readonly mark?: readonly AnnotationFlag[];
+  readonly annotate?: readonly AnnotationFlag[];
   readonly json?: boolean;
   readonly timeline?: boolean;
   readonly raw?: boolean;
@@ -86,7 +85,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   await writeFiles(runFolder, rebuilt.value, flags, async () => {
     const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
     const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
-    return analyzeRun({ ...rebuilt.value, requests }, details, readings, toAnnotationMarkers(flags.mark ?? [], summary.run));
+    return analyzeRun({ ...rebuilt.value, requests }, details, readings, toAnnotationMarkers(flags.annotate ?? [], summary.run));
   });
 }
 
@@ -95,7 +94,7 @@ async function reportFetched(folder: string, { summary, analysis }: FetchedRepor
   if (flags.timeline) out(JSON.stringify(analysis().timeline));
   else printSummary(summary, flags);
   await writeFiles(folder, null, flags, async () =>
-    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), toAnnotationMarkers(flags.mark ?? [], summary.run)),
+    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), toAnnotationMarkers(flags.annotate ?? [], summary.run)),
   );
 }
 
@@ -124,17 +123,15 @@ export function command(): Command {
     .addArgument(
       new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
     )
-    .addOption(aliased(new Option('--run <run>', 'run to select if the artifact store holds several')))
+    .option('--run <run>', 'run to select if the artifact store holds several')
     .addOption(summaryModeOption())
     .option('--json', 'print the summary as JSON')
     .option('--timeline', 'print per-second metrics as JSON columns')
     .option('--out <format=file>', 'write the analysis to a file as html, json, csv or hlog; repeatable', fileArgument)
     .addOption(
-      aliased(
-        new Option(
-          '--annotate <time=text>',
-          'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
-        ),
+      new Option(
+        '--annotate <time=text>',
+        'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
       ).argParser(annotationArgument),
     )
     .option('--schema', 'print the JSON Schema of --out json')

@@ -138,7 +138,7 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, dr
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: !losesCoordinator(prepared),
     formMsMax: DEFAULT_TIMING.formMsMax,
-    ticketMs: (flags.maxWall ?? scenario.deadlineMs) + TICKET_SLACK_MS,
+    ticketMs: (flags.maxRunTime ?? scenario.deadlineMs) + TICKET_SLACK_MS,
     extrasFolder: extras.folder,
     artifacts: artifacts.value,
     outputs: outputs.value,

@@ -16,7 +16,6 @@ import { runGateOf } from '../../app/history/run-gate.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
@@ -38,7 +37,7 @@ interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly announce?: string;
   readonly data?: string;
   readonly label: Readonly<Record<string, string>>;
-  readonly valid?: number;
+  readonly ticketTtl?: number;
   readonly joinWithin: number;
   readonly scenario?: string;
   readonly maxCost?: number;
@@ -46,7 +45,7 @@ interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
 
 const EXPECTED_MAX = 4096;
 const SEEDS_MAX = 8;
-const VALID_MS_DEFAULT = 24 * 3_600_000;
+const TICKET_TTL_MS_DEFAULT = 24 * 3_600_000;
 
 async function serve(flags: Flags, extras: Extras): Promise<void> {
   const minNodes = resolveMinNodes(flags.minNodes, flags.expectNodes);
@@ -83,7 +82,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     witnesses: flags.seeds,
     formMsMax: flags.joinWithin,
-    ticketMs: flags.valid ?? VALID_MS_DEFAULT,
+    ticketMs: flags.ticketTtl ?? TICKET_TTL_MS_DEFAULT,
     waitsLongerForCoordinator: true,
     extrasFolder: extras.folder,
     artifacts: artifacts.value,
@@ -145,7 +144,7 @@ export function command(): Command {
     .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .option('--data <folder>', 'data folder of this node')
-    .addOption(aliased(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)')).argParser(durationArgument))
+    .addOption(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)').argParser(durationArgument))
     .addOption(joinWithinOption())
     .addOption(coordinatorTimeoutOption())
     .option('--scenario <file>', 'scenario to run when the expected nodes have joined')

@@ -5,11 +5,10 @@
 import { Command, Option } from 'commander';
 import { err, isTty, out } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
-import { aliased } from '../../app/options/flag-aliases.ts';
 import { checkOptions, TARGET_FIELDS } from '../../target/options.ts';
 
 const options = TARGET_FIELDS.map((field) => {
-  const option = aliased(new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about));
+  const option = new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about);
   if ('choices' in field) option.choices(field.choices);
   // Number('') would be zero.
   else if ('min' in field) option.argParser((text) => (text.trim() === '' ? Number.NaN : Number(text)));

@@ -84,7 +84,7 @@ const flagsOf = (
   host: host ?? undefined,
   on,
   mix,
-  spotShare: spotSharePercent,
+  spotPercent: spotSharePercent,
   machinesMax,
   reserveAddresses,
 });
