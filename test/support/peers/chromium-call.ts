@@ -133,11 +133,14 @@ const peer = peers.open({
   onFailed: ({ cause, detail }) => reportProblem(cause, detail),
 });
 
+/** A description has the candidates that Chromium happened to gather before the page read it. */
+const withoutCandidates = (sdp: string): string => sdp.replace(/^a=(candidate:|end-of-candidates).*\r?\n/gm, '');
+
 let stats: CallResult['stats'] | undefined;
 const routes: Record<string, (body: string) => unknown> = {
   '/': () => PAGE,
   '/offer': () => peer.offer(),
-  '/description': (sdp) => (call.offerer === 'we' ? peer.applyAnswer(sdp) : peer.answer(sdp)),
+  '/description': (sdp) => (call.offerer === 'we' ? peer.applyAnswer(sdp) : peer.answer(call.isUnlisted ? withoutCandidates(sdp) : sdp)),
   '/candidate': (line) => (call.isUnlisted ? '' : peer.addCandidate(line)),
   '/stats': (body) => {
     stats = JSON.parse(body);
