@@ -8,6 +8,7 @@ import { familyOf } from '../dns/address-rotation.ts';
 import { Failover } from '../dns/failover.ts';
 import { preferFamily, type Resolver, resolverOf } from '../dns/resolver.ts';
 import { LookupError } from '../dns/system-lookup.ts';
+import { loopbackFamilyFor } from './loopback-family.ts';
 
 type ServerContext = Pick<GroupContext<unknown>, 'clock' | 'admitTarget'>;
 type HostPort = { readonly host: string; readonly port: number };
@@ -28,8 +29,7 @@ export class NamedServer {
     const name = host.toLowerCase();
     const addresses = await resolver.addressesOf(name);
     const listed = addresses.find((address) => isAdmitted(admitTarget, `${uriHost(address)}:${port}`));
-    // Media sockets cannot fail over to another family. The system chooses it, but most servers on `localhost` listen on IPv4 only.
-    const systemFamily = addresses[0] === '::1' ? 4 : familyOf(addresses[0] as string);
+    const systemFamily = addresses[0] === '::1' ? await loopbackFamilyFor(port) : familyOf(addresses[0] as string);
     return new NamedServer(resolver, name, port, preferFamily(addresses, listed === undefined ? systemFamily : familyOf(listed)));
   }
 
