@@ -1,6 +1,7 @@
 // Finds in the text of a script what k6 does not report: its metrics, the variables that it reads, and the error statuses
 // that its checks expect.
 
+import { comparedStatusesIn } from '../../protocols/http/status-comparisons.ts';
 import type { MetricDeclaration, MetricKind } from '../../stats/stats-types.ts';
 import { customMetric } from './metrics.ts';
 
@@ -17,7 +18,6 @@ const DESTRUCTURING = /\{([^{}]*)\}\s*=\s*__ENV\b(?!\s*[.[?])/g;
 const INDIRECT_READ = /(?:env|Env|ENV)\w*(?:[([]\s*['"`]|\.)([A-Z][A-Z\d_]*)\b|['"](\w+)['"]\s+in\s+__ENV/g;
 /** A named condition, as in `gone: (r) => r.status === 404`, up to the comma or brace that ends it. */
 const CONDITION = /:\s*(?:\([^()]*\)\s*=>|\w+\s*=>|function\s*\w*\([^()]*\))((?:\[[^\]]*\]|[^,}[])*)/g;
-const STATUS_TEST = /\bstatus\s*===?\s*(\d+)|\b(\d+)\s*===?\s*[\w.]*\bstatus\b|(?<!!)\[([\d,\s]+)\]\.includes\([\w.]*\bstatus\)/g;
 const STATUS_ASSERTION = /\bexpect\([\w.]*\bstatus\b[^()]*\)\.(?:to\.(?:be\.)?(?:equal|eql?)|toBe|toEqual)\((\d+)/g;
 
 const codeOf = (source: string): string => source.replace(COMMENT, '');
@@ -49,9 +49,7 @@ export function checkedStatusesIn(sources: readonly string[]): number[] {
     .filter((source) => /\b(check|expect)\b/.test(source))
     .map(codeOf)
     .join('\n');
-  const tested = capturesOf(code, CONDITION).flatMap((condition) =>
-    /\bif\b|!\(/.test(condition) ? [] : capturesOf(condition, STATUS_TEST),
-  );
-  const statuses = [...tested, ...capturesOf(code, STATUS_ASSERTION)].flatMap((list) => list.split(',').map(Number));
+  const tested = capturesOf(code, CONDITION).flatMap((condition) => (/\bif\b|!\(/.test(condition) ? [] : comparedStatusesIn(condition)));
+  const statuses = [...tested, ...capturesOf(code, STATUS_ASSERTION).map(Number)];
   return [...new Set(statuses)].filter((status) => status >= 400 && status < 600).sort();
 }

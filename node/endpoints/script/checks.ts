@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util';
 import { excerpt } from '../../protocols/http/excerpt.ts';
+import { comparedStatusesIn } from '../../protocols/http/status-comparisons.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { ScriptResponse } from './http/response.ts';
 import { cached, tagsKey } from './metrics.ts';
@@ -43,10 +44,8 @@ function evaluate<Value>(condition: Conditions<Value>[string] | undefined, value
   }
 }
 
-/** Whether a condition compares with exactly this status, as `r.status === 401` and `[200, 401].includes(r.status)` do. */
 function namesStatus<Value>(conditions: Conditions<Value>, status: number): boolean {
-  const comparison = new RegExp(String.raw`\bstatus\s*===?\s*${status}\b|\b${status}\b[\d,\s]*\]\.includes\([\w.]*status\)`);
-  return Object.values(conditions).some((condition) => comparison.test(String(condition)));
+  return Object.values(conditions).some((condition) => comparedStatusesIn(String(condition)).includes(status));
 }
 
 export function check<Value>(session: ScriptSession, value: Value, conditions: Conditions<Value>, tags?: Tags): boolean {
