@@ -342,6 +342,7 @@ class RunningNode {
     const connections = plan.shards.reduce((sum, shard) => sum + connectionsOf(scenario, shard), 0);
     this.#pool = createWorkerPool({
       count: workerCount,
+      grantUntilMs: Math.max(0, this.#state.owner.grantUntilMs),
       spawn: spawnWorker,
       clock,
       setup: {
@@ -382,8 +383,6 @@ class RunningNode {
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
-    // The core sends each grant once. Without the one that came before the pool, workers would stop their load after a second.
-    this.#pool.grant(Math.max(0, this.#state.owner.grantUntilMs));
     this.#relay = new ProvisioningRelay(this.#state, this.#cipher, this.#pool);
     this.#relay.forwardMeetings();
   }

@@ -119,7 +119,10 @@ class Operation<Result> implements Resource {
     const nowMs = this.#session.group.context.clock.nowMs();
     const waited = `${Math.round(nowMs - this.#dueMs)} ms`;
     const isTimeout = nowMs >= this.#timeoutAtMs;
-    if (!isTimeout && this.#route.recentMaxLatency.recordInterruption(nowMs - this.#startMs) === 'unanswered')
+    if (
+      !isTimeout &&
+      this.#route.recentMaxLatency.recordInterruption(nowMs - this.#startMs, this.#session.context.leaving) === 'unanswered'
+    )
       this.#fail(UNANSWERED, `no response in ${waited}, then the endpoint stopped`);
     else if (!isTimeout) this.#route.interrupted.add(1);
     const error = isTimeout ? this.#fail('timeout', `no response within ${waited}`) : userLeft();

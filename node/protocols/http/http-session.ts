@@ -2,6 +2,7 @@
 // the checks, and stores the captures for later requests. Target failures are reported to the endpoint's context and
 // returned as an outcome, never thrown.
 
+import type { LeaveReason } from '../../api/endpoint.ts';
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { ReportError } from '../../base/error-fields.ts';
@@ -34,6 +35,7 @@ export interface HttpSessionContext extends SecretKeeper {
   readonly reportGeneratorError: (cause: string, example: string) => void;
   /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
   readonly signal: AbortSignal;
+  readonly leaving?: LeaveReason | null;
   readonly rng: Pick<Rng, 'float'>;
   readonly tcpLink?: ImpairedLink | undefined;
   /** Receives each capture of a response with an expected status. An error's body may name something that the request did not create. */
@@ -338,7 +340,7 @@ export class HttpSession implements RequestObserver {
   /** Whether an interrupted request was not yet overdue. */
   #wasOnTime(compiled: CompiledRequest, response: HttpResponse, waitedMs: number): boolean {
     if (this.#stream !== null && response.status !== 0) return !this.#stream.reader.isOverdue(response.endMs);
-    return this.isStreaming(response.endMs) || compiled.recentMaxLatency.recordInterruption(waitedMs) === 'pending';
+    return this.isStreaming(response.endMs) || compiled.recentMaxLatency.recordInterruption(waitedMs, this.#context.leaving) === 'pending';
   }
 
   isStreaming(nowMs: number): boolean {

@@ -2,6 +2,8 @@
 // responses count, so that a slow start does not excuse a target that is dead now. Each period includes a minimum
 // number of responses, because a slow target produces few.
 
+import type { LeaveReason } from '../../api/endpoint.ts';
+
 const PERIOD_MS = 2_000;
 const RESPONSES_MIN = 20;
 /**
@@ -45,9 +47,13 @@ export class RecentMaxLatency {
     return Math.max(minMs, this.#allowedMs, OVERDUE_FACTOR * this.ms);
   }
 
-  /** Judges a request whose endpoint left before its response and its timeout. A wait of `allowedMs` is normal for it. */
-  recordInterruption(waitedMs: number, allowedMs = 0): 'pending' | 'unanswered' {
-    if (waitedMs <= Math.max(allowedMs, this.#allowedMs)) return 'pending';
+  /**
+   * Judges a request whose endpoint left before its response and its timeout. A wait of `allowedMs` is normal for it.
+   * A stop with the reason `now`, as after an expired lease, gave the target no grace period, so only a long wait counts.
+   */
+  recordInterruption(waitedMs: number, leaving: LeaveReason | null = null, allowedMs = 0): 'pending' | 'unanswered' {
+    const excusedMs = Math.max(allowedMs, this.#allowedMs, leaving === 'now' ? OVERDUE_MS_MIN : 0);
+    if (waitedMs <= excusedMs) return 'pending';
     const isOutlier = waitedMs > Math.max(OVERDUE_MS_MIN, OUTLIERS.factor * this.#overallMaxMs);
     if (isOutlier && ++this.#outliers > OUTLIERS.toleratedCount) return 'unanswered';
     return waitedMs > this.overdueAfterMs() ? 'unanswered' : 'pending';

@@ -22,6 +22,8 @@ type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
 export interface WorkerPoolInit {
   /** Initial number of workers. */
   readonly count: number;
+  /** The core sends each grant once, and the current one can be older than the pool. */
+  readonly grantUntilMs: number;
   readonly spawn: SpawnWorker;
   readonly clock: RuntimeClock;
   readonly setup: Omit<SetupMessage, 'type' | 'workerIndex'>;
@@ -90,12 +92,13 @@ class Pool implements WorkerPool {
   readonly #faultHits = new Map<string, { endpoints: number; readonly awaited: Set<WorkerSlot> }>();
   #cancelWatch: () => void = () => {};
   #problem: string | null = null;
-  #grantUntilMs = 0;
+  #grantUntilMs: number;
   #hook: { readonly hook: Hook; readonly slot: WorkerSlot } | null = null;
   #setupData: ToWorker[] = [];
 
   constructor(init: WorkerPoolInit) {
     this.#init = init;
+    this.#grantUntilMs = init.grantUntilMs;
     this.#startUpTo(init.count);
     this.#watch();
   }

@@ -100,9 +100,11 @@ export class HttpChannel implements RequestObserver, Resource {
     if (Number.isNaN(this.#startedMs)) this.#startedMs = response.dispatchedMs;
     if (redirection === 'followed') return metrics.addRedirect?.(response);
     const waitedMs = endMs - this.#startedMs;
+    const { leaving } = this.#session.context;
     this.isExpected =
       ended === 'interrupted'
-        ? this.#reader?.isFlowing(endMs) === true || recentMaxLatency.recordInterruption(waitedMs, prepared.allowedMs) === 'pending'
+        ? this.#reader?.isFlowing(endMs) === true ||
+          recentMaxLatency.recordInterruption(waitedMs, leaving, prepared.allowedMs) === 'pending'
         : ended === 'answered' && redirection === 'none' && isStatusIn(status, prepared.expect);
     metrics.add(response, this.isExpected, waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS));
     if (ended === 'answered') recentMaxLatency.record(waitedMs, endMs);

@@ -18,5 +18,13 @@ it('fails interrupted requests that repeatedly outlast every response of a slow 
   latency.record(7000, 7000);
   const outcomes = [13_000, 13_000, 13_000, 8000].map((waitedMs) => latency.recordInterruption(waitedMs));
   expect(outcomes).toEqual(['pending', 'pending', 'unanswered', 'pending']);
-  expect(latency.recordInterruption(13_000, 20_000)).toBe('pending');
+  expect(latency.recordInterruption(13_000, 'leave', 20_000)).toBe('pending');
+});
+
+it.each([
+  ['leave', 1000, 'unanswered'],
+  ['now', 1000, 'pending'],
+  ['now', 6000, 'unanswered'],
+] as const)('counts a first request that the stop "%s" cuts after %d ms as %s', (leaving, waitedMs, outcome) => {
+  expect(new RecentMaxLatency().recordInterruption(waitedMs, leaving)).toBe(outcome);
 });

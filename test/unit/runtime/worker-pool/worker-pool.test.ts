@@ -32,6 +32,7 @@ function createFixture(count: number, connectionsEach = 0) {
   };
   const pool = createWorkerPool({
     count,
+    grantUntilMs: 55,
     spawn,
     clock,
     setup: { scenarioText: '', scenarioFile: '', scenarioFolder: '', variables: {}, targets: [], workFolder: '' },
@@ -54,6 +55,12 @@ function createFixture(count: number, connectionsEach = 0) {
 }
 
 describe('the worker pool', () => {
+  it('gives its workers the grant that came before the pool existed', () => {
+    const { workers, ready } = createFixture(2);
+    ready();
+    for (const { sent } of workers) expect(sent).toContainEqual({ type: 'grant', untilMs: 55 });
+  });
+
   it('starts exactly one worker for each oversized shard', () => {
     const { pool, workers, load, loadsOf } = createFixture(1, 500);
     pool.prepare([0, 1].map((shard) => ({ shard, epoch: 1 })));
