@@ -4,13 +4,13 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'vite';
+import { build, type Plugin } from 'vite';
 
 const configPath = fileURLToPath(new URL('../node/console/vite.config.ts', import.meta.url));
 
-export async function buildPage(outFolder: string): Promise<void> {
+export async function buildPage(outFolder: string, plugins: Plugin[] = []): Promise<void> {
   // Vite would resolve a relative folder against the page's root.
-  await build({ configFile: configPath, logLevel: 'warn', build: { outDir: resolve(outFolder), emptyOutDir: true } });
+  await build({ configFile: configPath, plugins, logLevel: 'warn', build: { outDir: resolve(outFolder), emptyOutDir: true } });
   if (!existsSync(join(outFolder, 'index.html'))) throw new Error(`the page was not built into ${outFolder}`);
 }
 

@@ -2,20 +2,25 @@
 // into dist/clouds. The build starts several times faster than the sources and uses a third less memory. dist/ is
 // self-contained: it runs on any machine with Node 24, without node_modules, and is what `npm pack` packs.
 //
-// `npm ci` also runs this script, and tolerates a failure unless npm is packing a git dependency. `--out` selects
-// another output folder, whose content is replaced. `--no-page` omits the console's page.
+// `npm ci` also runs this script. `--out` selects another output folder, whose content is replaced. `--no-page` omits
+// the console's page.
 
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
+import { NOTICES_FILE, SBOM_FILE } from '../bootstrap/bundle/notices.ts';
+import { chooseRuntime } from '../bootstrap/bundle/runtime.ts';
 import { cloudFiles } from '../bootstrap/cloud-registry.ts';
 import { wallNowMs } from '../node/adapters/clock.ts';
 import { out } from '../node/adapters/terminal.ts';
 import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
 import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
 import { buildLibrary } from './build-library.ts';
+import { inventoryOf } from './notices/inventory.ts';
+import { type ModuleGraph, recordEsbuildInputs, recordViteInputs } from './notices/module-graph.ts';
+import { renderNotices, renderSbom } from './notices/render.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const { values: options } = parseArgs({
@@ -54,6 +59,7 @@ const startedMs = wallNowMs();
 /** Loads every type, so that an invalid registry fails the build. */
 const typeNames = await endpointTypeNames();
 const fileOfCloud = await cloudFiles();
+const moduleGraph: ModuleGraph = [];
 
 /**
  * CommonJS packages inside an ES module still need these three. `require` becomes a global, and the other two are
@@ -168,6 +174,14 @@ const scoutExclusions: Plugin = {
   },
 };
 
+/** Copies a file or folder of a package as it is, and records it for the notices. */
+function copyFromPackage(path: string): void {
+  const source = join(rootPath, 'node_modules', path);
+  cpSync(source, join(distPath, 'node_modules', path), { recursive: true });
+  const importer = /^(detect-libc|@node-datachannel)\//.test(path) ? join(rootPath, 'node_modules', 'node-datachannel') : rootPath;
+  moduleGraph.push([importer, source]);
+}
+
 /** Platforms whose store addons are included. An archive packed on one platform is installed on others, and each addon is only 0.5 MB. */
 const PLATFORMS = /^(linux|darwin)-(x64|arm64)/;
 
@@ -188,8 +202,7 @@ function copyAddons(): void {
   const addon = join('@koromix', `koffi-${process.platform}-${process.arch}`);
   const hasAddon = existsSync(join(packages, addon));
   if (!hasAddon) out('koffi has no addon for this platform; the bundle will send and receive through node:dgram');
-  for (const path of [...koffiLoader.map((file) => join('koffi', file)), ...(hasAddon ? [addon] : [])])
-    cpSync(join(packages, path), join(distPath, 'node_modules', path), { recursive: true });
+  for (const path of [...koffiLoader.map((file) => join('koffi', file)), ...(hasAddon ? [addon] : [])]) copyFromPackage(path);
 }
 
 /**
@@ -215,7 +228,7 @@ const onDemandPackages: Readonly<Record<string, readonly string[]>> = {
 function copyOnDemandPackages(): void {
   const patterns = Object.entries(onDemandPackages).flatMap(([name, files]) => files.map((file) => `${name}/${file}`));
   const packages = join(rootPath, 'node_modules');
-  for (const path of globSync(patterns, { cwd: packages })) cpSync(join(packages, path), join(distPath, 'node_modules', path));
+  for (const path of globSync(patterns, { cwd: packages })) copyFromPackage(path);
 }
 
 /** The solver's loader looks for its WebAssembly file in its own folder. */
@@ -231,7 +244,7 @@ cpSync(join(rootPath, 'node', 'app', 'media', 'clips'), join(distPath, 'clips'),
 cpSync(join(rootPath, 'bootstrap', 'bundle', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {
   const { buildPage } = await import('./build-page.ts');
-  await buildPage(join(distPath, 'console'));
+  await buildPage(join(distPath, 'console'), [recordViteInputs(moduleGraph)]);
 }
 
 async function bundleEntries(entries: readonly Entry[], splitting: boolean): Promise<void> {
@@ -253,6 +266,7 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
     plugins: [
+      recordEsbuildInputs(moduleGraph),
       generatedRegistry,
       ...(isOnDemand ? [] : [lazyBundles]),
       cheaperPackages,
@@ -278,9 +292,24 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
   }
 }
 
-await buildLibrary(join(distPath, 'library'), [cheaperPackages]);
+function writeNotices(): void {
+  const runtime = chooseRuntime();
+  const inventory = inventoryOf(rootPath, moduleGraph, runtime.ok ? runtime.value : process.execPath);
+  cpSync(join(rootPath, 'LICENSE'), join(distPath, 'LICENSE'));
+  writeFileSync(join(distPath, NOTICES_FILE), renderNotices(inventory));
+  writeFileSync(join(distPath, SBOM_FILE), renderSbom(inventory));
+}
+
+await buildLibrary(join(distPath, 'library'), [recordEsbuildInputs(moduleGraph), cheaperPackages]);
 for (const entry of separateEntries) await bundleEntries([entry], false);
 await bundleEntries(onDemandEntries, false);
 // Last, because node/quilt-swarm.mjs takes quilt-swarm.mjs to mean that dist/ is complete.
 await bundleEntries(nodeEntries, true);
+try {
+  writeNotices();
+} catch (error) {
+  // A build without its notices must not count as complete.
+  rmSync(join(distPath, 'quilt-swarm.mjs'));
+  throw error;
+}
 out(`built in ${wallNowMs() - startedMs} ms`);

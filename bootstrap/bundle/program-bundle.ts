@@ -30,6 +30,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { childEnvironment } from '../../node/adapters/environment.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Problem, type Result } from '../../node/base/errors.ts';
+import { addRuntimeNotices } from './notices.ts';
 import { packFolder, unpackInto } from './tar-archive.ts';
 
 /** A simulator build or data that scenarios use under `extras/NAME`. */
@@ -85,6 +86,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
     writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));
     copyFileSync(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
+    addRuntimeNotices(runtimePath, staging);
     for (const extra of extras) {
       const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
       if (problem !== null) return fail(problem);
