@@ -1,20 +1,20 @@
 #!/usr/bin/env node
 // The bin entry. It is plain JavaScript that Node 18 can parse, because it runs before the runtime version is known. On
-// Node 24 or newer it imports the program into this process; on an older version it runs the pinned runtime (an
-// optional dependency) as a child with the same stdio and arguments, forwards signals, and exits with the child's
-// status.
+// Node 24, the tested version, it imports the program into this process. On any other version it prefers the pinned
+// runtime (an optional dependency). A newer Node replaces itself with that runtime. An older one runs it as a child with
+// the same stdio and arguments, forwards signals, and exits with the child's status.
 //
 // It runs the bundle dist/quilt-swarm.mjs unless a source file is newer, in which case it runs node/main.ts. An edited
 // tree therefore never runs a stale bundle, and an installed package starts in a tenth of the time.
 
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-const runtimeMajorMin = 24;
+const testedMajor = 24;
 const selfPath = fileURLToPath(import.meta.url);
 const rootPath = dirname(dirname(selfPath));
 const bundlePath = join(rootPath, 'dist', 'quilt-swarm.mjs');
@@ -73,6 +73,19 @@ function findRuntime() {
   }
 }
 
+/**
+ * Replaces this process with the pinned runtime. Returns if that runtime is missing, has another version, or does not
+ * start on this system (as with musl) or with this process's Node options.
+ */
+function switchToPinnedRuntime() {
+  const runtimePath = findRuntime();
+  // execve would close the IPC channel of a parent that has forked this process.
+  if (runtimePath === undefined || process.channel) return;
+  const { stdout } = spawnSync(runtimePath, [...process.execArgv, '--version'], { encoding: 'utf8' });
+  if (!stdout?.startsWith(`v${testedMajor}.`)) return;
+  process.execve?.(runtimePath, [runtimePath, ...process.execArgv, selfPath, ...process.argv.slice(2)], { ...process.env });
+}
+
 /** Returns whether this process group is in the foreground, in which case the terminal sends Ctrl-C to the child directly. */
 function isForeground() {
   try {
@@ -101,7 +114,7 @@ function runOn(runtimePath) {
   };
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
   for (const signal of signals) process.on(signal, passOn);
-  child.on('error', (error) => giveUp(`cannot start its runtime ${runtimePath} (${error.message}): install Node ${runtimeMajorMin}`));
+  child.on('error', (error) => giveUp(`cannot start its runtime ${runtimePath} (${error.message}): install Node ${testedMajor}`));
   child.on('exit', (code, signal) => {
     // Node 20 aborts when it tries to restore a terminal that has been closed, but skips closed descriptors.
     for (const descriptor of terminals.filter((each) => !isatty(each))) closeSync(descriptor);
@@ -130,13 +143,15 @@ if (launchedBy !== undefined && process.channel) {
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 }
 
-const useBundle = isBundleCurrent();
 const major = Number.parseInt(process.versions.node, 10);
+if (major > testedMajor && process.env.QUILT_USE_HOST_NODE !== '1') switchToPinnedRuntime();
+
+const useBundle = isBundleCurrent();
 if (!useBundle && !hasSources) {
   giveUp(`${bundlePath} is missing: ${rootPath} was packaged without it; reinstall quilt-swarm without --ignore-scripts`);
 } else if (!useBundle && !hasPackages()) {
   giveUp(`the dependencies of this checkout are not installed: run npm ci in ${rootPath}`);
-} else if (major >= runtimeMajorMin && (useBundle || process.features.typescript)) {
+} else if (major >= testedMajor && (useBundle || process.features.typescript)) {
   if (!useBundle && process.stderr.isTTY)
     process.stderr.write('quilt-swarm: running from the sources; `npm run build` makes it start faster\n');
   await import(pathToFileURL(useBundle ? bundlePath : sourcePath).href);
@@ -144,7 +159,7 @@ if (!useBundle && !hasSources) {
   const runtimePath = launchedBy === undefined ? findRuntime() : undefined;
   if (runtimePath === undefined) {
     const hint = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or reinstall quilt-swarm with its optional dependencies';
-    giveUp(`needs Node ${runtimeMajorMin} or newer (this is ${process.version}), and the bundled runtime is not installed: ${hint}`);
+    giveUp(`needs Node ${testedMajor} or newer (this is ${process.version}), and the bundled runtime is not installed: ${hint}`);
   } else {
     runOn(runtimePath);
   }
