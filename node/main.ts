@@ -9,6 +9,7 @@ import { COMPILER_COMMAND, OUTPUT_COMMAND } from './app/entry-paths.ts';
 import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
 import { EXIT, isDiskFull } from './base/errors.ts';
+import { checkDisabledFastPaths } from './base/fast-paths/fast-path.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {
@@ -60,6 +61,11 @@ async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === OUTPUT_COMMAND) return (await import('./app/plugins/output-main.ts')).run();
   const command = argv[0] !== undefined && Object.hasOwn(commands, argv[0]) ? commands[argv[0]] : undefined;
   if (command === undefined) return runTopLevel(argv);
+  const fastPathError = checkDisabledFastPaths();
+  if (fastPathError !== null) {
+    errLines(`quilt-swarm: ${fastPathError}`);
+    return EXIT.badConfiguration;
+  }
   return (await command.load()).run(argv.slice(1));
 }
 

@@ -1,4 +1,4 @@
-// Access to the process environment. Apart from main and the runner of external programs, which passes it on, only this
+// Access to the process environment. Apart from the switch for fast paths and the runner of external programs, only this
 // module reads it. Callers request variables by name, so searching for these calls finds every variable in use.
 // An empty variable counts as unset, because `QUILT_X= quilt-swarm run` is the shell idiom for unsetting one for a single command.
 

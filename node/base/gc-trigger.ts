@@ -6,6 +6,9 @@
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { assert } from './assert.ts';
+import { defineFastPath } from './fast-paths/fast-path.ts';
+import { v8FlagsFastPath } from './fast-paths/v8-flags.ts';
 
 export interface GcTrigger {
   /** Records that buffers with this many bytes have become garbage. */
@@ -15,24 +18,24 @@ export interface GcTrigger {
 type Kind = 'minor' | 'major';
 type Collect = (options: { type: Kind }) => void;
 
-let collect: Collect | null | undefined;
-
-function exposeGc(): Collect | null {
+export const gcFastPath = defineFastPath('gc', () => {
   setFlagsFromString('--expose-gc');
   const found: unknown = runInNewContext("typeof gc === 'function' ? gc : null");
-  return typeof found === 'function' ? (found as Collect) : null;
-}
+  assert(typeof found === 'function', 'this Node does not expose its garbage collector');
+  return found as Collect;
+});
 
 /**
  * Runs code that creates millions of short-lived objects. If the first of them happen to survive a collection, V8
  * otherwise allocates all later ones in the old generation, where they pile up by hundreds of megabytes.
  */
 export function withoutPretenuring<T>(work: () => T): T {
-  setFlagsFromString('--no-allocation-site-pretenuring');
+  const flags = v8FlagsFastPath.get();
+  flags?.setPretenuring(false);
   try {
     return work();
   } finally {
-    setFlagsFromString('--allocation-site-pretenuring');
+    flags?.setPretenuring(true);
   }
 }
 
@@ -44,8 +47,7 @@ export function createGcTrigger(kind: Kind, intervalBytes: number): GcTrigger {
       garbageBytes += bytes;
       if (garbageBytes < intervalBytes) return;
       garbageBytes = 0;
-      collect ??= exposeGc();
-      collect?.({ type: kind });
+      gcFastPath.get()?.({ type: kind });
     },
   };
 }

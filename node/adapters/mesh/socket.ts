@@ -5,7 +5,8 @@
 // koffi, and has no effect otherwise.
 
 import type { Socket } from 'node:net';
-import { loadKoffi } from '../../protocols/media/udp/linux-calls.ts';
+import { descriptorOf } from '../../base/fast-paths/socket-handle.ts';
+import { type LinuxCalls, linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
 
 const IPPROTO_TCP = 6;
 const TCP_INFO = 11;
@@ -18,33 +19,14 @@ const TCP_INFO_INDEX = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20,
 /** The kernel may queue as much as it can send in this time, and at least two segments. */
 const QUEUE_US = 50_000;
 
-interface SocketSyscalls {
-  setsockopt(fd: number, level: number, option: number, value: Uint32Array, length: number): number;
-  getsockopt(fd: number, level: number, option: number, value: Uint32Array, length: Uint32Array): number;
-}
-let syscalls: SocketSyscalls | null | undefined;
-
-function loadSyscalls(): SocketSyscalls | null {
-  const libc = loadKoffi()?.load(null);
-  if (libc === undefined) return null;
-  return {
-    setsockopt: libc.func('setsockopt', 'int', ['int', 'int', 'int', 'void *', 'uint32']),
-    getsockopt: libc.func('getsockopt', 'int', ['int', 'int', 'int', 'void *', 'void *']),
-  };
-}
-
 /** Returns null for a connection within one machine, which needs no tuning. */
-function syscallsFor(socket: Socket): SocketSyscalls | null {
-  if (socket.remoteAddress === socket.localAddress) return null;
-  if (syscalls === undefined) syscalls = loadSyscalls();
-  return syscalls;
-}
+const syscallsFor = (socket: Socket): LinuxCalls | null => (socket.remoteAddress === socket.localAddress ? null : linuxCalls());
 
-const descriptorOf = (socket: Socket): number => (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+const timeoutMs = Uint32Array.of(RETRANSMISSION_MS_MAX);
 
 export function capRetransmissionTimeout(socket: Socket): void {
-  const value = Uint32Array.of(RETRANSMISSION_MS_MAX);
-  syscallsFor(socket)?.setsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_RTO_MAX_MS, value, value.byteLength);
+  const calls = syscallsFor(socket);
+  calls?.setsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_RTO_MAX_MS, calls.addressOf(timeoutMs.buffer), timeoutMs.byteLength);
 }
 
 const info = new Uint32Array(new ArrayBuffer(TCP_INFO_INDEX.words * Uint32Array.BYTES_PER_ELEMENT));
@@ -53,8 +35,15 @@ const infoBytes = new Uint32Array(new ArrayBuffer(Uint32Array.BYTES_PER_ELEMENT)
 /** Returns how much bulk data the socket can accept without delaying later writes, or Infinity if unknown. */
 export function bulkRoomBytes(socket: Socket): number {
   infoBytes[0] = info.byteLength;
-  const isRead = syscallsFor(socket)?.getsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_INFO, info, infoBytes) === 0;
-  if (!isRead || infoBytes[0] < info.byteLength) return Number.POSITIVE_INFINITY;
+  const calls = syscallsFor(socket);
+  const status = calls?.getsockopt(
+    descriptorOf(socket),
+    IPPROTO_TCP,
+    TCP_INFO,
+    calls.addressOf(info.buffer),
+    calls.addressOf(infoBytes.buffer),
+  );
+  if (status !== 0 || infoBytes[0] < info.byteLength) return Number.POSITIVE_INFINITY;
   const word = (index: number): number => info[index] ?? 0;
   const segments = Math.max(2, (word(TCP_INFO_INDEX.congestionWindow) * QUEUE_US) / Math.max(1, word(TCP_INFO_INDEX.roundTripUs)));
   const roomBytes = Math.floor(segments * word(TCP_INFO_INDEX.segmentBytes)) - word(TCP_INFO_INDEX.unsentBytes) - socket.writableLength;

@@ -13,9 +13,9 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
-import { linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
 import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
 import { machineCores, machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
+import { fastPathChecks } from './fast-paths.ts';
 
 export interface ProbeResult {
   isOk: boolean;
@@ -48,7 +48,7 @@ export interface DoctorFinding extends ProbeResult {
   remedy?: string;
 }
 
-const RUNTIME_MAJOR_MIN = 24;
+const TESTED_NODE_MAJOR = 24;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
 const OPEN_FILES_MIN = 4096;
 /** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */
@@ -98,8 +98,9 @@ function probeParentDeathSignal(): ProbeResult {
 }
 
 function probeRuntime(): ProbeResult {
-  const isOk = Number.parseInt(process.versions.node, 10) >= RUNTIME_MAJOR_MIN;
-  return { isOk, detail: `Node ${process.version} on ${process.platform} ${process.arch}` };
+  const major = Number.parseInt(process.versions.node, 10);
+  const note = major === TESTED_NODE_MAJOR ? '' : ` (releases are tested on Node ${TESTED_NODE_MAJOR})`;
+  return { isOk: major >= TESTED_NODE_MAJOR, detail: `Node ${process.version} on ${process.platform} ${process.arch}${note}` };
 }
 
 /** The store's native addon is prebuilt. An unsupported platform fails here instead of at the first run. */
@@ -196,16 +197,7 @@ export const doctorChecks: readonly DoctorCheck[] = [
     remedy: 'use at least two cores and 512 MiB of free memory',
     probe: probeMachine,
   },
-  {
-    name: 'packets',
-    isRequired: false,
-    cost: 'RTP and SIP over UDP use node:dgram: about half the packet rate per core, and no kernel drop counters',
-    remedy: 'use 64-bit Linux, and run npm ci with optional dependencies',
-    probe: () => ({
-      isOk: linuxCalls() !== null,
-      detail: linuxCalls() === null ? 'one system call per packet' : 'sendmmsg and recvmmsg through koffi',
-    }),
-  },
+  ...fastPathChecks,
   {
     name: 'setpriv',
     isRequired: false,

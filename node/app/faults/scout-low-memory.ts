@@ -6,9 +6,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { childEnvironment, environmentVariable, unsetVariable } from '../../adapters/environment.ts';
+import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 
-/** A small heap, and no optimizing compilers or their threads, because a scout has no hot code. */
-const V8_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--liftoff-only', '--single-threaded'];
 /** Without this, glibc retains the megabytes that were used to load the program (mallopt(3)). */
 const MALLOC = { name: 'MALLOC_MMAP_THRESHOLD_', value: '16384' } as const;
 
@@ -22,6 +21,7 @@ export function restartWithLowMemory(argv: readonly string[]): void {
   // execve would close the IPC channel that detects the wrapper process's death (quilt-swarm.mjs).
   if (currentPath === scoutBundlePath || process.platform !== 'linux' || process.channel !== undefined || !existsSync(scoutBundlePath))
     return;
-  const args = [process.execPath, ...V8_FLAGS, ...process.execArgv, scoutBundlePath, 'scout', ...argv];
+  const flags = v8FlagsFastPath.get()?.lowMemoryFlags ?? [];
+  const args = [process.execPath, ...flags, ...process.execArgv, scoutBundlePath, 'scout', ...argv];
   process.execve?.(process.execPath, args, childEnvironment({ [MALLOC.name]: threshold ?? MALLOC.value }));
 }

@@ -4,6 +4,8 @@
 
 import { ADDRCONFIG } from 'node:dns';
 import { lookup } from 'node:dns/promises';
+import { assert } from '../../base/assert.ts';
+import { defineFastPath } from '../../base/fast-paths/fast-path.ts';
 import { loadKoffi } from '../media/udp/linux-calls.ts';
 import { SOCK_STREAM } from '../media/udp/linux-layout.ts';
 
@@ -30,11 +32,11 @@ export class LookupError extends Error {
 
 type Getaddrinfo = (name: string, flags: number) => Promise<readonly string[]>;
 
-let getaddrinfo: Getaddrinfo | undefined;
+export const lookupFastPath = defineFastPath('dns', bindGlibc);
 
 /** A pending lookup does not keep the process alive, so a caller that waits for it needs a timer. */
 export const systemLookup: Lookup = (name) => {
-  getaddrinfo ??= bindGlibc() ?? lookUpInThreadPool;
+  const getaddrinfo = lookupFastPath.get() ?? lookUpInThreadPool;
   // ADDRCONFIG omits the families that the machine cannot route, but would also omit their loopback addresses.
   const addresses = getaddrinfo(name, /(localhost|loopback)6?$/.test(name) ? 0 : ADDRCONFIG);
   // Names under localhost are loopback, as in browsers and curl (RFC 6761, 6.3).
@@ -52,6 +54,7 @@ const GAICB = { name: 0, hints: 16, result: 24, bytes: 56 } as const;
 const ADDRINFO = { flags: 0, socketType: 8, addressLength: 16, address: 24, next: 40, bytes: 48 } as const;
 const HINTS_AT = GAICB.bytes;
 const NAME_AT = HINTS_AT + ADDRINFO.bytes;
+const GAI_WAIT = 0;
 const GAI_NOWAIT = 1;
 const NI_NUMERICHOST = 1;
 const ADDRESS_TEXT_BYTES = 64;
@@ -60,11 +63,12 @@ const EAI_INPROGRESS = -100;
 const CODE_BY_STATUS: Readonly<Record<number, string>> = { [-3]: 'EAI_AGAIN', [-4]: 'EAI_AGAIN', [-10]: 'ENOMEM', [-11]: 'EAI_SYSTEM' };
 /** The polling interval as a fraction of the time waited so far, which bounds the error of the measured duration. */
 const POLL_FRACTION = 0.02;
+/** A numeric address resolves at once, without a name server. */
+const SELF_TEST_ADDRESS = '127.0.0.1';
 
-/** Returns null without koffi or glibc. */
-function bindGlibc(): Getaddrinfo | null {
+/** Throws without koffi or glibc. */
+function bindGlibc(): Getaddrinfo {
   const libc = loadCalls();
-  if (libc === null) return null;
   const read = (pointer: bigint, length: number): Buffer => {
     const bytes = Buffer.alloc(length);
     libc.copyOut(bytes, pointer, length);
@@ -84,7 +88,7 @@ function bindGlibc(): Getaddrinfo | null {
     libc.freeaddrinfo(list);
     return [...addresses];
   };
-  return async (name, flags) => {
+  const createRequest = (name: string, flags: number): bigint => {
     const bytes = Buffer.concat([Buffer.alloc(NAME_AT), Buffer.from(`${name}\0`)]);
     // The memory is not JavaScript's, because glibc's thread may still write to it while the process exits.
     const request = BigInt(libc.malloc(bytes.length));
@@ -94,13 +98,23 @@ function bindGlibc(): Getaddrinfo | null {
     bytes.writeInt32LE(flags, HINTS_AT + ADDRINFO.flags);
     bytes.writeInt32LE(SOCK_STREAM, HINTS_AT + ADDRINFO.socketType);
     libc.copyIn(request, bytes, bytes.length);
-    if (libc.start(GAI_NOWAIT, BigUint64Array.of(request), 1, null) !== 0) return lookUpInThreadPool(name, flags);
-    await pollUntil(() => libc.statusOf(request) !== EAI_INPROGRESS);
+    return request;
+  };
+  const takeResult = (name: string, request: bigint): string[] => {
     const status: number = libc.statusOf(request);
     const addresses = status === 0 ? takeAddresses(request) : null;
     libc.free(request);
     if (addresses === null) throw new LookupError(name, CODE_BY_STATUS[status] ?? 'ENOTFOUND');
     return addresses;
+  };
+  const sample = createRequest(SELF_TEST_ADDRESS, 0);
+  assert(libc.start(GAI_WAIT, BigUint64Array.of(sample), 1, null) === 0, 'getaddrinfo_a cannot start a lookup');
+  assert(takeResult(SELF_TEST_ADDRESS, sample).join() === SELF_TEST_ADDRESS, 'getaddrinfo_a returns a wrong address');
+  return async (name, flags) => {
+    const request = createRequest(name, flags);
+    if (libc.start(GAI_NOWAIT, BigUint64Array.of(request), 1, null) !== 0) return lookUpInThreadPool(name, flags);
+    await pollUntil(() => libc.statusOf(request) !== EAI_INPROGRESS);
+    return takeResult(name, request);
   };
 }
 
@@ -114,22 +128,17 @@ async function pollUntil(isDone: () => boolean): Promise<void> {
 
 function loadCalls() {
   const koffi = loadKoffi();
-  if (koffi === null) return null;
-  try {
-    // Since glibc 2.34 this library is empty, but its handle still finds the functions in libc.
-    const libc = koffi.load('libanl.so.1');
-    const program = koffi.load(null);
-    return {
-      start: libc.func('getaddrinfo_a', 'int', ['int', 'void *', 'int', 'void *']),
-      statusOf: libc.func('gai_error', 'int', ['uint64']),
-      getnameinfo: program.func('getnameinfo', 'int', ['uint64', 'uint32', 'void *', 'uint32', 'void *', 'uint32', 'int']),
-      freeaddrinfo: program.func('freeaddrinfo', 'void', ['uint64']),
-      malloc: program.func('malloc', 'uint64', ['size_t']),
-      free: program.func('free', 'void', ['uint64']),
-      copyIn: program.func('memcpy', 'void', ['uint64', 'void *', 'size_t']),
-      copyOut: program.func('memcpy', 'void', ['void *', 'uint64', 'size_t']),
-    };
-  } catch {
-    return null;
-  }
+  // Since glibc 2.34 this library is empty, but its handle still finds the functions in libc.
+  const libc = koffi.load('libanl.so.1');
+  const program = koffi.load(null);
+  return {
+    start: libc.func('getaddrinfo_a', 'int', ['int', 'void *', 'int', 'void *']),
+    statusOf: libc.func('gai_error', 'int', ['uint64']),
+    getnameinfo: program.func('getnameinfo', 'int', ['uint64', 'uint32', 'void *', 'uint32', 'void *', 'uint32', 'int']),
+    freeaddrinfo: program.func('freeaddrinfo', 'void', ['uint64']),
+    malloc: program.func('malloc', 'uint64', ['size_t']),
+    free: program.func('free', 'void', ['uint64']),
+    copyIn: program.func('memcpy', 'void', ['uint64', 'void *', 'size_t']),
+    copyOut: program.func('memcpy', 'void', ['void *', 'uint64', 'size_t']),
+  };
 }

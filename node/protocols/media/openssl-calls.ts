@@ -1,10 +1,34 @@
-// Declares the functions of the OpenSSL inside the Node binary that openssl.ts calls. Each argument and each result has
-// to be converted, so the calls for packets use the variants with the fewest parameters, and ignore unneeded results.
+// Binds public OpenSSL 3 functions inside the Node binary through koffi. Each argument and each result has to be
+// converted, so the calls for packets use the variants with the fewest parameters, and ignore unneeded results. The
+// error queue is shared with node:crypto, so callers always leave it empty.
 
 import type Koffi from 'koffi';
+import { loadKoffi } from './udp/linux-calls.ts';
 
 /** The return type, then the parameters: `p` is a pointer or other 64-bit number, `i` an int, `s` a string and `v` void. */
-const SIGNATURES = {
+type Signatures = Readonly<Record<string, string>>;
+
+const ERROR_SIGNATURES = {
+  ERR_clear_error: 'v',
+  ERR_get_error: 'p',
+  ERR_reason_error_string: 's p',
+} as const;
+
+export const CIPHER_SIGNATURES = {
+  EVP_aes_128_ctr: 'p',
+  EVP_aes_128_gcm: 'p',
+  EVP_Cipher: 'v pppi',
+  EVP_CIPHER_CTX_ctrl: 'v piip',
+  EVP_CIPHER_CTX_new: 'p',
+  EVP_CipherFinal_ex: 'i ppp',
+  EVP_DecryptInit: 'i pppp',
+  EVP_EncryptInit: 'i pppp',
+  SHA1_Final: 'v pp',
+  SHA1_Transform: 'v pp',
+  SHA1_Update: 'v ppp',
+} as const;
+
+export const DTLS_SIGNATURES = {
   ASN1_INTEGER_set: 'i pp',
   BIO_ctrl: 'p pipp',
   BIO_new: 'p p',
@@ -14,22 +38,8 @@ const SIGNATURES = {
   d2i_AutoPrivateKey: 'p ppp',
   DTLS_method: 'p',
   DTLS_set_timer_cb: 'v pp',
-  ERR_clear_error: 'v',
-  ERR_get_error: 'p',
-  ERR_reason_error_string: 's p',
-  EVP_aes_128_ctr: 'p',
-  EVP_aes_128_gcm: 'p',
-  EVP_Cipher: 'v pppi',
-  EVP_CIPHER_CTX_ctrl: 'v piip',
-  EVP_CIPHER_CTX_new: 'p',
-  EVP_CipherFinal_ex: 'i ppp',
-  EVP_DecryptInit: 'i pppp',
-  EVP_EncryptInit: 'i pppp',
   EVP_sha256: 'p',
   i2d_X509: 'i pp',
-  SHA1_Final: 'v pp',
-  SHA1_Transform: 'v pp',
-  SHA1_Update: 'v ppp',
   SSL_ctrl: 'p pipp',
   SSL_CTX_ctrl: 'p pipp',
   SSL_CTX_new: 'p p',
@@ -67,20 +77,42 @@ const SIGNATURES = {
   X509_set_version: 'i pp',
   X509_sign: 'i ppp',
 } as const;
+
 const TYPES: Readonly<Record<string, string>> = { p: 'int64', i: 'int', s: 'str', v: 'void' };
 
-export type OpenSslCalls = {
-  readonly [Name in keyof typeof SIGNATURES]: (
-    ...values: (number | string)[]
-  ) => (typeof SIGNATURES)[Name] extends `s${string}` ? string | null : number;
+type CallsOf<Declared> = {
+  readonly [Name in keyof Declared]: (...values: (number | string)[]) => Declared[Name] extends `s${string}` ? string | null : number;
 };
+export type OpenSslCalls<Declared> = CallsOf<Declared> & CallsOf<typeof ERROR_SIGNATURES>;
+
+// Set by `bindOpenSsl` before the functions below it run.
+let koffi: typeof Koffi;
+let errors: CallsOf<typeof ERROR_SIGNATURES>;
 
 /** Throws if the binary lacks a function. */
-export function bindOpenSsl(koffi: typeof Koffi): OpenSslCalls {
+export function bindOpenSsl<Declared extends Signatures>(signatures: Declared): OpenSslCalls<Declared> {
+  koffi = loadKoffi();
   const binary = koffi.load(null);
-  const calls = Object.entries(SIGNATURES).map(([name, signature]) => {
+  const entries = Object.entries<string>({ ...ERROR_SIGNATURES, ...signatures }).map(([name, signature]) => {
     const [result, ...parameters] = [...signature.replace(' ', '')].map((letter) => TYPES[letter] as string);
     return [name, binary.func(name, result as string, parameters)];
   });
-  return Object.fromEntries(calls) as OpenSslCalls;
+  const calls = Object.fromEntries(entries) as OpenSslCalls<Declared>;
+  errors = calls;
+  return calls;
+}
+
+/** Valid while `bytes` is referenced, because an ArrayBuffer's memory does not move. */
+export const addressOf = (bytes: Uint8Array): number => Number(koffi.address(bytes.buffer)) + bytes.byteOffset;
+
+export function takeError(): string {
+  const reason = errors.ERR_reason_error_string(errors.ERR_get_error());
+  errors.ERR_clear_error();
+  return reason ?? 'no reason given';
+}
+
+/** Checks calls that fail only for lack of memory or of an algorithm, so that no null pointer is used. */
+export function checkResult(result: number): number {
+  if (result <= 0) throw new Error(`OpenSSL: ${takeError()}`);
+  return result;
 }

@@ -4,6 +4,7 @@
 // takes the socket back if the kernel does not accept a write at once.
 
 import type { Socket } from 'node:net';
+import { descriptorFastPath, descriptorOf } from '../../base/fast-paths/socket-handle.ts';
 import { createArena } from '../media/udp/arena.ts';
 import { Epoll } from '../media/udp/epoll.ts';
 import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
@@ -140,7 +141,7 @@ export class SocketPoller {
 
   /** Call this from the socket's 'connect' listener. Returns null, and leaves the socket to Node, if the kernel cannot watch it. */
   takeOver(socket: Socket, listener: DirectSocketListener): DirectSocket | null {
-    const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+    const fd = descriptorOf(socket);
     if (this.#epoll.control(EPOLL_CTL_ADD, fd, EPOLLIN) !== null) return null;
     socket.pause();
     const direct = new DirectSocket(this, socket, fd, listener);
@@ -188,7 +189,7 @@ let poller: SocketPoller | null | undefined;
 export function socketPoller(): SocketPoller | null {
   if (poller === undefined) {
     const calls = linuxCalls();
-    poller = calls === null ? null : new SocketPoller(calls);
+    poller = calls === null || descriptorFastPath.get() === null ? null : new SocketPoller(calls);
   }
   return poller;
 }

@@ -7,11 +7,12 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import { openHostProxies } from '../../../node/app/faults/host-proxies.ts';
 import { proxyArgs, proxyOption } from '../../../node/app/faults/proxy-flag.ts';
+import { handleMoveFastPath } from '../../../node/base/fast-paths/socket-handle.ts';
 import { findFreePort } from '../../../node/base/programs/free-port.ts';
 import { policyViolationOf } from '../../../node/faults/scout/fault-policy.ts';
 import { FaultProxy } from '../../../node/faults/scout/proxy/fault-proxy.ts';
@@ -49,62 +50,70 @@ const ask = (socket: Socket, text = 'ping'): Promise<string> => {
   return once(socket, 'data').then(String, ({ code }) => code);
 };
 
-it.each([null, { delay: '5ms', jitter: '5ms', direction: 'both' }])('carries data intact after a half-close, with %j', async (fault) => {
-  const { proxy, open, add } = await startProxy(async (socket) => {
-    const chunks: Buffer[] = [];
-    await once(
-      socket.on('data', (chunk: Buffer) => chunks.push(chunk)),
-      'end',
-    );
-    socket.end(Buffer.concat(chunks));
+describe.each(['fast path', 'fallback'])('on its %s, the proxy', (mode) => {
+  beforeEach(() => {
+    if (mode === 'fast path') return;
+    const spy = vi.spyOn(handleMoveFastPath, 'get').mockReturnValue(null);
+    return () => spy.mockRestore();
   });
-  if (fault !== null) add(fault);
-  const sent = [randomBytes(12e6), randomBytes(12e6)];
-  const received = await Promise.all(sent.map((bytes) => buffer(open().end(bytes))));
-  expect(received.map((bytes, index) => sent[index]?.equals(bytes))).toEqual([true, true]);
-  await until('the connections are released', () => proxy.openConnections === 0);
-  expect(proxy.totals).toEqual({ accepted: 2, unreachable: 0, dropped: 0, upstream: 24e6, downstream: 24e6 });
-});
 
-it('stops reading from a hung connection, and delivers everything when healed', async () => {
-  const { proxy, open, add } = await startProxy();
-  const fault = add({ hang: true, direction: 'upstream' });
-  const sent = randomBytes(4e6);
-  const received = buffer(open().end(sent));
-  await until('the backlog is full', () => proxy.totals.upstream >= 60_000);
-  expect(proxy.totals.upstream).toBeLessThanOrEqual(128 * 1024);
-  fault.heal();
-  expect([(await received).equals(sent), fault.hits]).toEqual([true, 1]);
-});
+  it.each([null, { delay: '5ms', jitter: '5ms', direction: 'both' }])('carries data intact after a half-close, with %j', async (fault) => {
+    const { proxy, open, add } = await startProxy(async (socket) => {
+      const chunks: Buffer[] = [];
+      await once(
+        socket.on('data', (chunk: Buffer) => chunks.push(chunk)),
+        'end',
+      );
+      socket.end(Buffer.concat(chunks));
+    });
+    if (fault !== null) add(fault);
+    const sent = [randomBytes(12e6), randomBytes(12e6)];
+    const received = await Promise.all(sent.map((bytes) => buffer(open().end(bytes))));
+    expect(received.map((bytes, index) => sent[index]?.equals(bytes))).toEqual([true, true]);
+    await until('the connections are released', () => proxy.openConnections === 0);
+    expect(proxy.totals).toEqual({ accepted: 2, unreachable: 0, dropped: 0, upstream: 24e6, downstream: 24e6 });
+  });
 
-it('resets a percentage of the open connections', async () => {
-  const { open, add } = await startProxy();
-  const sockets = Array.from({ length: 4 }, open);
-  await Promise.all(sockets.map((socket) => ask(socket)));
-  const fault = add({ resetAfter: '0s', share: '50%' });
-  const results = await Promise.all(sockets.map((socket) => ask(socket)));
-  expect([results.filter((result) => result === 'ping').length, fault.hits]).toEqual([2, 2]);
-});
+  it('stops reading from a hung connection, and delivers everything when healed', async () => {
+    const { proxy, open, add } = await startProxy();
+    const fault = add({ hang: true, direction: 'upstream' });
+    const sent = randomBytes(4e6);
+    const received = buffer(open().end(sent));
+    await until('the backlog is full', () => proxy.totals.upstream >= 60_000);
+    expect(proxy.totals.upstream).toBeLessThanOrEqual(128 * 1024);
+    fault.heal();
+    expect([(await received).equals(sent), fault.hits]).toEqual([true, 1]);
+  });
 
-it('refuses only new connections, and closes after an amount of data', async () => {
-  const { open, add } = await startProxy();
-  const socket = open();
-  await ask(socket);
-  const refusal = add({ refuse: true });
-  expect(await once(open().resume(), 'error')).toMatchObject([{ code: 'ECONNRESET' }]);
-  const limit = add({ closeAfter: '3B' });
-  expect(await ask(socket)).toBe('pin');
-  await once(socket, 'close');
-  expect([refusal.hits, limit.hits]).toEqual([1, 1]);
-});
+  it('resets a percentage of the open connections', async () => {
+    const { open, add } = await startProxy();
+    const sockets = Array.from({ length: 4 }, open);
+    await Promise.all(sockets.map((socket) => ask(socket)));
+    const fault = add({ resetAfter: '0s', share: '50%' });
+    const results = await Promise.all(sockets.map((socket) => ask(socket)));
+    expect([results.filter((result) => result === 'ping').length, fault.hits]).toEqual([2, 2]);
+  });
 
-it('passes on a reset, and counts and names an unreachable upstream', async () => {
-  const { proxy, server, messages, open } = await startProxy((socket) => socket.once('data', () => socket.resetAndDestroy()));
-  expect(await ask(open())).toBe('ECONNRESET');
-  server.close();
-  await once(open().resume(), 'error');
-  expect(proxy.totals.unreachable).toBe(1);
-  expect(messages).toEqual([expect.stringMatching(/^the proxy store cannot reach 127.0.0.1:\d+: connect ECONNREFUSED/)]);
+  it('refuses only new connections, and closes after an amount of data', async () => {
+    const { open, add } = await startProxy();
+    const socket = open();
+    await ask(socket);
+    const refusal = add({ refuse: true });
+    expect(await once(open().resume(), 'error')).toMatchObject([{ code: 'ECONNRESET' }]);
+    const limit = add({ closeAfter: '3B' });
+    expect(await ask(socket)).toBe('pin');
+    await once(socket, 'close');
+    expect([refusal.hits, limit.hits]).toEqual([1, 1]);
+  });
+
+  it('passes on a reset, and counts and names an unreachable upstream', async () => {
+    const { proxy, server, messages, open } = await startProxy((socket) => socket.once('data', () => socket.resetAndDestroy()));
+    expect(await ask(open())).toBe('ECONNRESET');
+    server.close();
+    await once(open().resume(), 'error');
+    expect(proxy.totals.unreachable).toBe(1);
+    expect(messages).toEqual([expect.stringMatching(/^the proxy store cannot reach 127.0.0.1:\d+: connect ECONNREFUSED/)]);
+  });
 });
 
 it('counts no hits until an upstream that has only been unreachable is reached', async () => {

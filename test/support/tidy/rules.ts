@@ -66,7 +66,7 @@ export const bans: readonly Ban[] = [
   {
     name: 'process.env',
     pattern: /\bprocess\s*\.\s*env\b/g,
-    allowedIn: /^(node\/(adapters\/environment|base\/programs\/program|main)\.ts$|test\/)/,
+    allowedIn: /^(node\/(adapters\/environment|base\/programs\/program|base\/fast-paths\/fast-path|main)\.ts$|test\/)/,
   },
   { name: 'process.exit', pattern: /\bprocess\s*\.\s*(exit|abort|reallyExit)\b/g, allowedIn: exitAllowed },
   {

@@ -2,7 +2,8 @@
 // them. Each side reads into a buffer of its own and stops until the other side has taken the data, which bounds memory
 // without a copy. A half-close or a reset of one side is passed to the other.
 
-import { connect, type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import { onReadOf, readAccepted, type SocketReader } from '../../../base/fast-paths/socket-handle.ts';
 import type { ListenAddress } from '../../../base/host-port.ts';
 import { sum } from '../../../stats/numbers.ts';
 import type { Direction, ProxyEffects, ProxyFault } from './effects.ts';
@@ -57,14 +58,6 @@ function shapeOf(faults: readonly AppliedFault[], direction: Direction): Shape |
   };
 }
 
-/** A server has no `onread` option, so the handle of an accepted socket is moved to a socket that has it. */
-function withOnRead(accepted: Socket, onread: OnReadOpts): Socket {
-  const handle: unknown = Reflect.get(accepted, '_handle');
-  Reflect.set(accepted, '_handle', null);
-  accepted.destroy();
-  return new Socket({ handle, onread, allowHalfOpen: true } as SocketConstructorOpts);
-}
-
 function cutSocket(socket: Socket, kind: StreamEnd): void {
   // A socket cannot be reset while it connects or shuts down.
   if (socket.destroyed || socket.connecting || (socket.writableEnded && !socket.writableFinished)) socket.destroy();
@@ -87,8 +80,8 @@ export class ProxyConnection {
   /** `accepted` must not have started to read. */
   constructor(accepted: Socket, init: ConnectionInit) {
     this.#init = init;
-    const client = withOnRead(accepted, this.#readerOf('upstream'));
-    const upstream = connect({ ...init.upstream, allowHalfOpen: true, onread: this.#readerOf('downstream') });
+    const client = readAccepted(accepted, this.#readerOf('upstream'));
+    const upstream = connect({ ...init.upstream, allowHalfOpen: true, onread: onReadOf(this.#readerOf('downstream')) });
     this.#sources = { upstream: client, downstream: upstream };
     this.#streams = { upstream: this.#streamTo(upstream, 'upstream'), downstream: this.#streamTo(client, 'downstream') };
     this.#http = new HttpInterceptor({
@@ -176,18 +169,17 @@ export class ProxyConnection {
     }
   }
 
-  #readerOf(direction: Direction): OnReadOpts {
-    const buffer = Buffer.allocUnsafeSlow(READ_BYTES);
-    const callback = (length: number): boolean => {
+  #readerOf(direction: Direction): SocketReader {
+    const onBytes = (bytes: Buffer): boolean => {
       if (direction === 'upstream') {
         this.#hasReplied = false;
-        this.#http.fromClient(buffer.subarray(0, length));
-      } else this.#http.fromUpstream(buffer.subarray(0, length));
-      this.#init.onRead(direction, length, this.#http.otherProtocol);
+        this.#http.fromClient(bytes);
+      } else this.#http.fromUpstream(bytes);
+      this.#init.onRead(direction, bytes.length, this.#http.otherProtocol);
       this.#isPaused[direction] = !this.#canRead(direction);
       return !this.#isPaused[direction];
     };
-    return { buffer, callback };
+    return { bufferBytes: READ_BYTES, onBytes };
   }
 
   #canRead(direction: Direction): boolean {

@@ -22,7 +22,7 @@ export class FaultProxy {
   readonly totals = { accepted: 0, unreachable: 0, dropped: 0, upstream: 0, downstream: 0 };
   readonly #clock: Pick<HostClock, 'nowMs' | 'at'>;
   readonly #report: (message: string) => void;
-  readonly #server = createServer({ pauseOnConnect: true }, (socket) => this.#accept(socket));
+  readonly #server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
   readonly #connections = new Set<ProxyConnection>();
   /** `seen` is the number of connections that the fault has considered. */
   readonly #faults = new Map<ProxyFault, { readonly rng: Rng; seen: number }>();

@@ -2,38 +2,30 @@
 // protected location. Node has no option for this, so the OpenSSL inside its binary is called through koffi. Where that is
 // unavailable, such a server needs `maxVersion: TLSv1.2`.
 
-import type { SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { inspect } from 'node:util';
+import { assert } from '../../../base/assert.ts';
+import { defineFastPath } from '../../../base/fast-paths/fast-path.ts';
 import { loadKoffi } from '../../media/udp/linux-calls.ts';
 
-interface ContextCalls {
-  readonly sessionTimeoutOf: (address: bigint) => number;
-  readonly setPostHandshakeAuth: (address: bigint, isOffered: number) => void;
-}
+/** Any value other than OpenSSL's default. */
+const SELF_TEST_TIMEOUT_S = 4321;
 
-const OPENSSL_SESSION_TIMEOUT_S = 7200;
-
-let calls: ContextCalls | null | undefined;
-
-function bindCalls(): ContextCalls | null {
-  try {
-    const binary = loadKoffi()?.load(null);
-    if (binary === undefined) return null;
-    return {
-      sessionTimeoutOf: binary.func('long SSL_CTX_get_timeout(uint64_t)'),
-      setPostHandshakeAuth: binary.func('void SSL_CTX_set_post_handshake_auth(uint64_t, int)'),
-    };
-  } catch {
-    return null;
-  }
-}
-
-export function offerPostHandshakeAuth({ context }: SecureContext): void {
-  if (calls === undefined) calls = bindCalls();
-  // Node exposes the SSL_CTX for native addons. koffi accepts only its own pointer objects, so it gets the address.
+/** Node exposes the SSL_CTX for native addons. koffi accepts only its own pointer objects, so it gets the address. */
+function addressOf({ context }: SecureContext): bigint {
   const hex = /^\[External: ([1-9a-f][\da-f]*)\]$/.exec(inspect(context._external, { colors: false }))?.[1];
-  if (calls === null || hex === undefined) return;
-  const address = BigInt(`0x${hex}`);
-  // Nothing is written unless a known default confirms that the address is that of an SSL_CTX.
-  if (calls.sessionTimeoutOf(address) === OPENSSL_SESSION_TIMEOUT_S) calls.setPostHandshakeAuth(address, 1);
+  assert(hex !== undefined, 'this Node does not expose the address of a TLS context');
+  return BigInt(`0x${hex}`);
 }
+
+export const postHandshakeAuthFastPath = defineFastPath('tls-auth', () => {
+  const binary = loadKoffi().load(null);
+  const sessionTimeoutOf = binary.func('long SSL_CTX_get_timeout(uint64_t)');
+  const setPostHandshakeAuth = binary.func('void SSL_CTX_set_post_handshake_auth(uint64_t, int)');
+  // The empty list saves loading the root certificates.
+  const sample = createSecureContext({ ca: [], sessionTimeout: SELF_TEST_TIMEOUT_S });
+  assert(sessionTimeoutOf(addressOf(sample)) === SELF_TEST_TIMEOUT_S, 'the address of a TLS context is not that of an SSL_CTX');
+  return (context: SecureContext): void => setPostHandshakeAuth(addressOf(context), 1);
+});
+
+export const offerPostHandshakeAuth = (context: SecureContext): void => postHandshakeAuthFastPath.get()?.(context);

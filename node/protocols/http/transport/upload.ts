@@ -3,6 +3,7 @@
 
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { descriptorOf } from '../../../base/fast-paths/socket-handle.ts';
 import type { RequestBody } from '../types.ts';
 
 /** The initial send buffer of Linux. A body up to this size is accepted by one write, so it needs no `Upload`. */
@@ -71,7 +72,7 @@ export class Upload {
  * waiting there. Nothing can be recovered below TLS.
  */
 function readUnread(socket: Socket): Buffer {
-  const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+  const fd = descriptorOf(socket);
   const chunks: Buffer[] = [];
   try {
     while (fd >= 0 && !('encrypted' in socket)) {

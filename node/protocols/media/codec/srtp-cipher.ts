@@ -1,5 +1,5 @@
 // SRTP key derivation (RFC 3711, 4.3, with key derivation rate 0), the packet cipher interface, and a portable cipher
-// for machines where protocols/media/openssl.ts is unavailable. The portable cipher supports only AES in counter mode (4.1.1). A
+// for machines where openssl-ciphers.ts is unavailable. The portable cipher supports only AES in counter mode (4.1.1). A
 // call into node:crypto costs as much as a kilobyte of AES, so it precomputes the keystream of several packets in one
 // AES-128-ECB call. srtp.ts determines each packet's index.
 

@@ -11,7 +11,7 @@ import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
 import type { PacketDelivery } from '../impaired-path.ts';
-import { fastestCipher } from '../openssl.ts';
+import { fastestCipher } from '../openssl-ciphers.ts';
 import { alignToGrid, type CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';

@@ -6,6 +6,9 @@
 import { createRequire } from 'node:module';
 import { constants, endianness } from 'node:os';
 import type Koffi from 'koffi';
+import { assert } from '../../../base/assert.ts';
+import { defineFastPath } from '../../../base/fast-paths/fast-path.ts';
+import * as layout from './linux-layout.ts';
 
 export interface PollHandle {
   start(): void;
@@ -19,6 +22,8 @@ export interface PollHandle {
  */
 export interface LinuxCalls {
   socket(domain: number, type: number, protocol: number): number;
+  socketpair(domain: number, type: number, protocol: number, fdsAt: number): number;
+  accept4(fd: number, address: number, lengthAt: number, flags: number): number;
   bind(fd: number, address: number, length: number): number;
   connect(fd: number, address: number, length: number): number;
   getpeername(fd: number, address: number, lengthAt: number): number;
@@ -46,35 +51,38 @@ export interface LinuxCalls {
 }
 
 const architectures = new Set(['x64', 'arm64', 'riscv64', 'loong64']);
-let cachedCalls: LinuxCalls | null | undefined;
 
-/** Returns null if koffi has no addon for this machine, or if the platform's layouts are unknown. */
-export function linuxCalls(): LinuxCalls | null {
-  if (cachedCalls === undefined) cachedCalls = load();
-  return cachedCalls;
-}
+export const systemCallsFastPath = defineFastPath('packets', () => {
+  const calls = bindCalls();
+  selfTest(calls);
+  return calls;
+});
+
+/** Returns null if the caller must use Node's sockets instead. */
+export const linuxCalls = systemCallsFastPath.get;
 
 const isKnownLayout = (): boolean => process.platform === 'linux' && architectures.has(process.arch) && endianness() === 'LE';
 
-/** Returns null in the same cases as `linuxCalls`. */
-export function loadKoffi(): typeof Koffi | null {
-  if (!isKnownLayout()) return null;
+/** Throws if koffi has no addon for this machine, or if the platform's layouts are unknown. Call it from a fast path. */
+export function loadKoffi(): typeof Koffi {
+  if (!isKnownLayout()) throw new Error('native calls require 64-bit Linux');
   try {
     // Uses require, because a static import would crash the process if the addon is missing. It also lets a bundle find
     // the package next to itself.
     return createRequire(import.meta.url)('koffi') as typeof Koffi;
-  } catch {
-    return null;
+  } catch (cause) {
+    throw new Error('koffi or its native addon cannot be loaded', { cause });
   }
 }
 
-function load(): LinuxCalls | null {
+function bindCalls(): LinuxCalls {
   const koffi = loadKoffi();
-  if (koffi === null) return null;
   const libc = koffi.load(null);
   const errnoNames = new Map(Object.entries(constants.errno).map(([name, number]) => [number as number, name]));
   return {
     socket: libc.func('socket', 'int', ['int', 'int', 'int']),
+    socketpair: libc.func('socketpair', 'int', ['int', 'int', 'int', 'int64']),
+    accept4: libc.func('accept4', 'int', ['int', 'int64', 'int64', 'int']),
     bind: libc.func('bind', 'int', ['int', 'int64', 'uint32']),
     connect: libc.func('connect', 'int', ['int', 'int64', 'uint32']),
     getpeername: libc.func('getpeername', 'int', ['int', 'int64', 'int64']),
@@ -98,6 +106,43 @@ function load(): LinuxCalls | null {
     addressOf: (buffer) => Number(koffi.address(buffer)),
     poll: (fd, callback) => poll(koffi, fd, callback),
   };
+}
+
+/** Passes one byte through a pair of sockets. This fails if a sandbox forbids a call, or if a structure has another layout. */
+function selfTest(calls: LinuxCalls): void {
+  // The structures share one buffer, so that none is collected while another points to it.
+  const memory = new ArrayBuffer(256);
+  let usedBytes = 0;
+  const allocate = (length: number) => {
+    const bytes = Buffer.from(memory, usedBytes, length);
+    usedBytes += 8 * Math.ceil(length / 8);
+    return { bytes, at: calls.addressOf(memory) + bytes.byteOffset };
+  };
+  const check = (isOk: boolean, name: string): void => assert(isOk, `${name} does not work as expected (${calls.errnoName()})`);
+  const payload = allocate(1);
+  const vector = allocate(layout.IOVEC_BYTES);
+  vector.bytes.writeBigUInt64LE(BigInt(payload.at), 4 * layout.IOV_BASE);
+  vector.bytes.writeInt32LE(1, 4 * layout.IOV_LEN);
+  const message = allocate(layout.MMSGHDR_BYTES);
+  message.bytes.writeBigUInt64LE(BigInt(vector.at), 4 * layout.MSG_IOV);
+  message.bytes.writeInt32LE(1, 4 * layout.MSG_IOVLEN);
+  const event = allocate(layout.EPOLL_EVENT_BYTES);
+  event.bytes.writeInt32LE(layout.EPOLLIN);
+  const pair = allocate(8);
+  check(calls.socketpair(layout.AF_UNIX, layout.SOCK_DGRAM | layout.SOCK_CLOEXEC, 0, pair.at) === 0, 'socketpair');
+  const [sender, receiver] = [pair.bytes.readInt32LE(0), pair.bytes.readInt32LE(4)];
+  const epoll = calls.epollCreate(layout.EPOLL_CLOEXEC);
+  try {
+    check(calls.epollCtl(epoll, layout.EPOLL_CTL_ADD, receiver, event.at) === 0, 'epoll_ctl');
+    payload.bytes[0] = 1;
+    check(calls.sendmmsg(sender, message.at, 1, layout.MSG_DONTWAIT) === 1, 'sendmmsg');
+    payload.bytes.fill(0);
+    check(calls.epollWait(epoll, event.at, 1, 0) === 1, 'epoll_wait');
+    check(calls.recvmmsg(receiver, message.at, 1, layout.MSG_DONTWAIT, 0) === 1 && payload.bytes[0] === 1, 'recvmmsg');
+    calls.poll(epoll, () => undefined).close();
+  } finally {
+    for (const fd of [epoll, sender, receiver]) calls.close(fd);
+  }
 }
 
 function poll(koffi: typeof Koffi, fd: number, callback: () => void): PollHandle {

@@ -33,6 +33,7 @@ export const CMSG_DATA = 4;
 /** cmsg_level, at word 2, is checked together with cmsg_type. */
 export const CMSG_LEVEL = 2;
 
+export const AF_UNIX = 1;
 export const AF_INET = 2;
 export const AF_INET6 = 10;
 export const SOCK_STREAM = 1;

@@ -48,7 +48,7 @@ const TCP = 6;
 
 const init = JSON.parse(process.argv[2] ?? '') as WanInit;
 const [koffi, calls] = [loadKoffi(), linuxCalls()];
-if (koffi === null || calls === null) throw new Error('TUN devices need the koffi addon, which is not installed');
+if (calls === null) throw new Error('TUN devices need the koffi addon, which is not installed');
 const ioctl = koffi.load(null).func('ioctl', 'int', ['int', 'unsigned long', 'void *']);
 const rng = createRng(init.randomSeed);
 const clients: Record<string, { lastMs: number; gapMsMax: number }> = {};

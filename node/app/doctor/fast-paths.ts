@@ -1,0 +1,87 @@
+// The rows of `doctor` that show, for each fast path, whether it or its fallback is active.
+
+import {
+  DISABLE_VARIABLE,
+  FAST_PATH_NAMES,
+  type FastPath,
+  type FastPathName,
+  isFastPathDisabled,
+} from '../../base/fast-paths/fast-path.ts';
+import { descriptorFastPath, handleMoveFastPath } from '../../base/fast-paths/socket-handle.ts';
+import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
+import { gcFastPath } from '../../base/gc-trigger.ts';
+import { lookupFastPath } from '../../protocols/dns/system-lookup.ts';
+import { postHandshakeAuthFastPath } from '../../protocols/http/transport/post-handshake-auth.ts';
+import { dtlsFastPath } from '../../protocols/media/openssl.ts';
+import { srtpFastPath } from '../../protocols/media/openssl-ciphers.ts';
+import { systemCallsFastPath } from '../../protocols/media/udp/linux-calls.ts';
+
+interface FastPathRow {
+  readonly path: FastPath<unknown>;
+  readonly fast: string;
+  readonly fallback: string;
+}
+
+const ROWS: Readonly<Record<FastPathName, FastPathRow>> = {
+  packets: {
+    path: systemCallsFastPath,
+    fast: 'sendmmsg, recvmmsg and epoll through koffi',
+    fallback: 'UDP and TCP use node:dgram and node:net: about half the packet rate per core, and no kernel drop counters',
+  },
+  sockets: {
+    path: descriptorFastPath,
+    fast: "system calls on the descriptors of Node's sockets",
+    fallback: "HTTP needs more CPU and can miss the response to a rejected upload, and the swarm's connections are not tuned",
+  },
+  srtp: {
+    path: srtpFastPath,
+    fast: "SRTP ciphers from Node's OpenSSL",
+    fallback: 'encrypted calls use node:crypto, which needs several times as much CPU',
+  },
+  dtls: {
+    path: dtlsFastPath,
+    fast: "DTLS handshakes from Node's OpenSSL",
+    fallback: 'WebRTC uses node-datachannel, which needs three to seven times as much CPU',
+  },
+  'tls-auth': {
+    path: postHandshakeAuthFastPath,
+    fast: "TLS 1.3 post-handshake authentication from Node's OpenSSL",
+    fallback: 'a server that asks for the client certificate after the handshake needs tls.maxVersion: TLSv1.2',
+  },
+  dns: {
+    path: lookupFastPath,
+    fast: "name lookups on glibc's own threads",
+    fallback: 'names are looked up with node:dns, so a name server that hangs delays other names and the exit',
+  },
+  proxy: {
+    path: handleMoveFastPath,
+    fast: 'the fault proxy reuses its read buffers',
+    fallback: "the fault proxy allocates a buffer for each read of a client's data",
+  },
+  'v8-flags': {
+    path: v8FlagsFastPath,
+    fast: 'V8 flags that save memory',
+    fallback: "nodes and scouts run with V8's defaults, and use more memory",
+  },
+  gc: {
+    path: gcFastPath,
+    fast: 'garbage collection on request',
+    fallback: 'large transfers use a few tens of megabytes more memory',
+  },
+};
+
+export const fastPathChecks = FAST_PATH_NAMES.map((name) => {
+  const { path, fast, fallback } = ROWS[name];
+  return {
+    name,
+    isRequired: false,
+    cost: fallback,
+    remedy: isFastPathDisabled(name)
+      ? `unset ${DISABLE_VARIABLE}`
+      : 'use the pinned Node on 64-bit Linux with glibc, and install quilt-swarm with its optional dependencies',
+    probe() {
+      const failure = path.failure();
+      return { isOk: failure === null, detail: failure === null ? `fast path: ${fast}` : `fallback: ${failure}` };
+    },
+  };
+});
