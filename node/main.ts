@@ -11,6 +11,7 @@ import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument
 import { EXIT, isDiskFull } from './base/errors.ts';
 import { checkDisabledFastPaths } from './base/fast-paths/fast-path.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
+import { exitCodesHelp } from './cli/exit-help.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {
   ...others,
@@ -39,6 +40,7 @@ function runTopLevel(argv: readonly string[]): number {
     .version(manifest.version)
     .exitOverride()
     .configureOutput({ writeErr: usageErrorWriter(argv) })
+    .addHelpText('after', exitCodesHelp)
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError(hintFor(argv[0]));
   for (const [command, { about }] of Object.entries(commands)) program.command(command).description(about);

@@ -1,6 +1,7 @@
-// Explains each exit code, for the reference. The type makes a code without an explanation a compile error.
+// Explains each exit code, for --help and the reference. The type makes a code without an explanation a compile error.
 
-import type { ExitName } from '../base/errors.ts';
+import { EXIT, type ExitName } from '../base/errors.ts';
+import { wrap } from '../results/render/terminal/text.ts';
 
 export const EXIT_HELP: Readonly<Record<ExitName, { readonly meaning: string; readonly advice: string }>> = {
   pass: {
@@ -76,3 +77,14 @@ export const EXIT_HELP: Readonly<Record<ExitName, { readonly meaning: string; re
     advice: 'Free some space, or choose another disk with `--run-folder` or `--data`.',
   },
 };
+
+const HELP_COLUMNS = 80;
+const MEANING_INDENT = ' '.repeat(7);
+
+export function exitCodesHelp(): string {
+  const rows = (Object.keys(EXIT) as ExitName[]).map((name) => {
+    const lines = wrap(EXIT_HELP[name].meaning.replaceAll('`', '"'), HELP_COLUMNS - MEANING_INDENT.length);
+    return `  ${EXIT[name]}`.padEnd(MEANING_INDENT.length) + lines.join(`\n${MEANING_INDENT}`);
+  });
+  return ['', 'Exit codes:', ...rows].join('\n');
+}

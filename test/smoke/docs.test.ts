@@ -42,8 +42,8 @@ describe('layout of the manual', () => {
     for (const name of [...REQUIRED_GUIDES, ...endpointTypes.map(({ type }) => type)]) expect(() => guide(name)).not.toThrow();
   });
 
-  it('keeps every page in docs/, except the README and the changelog', () => {
-    expect(pages.filter((page) => !page.startsWith('docs/')).sort()).toEqual(['CHANGELOG.md', 'README.md']);
+  it('keeps every page in docs/, except the README, the changelog and the security policy', () => {
+    expect(pages.filter((page) => !page.startsWith('docs/')).sort()).toEqual(['CHANGELOG.md', 'README.md', 'SECURITY.md']);
   });
 
   it('lists every page in an index', () => {

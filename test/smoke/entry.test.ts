@@ -43,11 +43,12 @@ function testCommonBehavior(executable: string, path: () => string): void {
     expect(start(executable, path(), '--version')).toMatchObject({ status: 0, stdout: `${version}\n`, stderr: '' });
   });
 
-  it('--help lists the commands', () => {
+  it('--help lists the commands and the exit codes', () => {
     const { status, stdout, stderr } = start(executable, path(), '--help');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(stdout).toContain('Usage: quilt-swarm');
     expect(stdout).toContain('doctor');
+    expect(stdout).toMatch(/^Exit codes:\n {2}0 +The run passed.*^ {2}108 +A k6 script called/ms);
   });
 
   it('--help of a command prints human-readable defaults', () => {
@@ -244,14 +245,10 @@ describe('the bundle', () => {
   testCommonBehavior(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
 });
 
-// `npm ci --omit=optional` leaves out the native code of the bundlers. For a git dependency, npm passes --include.
-it.each([
-  { what: 'does not fail the installation of a checkout', flags: [], status: 0 },
-  { what: 'fails the packing of a git dependency', flags: ['--include=dev'], status: 1 },
-])('a failed build $what', ({ flags, status }) => {
+it('a failed build fails the installation', () => {
   const folder = mkdtempSync(join(scratchPath, 'unbuildable-'));
   writeFileSync(join(folder, 'package.json'), readFileSync(join(rootPath, 'package.json')));
-  expect(start('npm', 'run', 'postprepare', '--prefix', folder, ...flags).status).toBe(status);
+  expect(start('npm', 'run', 'postprepare', '--prefix', folder).status).toBe(1);
 });
 
 describe('type stripping', () => {

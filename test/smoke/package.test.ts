@@ -1,9 +1,10 @@
 // Tests quilt-swarm as users receive it: packed once from this tree, installed by npm into empty folders, and run on
 // the system's Node and on the pinned one. Only these tests show which files and dependencies npm installs and what it
-// prints. The tree is copied first, because packing rebuilds dist/, which other tests may be using.
+// prints. The tree is copied first, because packing rebuilds dist/, which other tests may be using. The PATH has no
+// compiler (program-gate.ts).
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -13,7 +14,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { linkedFiles, read } from '../support/docs/pages.ts';
 import { createPluginProject } from '../support/plugin-project.ts';
+import { needFor } from '../support/prerequisites.ts';
 import { declarePrograms } from '../support/program-gate.ts';
 import { expectPassed, readSummaryText } from '../support/results/verdicts.ts';
 import { linkProgram } from '../support/shared-build.ts';
@@ -23,8 +26,9 @@ import { lowerTestPriority } from '../support/test-priority.ts';
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
 const pathTo = (...names: string[]): string => join(scratchPath, ...names);
-const { version, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
+const { version, dependencies, optionalDependencies } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as {
   version: string;
+  dependencies: Record<string, string>;
   optionalDependencies: Record<string, string>;
 };
 const olderNodePath = findOlderNode();
@@ -34,7 +38,7 @@ const TIMEOUT_MS = 300_000;
 const isRequested = process.env.QUILT_TEST_INSTALL !== undefined;
 
 /** The most expensive tests run only on request. */
-const skipNote = isRequested ? '' : ': SKIPPED, npm run test:install does it';
+const onRequest = needFor(isRequested ? '' : 'npm run test:install runs it');
 if (isRequested) declarePrograms('curl', 'git');
 
 const children: ChildProcess[] = [];
@@ -54,6 +58,9 @@ function folderWithNode(node: string): string {
 const environmentFor = (node: string): NodeJS.ProcessEnv => ({
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
   PATH: [folderWithNode(node), process.env.PATH].join(delimiter),
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+  npm_config_update_notifier: 'false',
   QUILT_LOCAL_MACHINES: pathTo('machines'),
 });
 
@@ -84,6 +91,8 @@ interface Packed {
 }
 let packed: Packed;
 let archive: string;
+const packedPaths = (): string[] => packed.files.map(({ path }) => path);
+const LEGAL_FILES = ['dist/LICENSE', 'dist/THIRD-PARTY-NOTICES.txt', 'dist/sbom.cdx.json'];
 
 /** Copies the tree without the files that git ignores. */
 function copyTree(to: string): void {
@@ -105,15 +114,37 @@ beforeAll(async () => {
 lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
-    const allowedPath =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json|csv)$|scenarios\/(scripts|plugins)\/[\w-]+\.ts$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/|reference\/endpoints\/)?[\w-]+\.md$|docs\/(scoreboard\.png|peers\.svg)$|bootstrap\/Dockerfile$)/;
-    const paths = packed.files.map(({ path }) => path);
-    expect(paths.filter((path) => !allowedPath.test(path))).toEqual([]);
+    const allowedPaths = [
+      /^dist\//,
+      /^(package\.json|LICENSE|(README|CHANGELOG|SECURITY)\.md|bootstrap\/Dockerfile)$/,
+      /^node\/(quilt-swarm\.mjs|endpoints\/examples\/\w+\.(sh|py))$/,
+      /^scenarios\/((scouts\/)?[\w.-]+\.(yaml|json|csv)|(scripts|plugins|k6)\/[\w-]+\.[jt]s)$/,
+      /^docs\/(?!develop\/)([\w/-]+\.md|scoreboard\.png|peers\.svg)$/,
+    ];
+    const paths = packedPaths();
+    expect(paths.filter((path) => !allowedPaths.some((allowed) => allowed.test(path)))).toEqual([]);
     expect(paths).toEqual(
       expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
     );
     expect(paths).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/README.md', 'docs/endpoints/http.md', 'docs/scoreboard.png']));
     expect(packed.size).toBeLessThan(11e6);
+  });
+
+  it('contains the licenses and the SBOM', () => {
+    expect(packedPaths()).toEqual(expect.arrayContaining(['LICENSE', ...LEGAL_FILES]));
+  });
+
+  it('contains every file that its manual links to, and every example that it names', () => {
+    const paths = packedPaths();
+    const isPacked = (target: string): boolean => paths.some((path) => `${path}/`.startsWith(join(target, '/')));
+    for (const page of paths.filter((path) => path.endsWith('.md') && !path.startsWith('dist/'))) {
+      const named = read(page).match(/\b(scenarios|node\/endpoints)\/[\w./-]*\w/g) ?? [];
+      const targets = [...linkedFiles(page), ...named.filter((path) => existsSync(join(rootPath, path)))];
+      expect(
+        targets.filter((target) => target !== '.' && !isPacked(target)),
+        page,
+      ).toEqual([]);
+    }
   });
 });
 
@@ -123,6 +154,16 @@ function shorten(path: string): void {
     .replace('hold: 20s', 'hold: 3s')
     .replace(/over: \d+s/g, 'over: 1s');
   writeFileSync(path, scenario.replace('p(95)<500', 'p(95)<5000').replace('uniform: [500ms, 2s]', 'uniform: [100ms, 300ms]'));
+}
+
+/** Installs with this tree's lockfile, so that npm finds the packages in its cache and new releases cannot affect the test. */
+async function install(node: string, folder: string, ...args: string[]): Promise<void> {
+  cpSync(join(rootPath, 'package-lock.json'), join(folder, 'package-lock.json'));
+  writeFileSync(join(folder, 'package.json'), '{}');
+  const { stderr } = await run(node, folder, 'npm', 'install', ...args);
+  // Some libraries ask for a newer Node than the one that only starts the pinned runtime, and some have install scripts.
+  const expectedLine = /^(npm warn (EBADENGINE|deprecated|(allow|install)-scripts|skipping integrity check)|$)/i;
+  expect(stderr.split('\n').filter((line) => !expectedLine.test(line))).toEqual([]);
 }
 
 // The global installation below covers the pinned Node.
@@ -137,9 +178,12 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     // With Node 24 installed, the optional runtime is not needed, but the compiler is.
     const compiler = `@esbuild/${process.platform}-${process.arch}`;
     const flags = node === olderNodePath ? [] : ['--omit=optional', `${compiler}@${optionalDependencies[compiler]}`];
-    const { stderr } = await run(node, folder, 'npm', 'install', '--prefer-offline', ...flags, archive);
-    expect(stderr).toBe('');
-    expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(8);
+    await install(node, folder, ...flags, archive);
+    const installed = readdirSync(join(folder, 'node_modules'));
+    expect(installed).toEqual(expect.arrayContaining(['libp2p', 'fastify', 'ws', 'tar']));
+    expect(installed).not.toContain('vitest');
+    // The program and its type declarations must work without these, as they do in the program bundle.
+    for (const name of Object.keys(dependencies)) rmSync(join(folder, 'node_modules', name), { recursive: true, force: true });
   }, TIMEOUT_MS);
 
   it('creates, validates and runs a scenario', async () => {
@@ -180,10 +224,11 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
     expect(await response.text()).toContain('<script');
   });
 
-  it.runIf(isRequested)(`launches local instances and bundles itself for other hosts${skipNote}`, async () => {
+  it.runIf(isRequested)(onRequest.title('launches local instances and bundles itself for other hosts'), async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
     await quilt('bundle', '--out', 'all.tar.gz');
     await run(node, join(folder, 'there'), 'tar', '-xzf', join(folder, 'all.tar.gz'));
+    expect([...LEGAL_FILES, 'runtime/LICENSE'].filter((path) => !existsSync(join(folder, 'there', path)))).toEqual([]);
     const findings = JSON.parse((await run(node, folder, join(folder, 'there', 'quilt-swarm'), 'doctor', '--json')).stdout);
     expect(findings).toMatchObject({ ready: true });
     if (process.platform === 'linux') expect(JSON.stringify(findings)).toContain('sendmmsg');
@@ -191,7 +236,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: TIME
 });
 
 describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
-  it.runIf(isRequested)(`a global installation provides the command${skipNote}`, async () => {
+  it.runIf(isRequested)(onRequest.title('a global installation provides the command'), async () => {
     await run(process.execPath, pathTo('global'), 'npm', 'install', '--global', '--prefix', pathTo('global'), '--omit=optional', archive);
     const quilt = (...args: string[]) => run(process.execPath, pathTo('global'), pathTo('global', 'bin', 'quilt-swarm'), ...args);
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
@@ -199,7 +244,7 @@ describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
     await quilt('validate', 'mine.yaml');
   });
 
-  it.runIf(isRequested)(`npx runs it without an installation${skipNote}`, async () => {
+  it.runIf(isRequested)(onRequest.title('npx runs it without an installation'), async () => {
     const { stdout } = await run(
       process.execPath,
       pathTo('npx'),
@@ -217,18 +262,21 @@ describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
   });
 
   // This installs all build dependencies, which takes as long as all the tests above.
-  it.runIf(isRequested)(`is packed from git${skipNote}`, async () => {
+  it.runIf(isRequested)(onRequest.title("is installed from a git URL, on the system's Node"), async () => {
     copyTree(pathTo('repository'));
     const git = (...args: string[]) =>
       run(process.execPath, pathTo('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
     await git('init', '--quiet');
     await git('add', '.');
     await git('commit', '--quiet', '--message', 'all');
-    const { stdout } = await run(process.execPath, pathTo('git'), 'npm', 'pack', '--quiet', `git+file://${pathTo('repository')}`);
-    const files = await run(process.execPath, pathTo('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
+    const node = olderNodePath ?? process.execPath;
+    await install(node, pathTo('git'), `git+file://${pathTo('repository')}`);
+    const { stdout } = await run(node, pathTo('git'), pathTo('git', 'node_modules', '.bin', 'quilt-swarm'), '--version');
+    expect(stdout).toBe(`${version}\n`);
+    const files = readdirSync(pathTo('git', 'node_modules', 'quilt-swarm'), { recursive: true, encoding: 'utf8' });
     // The names of page assets and bundle chunks contain a hash that depends on the build location.
-    const withoutHash = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
-    const gitFiles = new Set(files.stdout.split('\n').map(withoutHash));
+    const withoutHash = (path: string): string => path.replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
+    const gitFiles = new Set(files.map(withoutHash));
     expect(packed.files.map(({ path }) => withoutHash(path)).filter((path) => !gitFiles.has(path))).toEqual([]);
   });
 });

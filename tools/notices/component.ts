@@ -28,7 +28,7 @@ interface Manifest {
 }
 
 /** Licenses that allow distribution within an Apache-2.0 program. Any other fails the build, so that someone reads it. */
-const ACCEPTED_LICENSES = ['0BSD', 'Apache-2.0', 'BlueOak-1.0.0', 'BSD-2-Clause', 'BSD-3-Clause', 'ISC', 'MIT', 'MPL-2.0', 'Python-2.0'];
+const ACCEPTED_LICENSES = ['0BSD', 'Apache-2.0', 'BlueOak-1.0.0', 'BSD-2-Clause', 'BSD-3-Clause', 'ISC', 'MIT', 'MPL-2.0'];
 
 const LICENSE_FILE = /^(licen[cs]e|copying)/i;
 const NOTICE_FILE = /^(notice|third-?party)/i;

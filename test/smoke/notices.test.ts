@@ -1,0 +1,111 @@
+// Compares package.json with what the bundlers read, and checks the notices and the SBOM of the build and the program bundle.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { NOTICES_FILE, nodeIdentity, SBOM_FILE } from '../../bootstrap/bundle/notices.ts';
+import { packProgram } from '../../bootstrap/bundle/program-bundle.ts';
+import manifest from '../../package.json' with { type: 'json' };
+import { npmPurl, readPackage, readText } from '../../tools/notices/component.ts';
+import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
+
+interface Sbom {
+  readonly components: readonly { readonly 'bom-ref': string; readonly name: string; readonly version?: string }[];
+  /** The first entry is the program's. */
+  readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[];
+}
+
+const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-notices-'));
+afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
+
+function folderWith(files: Record<string, string>): string {
+  const folder = mkdtempSync(join(scratchPath, 'files-'));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+  return folder;
+}
+
+let distFolder: string;
+let sbom: Sbom;
+let notices: string;
+beforeAll(async () => {
+  distFolder = dirname(await builtProgram());
+  sbom = JSON.parse(readText(distFolder, SBOM_FILE));
+  notices = readText(distFolder, NOTICES_FILE);
+}, BUILD_MS_MAX);
+
+const versionsOf = (name: string) => sbom.components.filter((each) => each.name === name).map(({ version }) => version);
+
+function expectConnected({ components, dependencies }: Sbom): void {
+  const referenced = new Set(dependencies.flatMap(({ dependsOn }) => dependsOn));
+  expect([...referenced].sort()).toEqual(components.map((each) => each['bom-ref']).sort());
+}
+
+describe('package.json', () => {
+  const purlsOf = (declared: Record<string, string>): string[] =>
+    Object.entries(declared).map(([key, specifier]) => {
+      const [, name = key, version = specifier] = /^npm:(.+)@(.+)$/.exec(specifier) ?? [];
+      return npmPurl(name, version);
+    });
+
+  it('declares the packages that the program imports, at exactly their bundled versions', () => {
+    // The mesh imports only types from the first, and patches a private member of the second through Noise.
+    const { '@libp2p/interface': interfaceVersion, '@libp2p/utils': utilsVersion, ...required } = manifest.dependencies;
+    const optional = purlsOf(manifest.optionalDependencies);
+    const imported = sbom.dependencies[0]?.dependsOn.filter((purl) => purl.startsWith('pkg:npm/') && !optional.includes(purl));
+    expect(imported).toEqual(purlsOf(required).sort());
+    expect([versionsOf('@libp2p/interface'), versionsOf('@libp2p/utils')]).toEqual([[interfaceVersion], [utilsVersion]]);
+  });
+});
+
+describe('the notices and the SBOM', () => {
+  it('list the same components, each of which another one needs', () => {
+    expect(sbom.components.filter(({ name, version = '' }) => !notices.includes(`\n${name} ${version}`))).toEqual([]);
+    expectConnected(sbom);
+  });
+
+  it.each([
+    ['zod', 'Colin McDonnell'],
+    ['@codemirror/view', 'Marijn Haverbeke'],
+    ['libp2p', 'Apache License'],
+    ['leveldb', 'The LevelDB Authors'],
+    ['libdatachannel', 'Mozilla Public License Version 2.0'],
+    ['openssl', 'Eric Young'],
+    ['pngjs', 'pngjs'],
+    ['node', 'V8 project authors'],
+  ])('reproduce the terms of %s', (name, text) => {
+    const sections = notices.split(/^={80}$/m);
+    const headingIndex = sections.findIndex((section) => section.includes(`\n${name} ${versionsOf(name)[0]}`));
+    expect(sections[headingIndex + 1]).toContain(text);
+  });
+
+  it('cover these versions of the native packages; check tools/notices/embedded.ts for others', () => {
+    const checked = { 'classic-level': '3.0.0', esbuild: '0.28.2', highs: '1.15.3', koffi: '3.3.4', 'node-datachannel': '0.33.4' };
+    for (const [name, version] of Object.entries(checked)) expect(versionsOf(name), name).toEqual([version]);
+  });
+
+  it.each(['GPL-3.0-only', '(MIT AND SSPL-1.0)', undefined])('reject a package with the license %s', (license) => {
+    const folder = folderWith({ 'package.json': JSON.stringify({ name: 'example', version: '1.0.0', license }) });
+    expect(() => readPackage(folder)).toThrow('example has the license');
+  });
+
+  it('are in the program bundle, with the license and version of the packed Node', async () => {
+    const runtime = folderWith({ 'bin/node': '', LICENSE: 'the terms of Node', 'package.json': '{"version":"24.0.1"}' });
+    const smallDist = folderWith({ 'quilt-swarm.mjs': '' });
+    for (const name of ['LICENSE', NOTICES_FILE, SBOM_FILE]) cpSync(join(distFolder, name), join(smallDist, name));
+    const outPath = join(scratchPath, 'bundle.tar.gz');
+    await packProgram({ distFolder: smallDist, runtimePath: join(runtime, 'bin/node'), extras: [], outPath });
+    execFileSync('tar', ['-xzf', outPath, '-C', scratchPath]);
+
+    expect(readText(scratchPath, 'dist/LICENSE')).toContain('Apache License');
+    expect(readText(scratchPath, 'dist', NOTICES_FILE)).toBe(notices);
+    expect(readText(scratchPath, 'runtime/LICENSE')).toBe('the terms of Node');
+    const packedSbom: Sbom = JSON.parse(readText(scratchPath, 'dist', SBOM_FILE));
+    expect(packedSbom.components.filter(({ name }) => name === 'node')).toMatchObject([nodeIdentity('24.0.1')]);
+    expectConnected(packedSbom);
+  });
+});
