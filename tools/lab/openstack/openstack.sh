@@ -1,7 +1,11 @@
 #!/bin/bash
 # Runs a real OpenStack (Keystone, Placement, Glance, Neutron, and Nova with its fake hypervisor) from Debian's packages, on dedicated loopback ports and in the
 # folder given as the first argument. NODE is the Node executable. Prints `ready` when a server can be launched, and stops all services when its stdin closes.
-# README.md explains the settings. The system's own configuration is neither read nor changed, except that /etc/nova/api-paste.ini is read.
+# The system's own configuration is neither read nor changed, except that /etc/nova/api-paste.ini is read.
+#
+# Application credentials with access rules need two settings. Without `service_type` in [keystone_authtoken], every rule fails with 401.
+# Without `send_service_user_token`, a deleted server goes to ERROR. Neutron responds with 500 unless the internal identity endpoint exists.
+# The page size is two rows, which exposes a client that reads only the first page.
 set -eu
 D=$1 HERE=$(cd "$(dirname "$0")" && pwd)
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin
