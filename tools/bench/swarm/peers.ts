@@ -1,7 +1,7 @@
 // Benchmark `peers`: the density of quilt-swarm against the best known program for each kind of work, in one table.
 // Each comparison alternates its programs for five rounds, and reports medians and ranges. `--rows NAME,NAME` selects
 // comparisons, `--rounds N` sets the rounds, `--install` installs missing peers, and `--chart FILE` writes an SVG chart.
-// `--before DIST` adds an earlier build to the HTTP rows. The result is the number of rows that reach their goal.
+// `--before DIST` compares HTTP with an earlier build. The result is the number of rows that reach their goal.
 
 import { writeFileSync } from 'node:fs';
 import { out } from '../../../node/adapters/terminal.ts';

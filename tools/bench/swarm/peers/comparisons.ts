@@ -11,7 +11,7 @@ import * as sipCalls from '../../media/sip-calls.ts';
 import * as srtpCost from '../../media/srtp-cost.ts';
 import * as webrtcDensity from '../../media/webrtc-density.ts';
 import * as hlsDensity from '../../web/hls-density.ts';
-import { EARLIER_BUILD, memoryRows, rateContenders, withHttpLab } from './http.ts';
+import { earlierBuildRow, memoryRows, rateContenders, withHttpLab } from './http.ts';
 import type { Row } from './table.ts';
 
 export const PACKAGES = {
@@ -74,10 +74,14 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   },
   'http-pinned': {
     needs: ['nginx', 'k6', 'wrk'],
-    measure(rounds, before) {
-      const goals = { k6: 6, wrk: 0.7, ...(before !== undefined && { [EARLIER_BUILD]: 1 }) };
-      return withHttpLab(before, (lab) => compare('HTTP requests per second on one core', rateContenders(lab, SECONDS), goals, rounds));
-    },
+    measure: (rounds, before) =>
+      withHttpLab(before, (lab) =>
+        compare('HTTP requests per second on one core', rateContenders(lab, SECONDS), { k6: 6, wrk: 0.7 }, rounds),
+      ),
+  },
+  'http-before': {
+    needs: ['nginx'],
+    measure: async (rounds, before) => (before === undefined ? [] : [await earlierBuildRow(before, SECONDS, rounds)]),
   },
   'http-memory': { needs: ['nginx', 'k6'], measure: (rounds, before) => withHttpLab(before, (lab) => memoryRows(lab, 0.5, rounds)) },
   'media-density': {

@@ -14,7 +14,7 @@ import { type Contender, interleave, UPPER_BOUND } from '../../media/harness/rou
 import { startLiveStream } from '../../web/hls-density/stream.ts';
 import type { Row } from './table.ts';
 
-export const EARLIER_BUILD = 'earlier build';
+const EARLIER_BUILD = 'earlier build';
 
 const CONNECTIONS = 50;
 const WARM_UP_MS = 3_000;
@@ -123,7 +123,6 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
     'quilt-swarm': () => startQuilt(lab, load),
     k6: () => startK6(lab, load),
     wrk: () => startProgram(lab, 'wrk', ['-t1', `-c${CONNECTIONS}`, '-d5m', lab.url]),
-    ...(lab.before !== undefined && { [EARLIER_BUILD]: () => startEarlierBuild(lab, load) }),
     [UPPER_BOUND]: () => startProgram(lab, process.execPath, [`${root}tools/bench/web/http-rate/io-only.ts`, `${CONNECTIONS}`, lab.url]),
   };
   return Object.entries(starters).map(([name, start]) => ({
@@ -134,6 +133,29 @@ export function rateContenders(lab: HttpLab, seconds: number): Contender[] {
       return { figure: requestsPerS, words: `${cores.toFixed(2)} core` };
     },
   }));
+}
+
+/**
+ * Two builds differ by less than a machine's speed drifts between rounds, so they share the core at the same time. Each
+ * has an nginx of its own, which counts its requests.
+ */
+export function earlierBuildRow(before: string, seconds: number, rounds: number): Promise<Row> {
+  const load = { users: CONNECTIONS, thinkS: 0 };
+  const measureRounds = async (ourLab: HttpLab, earlierLab: HttpLab): Promise<Row> => {
+    const ours: number[] = [];
+    const values: number[] = [];
+    for (let round = 0; round < rounds; round++) {
+      const [current, earlier] = await Promise.all([
+        measureRate(ourLab, () => startQuilt(ourLab, load), 2 * WARM_UP_MS, 2 * seconds),
+        measureRate(earlierLab, () => startEarlierBuild(earlierLab, load), 2 * WARM_UP_MS, 2 * seconds),
+      ]);
+      await Promise.all([current.generator.stop(), earlier.generator.stop()]);
+      ours.push(current.requestsPerS / current.cores);
+      values.push(earlier.requestsPerS / earlier.cores);
+    }
+    return { work: 'HTTP requests per CPU-second on a shared core', ours, peer: { name: EARLIER_BUILD, values }, goal: 1 };
+  };
+  return withHttpLab(before, (ourLab) => withHttpLab(before, (earlierLab) => measureRounds(ourLab, earlierLab)));
 }
 
 const megabytesOf = (pids: readonly number[], field: 'Pss' | 'Rss'): number =>
