@@ -44,7 +44,7 @@ export function verdictSection({ summary, missing, sources }: ReportContext): Ht
   const { tone, word } = VERDICT_BANNERS[verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
   const declarations = (verdict.declarations ?? []).map(
-    ({ under, line }) => html`If this is intended, set under ${under}: <code>${line}</code>`,
+    ({ under, line }) => html`If the failure is intended, set under ${under}: <code>${line}</code>`,
   );
   const missingFromSources = sources
     .filter(isExternalSource)

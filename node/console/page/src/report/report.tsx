@@ -44,6 +44,8 @@ export function ReportView({
   const { run, verdict, load, errors, nodes, events, artifacts } = summary;
   const loadSection = loadTable(summary);
   const outcome = outcomeOf(verdict);
+  // Built-in rules share the exit code of thresholds, so its name would mislead.
+  const isOrdinaryExit = verdict.exit === verdict.verdict || verdict.exit === 'thresholdFailed';
   const mainReason = mainReasonOf(summary);
   return (
     <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
@@ -58,7 +60,7 @@ export function ReportView({
               </strong>
             )}
             <span class="dim">
-              {verdict.exit === verdict.verdict ? '' : `${describeExit(verdict.exit)}, `}exit code {verdict.exitCode}
+              {isOrdinaryExit ? '' : `${describeExit(verdict.exit)}, `}exit code {verdict.exitCode}
             </span>
           </div>
           <p class="time">
@@ -86,7 +88,7 @@ export function ReportView({
           ))}
           {verdict.declarations?.map(({ under, line }) => (
             <li key={`${under} ${line}`} class="note">
-              <UntrustedText text={`If this is intended, set under ${under}: ${line}`} max={600} />
+              <UntrustedText text={`If the failure is intended, set under ${under}: ${line}`} max={600} />
             </li>
           ))}
         </ul>
