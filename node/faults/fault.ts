@@ -27,7 +27,7 @@ interface FaultTypeBase<Options> {
   readonly example: unknown;
   /** The unit in which the fault counts what it affected, or null if that cannot be counted. A count of zero fails the run. */
   readonly hitUnit: HitUnit | null;
-  /** Returns a short description for fault schedules and reports, such as "mixer is killed". It is part of the plan hash. */
+  /** Returns a short description for fault schedules and reports, such as "mixer is killed". */
   describe(options: Options): string;
   /** Returns true if the fault is instantaneous and needs no `for`. */
   isInstantaneous?(options: Options): boolean;

@@ -33,7 +33,7 @@ export type FaultTime =
   | { readonly kind: 'after-fault'; readonly fault: string; readonly waitMs: number }
   /** `waitMs` after that fault was applied, whether or not the steady state holds. */
   | { readonly kind: 'during-fault'; readonly fault: string; readonly waitMs: number }
-  /** `waitMs` after all of these thresholds first held over the last `steadyOverMs`. */
+  /** `waitMs` after all of these thresholds first held over the last `steadyWindowMs`. */
   | { readonly kind: 'after-thresholds'; readonly thresholds: readonly Threshold[]; readonly waitMs: number };
 
 /** Repeats a fault with increasing severity, until the steady state does not recover or the limit is reached. */
@@ -61,7 +61,7 @@ export interface FaultSchedule {
   /** Thresholds that must hold before each fault, and again after it. */
   readonly steady: readonly Threshold[];
   /** Length of the trailing interval over which the steady state is evaluated. */
-  readonly steadyOverMs: number;
+  readonly steadyWindowMs: number;
   /** Number of scouts that the load waits for. It also waits for a matching scout for each fault that needs one. */
   readonly scoutsExpected: number;
   /** Absent without stop conditions, so that the plan hash of such a scenario does not depend on this field. */

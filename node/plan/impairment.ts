@@ -104,7 +104,7 @@ export const presetSchema = z.enum(Object.keys(IMPAIRMENT_PRESETS) as (keyof typ
  */
 export const impairmentSchema = linkSchema.extend({
   preset: presetSchema.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
-  share: percentageSchema
+  percentage: percentageSchema
     .optional()
     .describe(
       "Percentage of the endpoints that are affected, by default all. The selection depends only on the seed and the endpoint's index.",
@@ -159,7 +159,11 @@ export const impairmentMixSchema = z
   .union([presetSchema, partSchema, z.array(partSchema).min(1).max(PARTS_MAX)])
   .transform((input, context): readonly ImpairmentMixPart[] => {
     const list: z.output<typeof partSchema>[] = typeof input === 'string' ? [{ preset: input }] : [input].flat();
-    const parts = list.map((part) => ({ name: part.name ?? part.preset ?? 'impaired', share: part.share ?? 1, ...impairmentOf(part) }));
+    const parts = list.map((part) => ({
+      name: part.name ?? part.preset ?? 'impaired',
+      share: part.percentage ?? 1,
+      ...impairmentOf(part),
+    }));
     const total = parts.reduce((sum, { share }) => sum + share, 0);
     if (total > 1 + 1e-9)
       context.addIssue(`the percentages add up to ${percentText(total)}: give each part a \`percentage\`, at most 100% in total`);

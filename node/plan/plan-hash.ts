@@ -1,64 +1,53 @@
-// Computes the plan hash, by which nodes verify that they expand a scenario identically. The hashed values, including
-// their field names, must not change between releases: all releases with the same wire version can run together, and
-// run folders record the hash.
+// Computes the plan hash, by which nodes verify that they expand a scenario identically, and comparisons recognize the
+// same scenario. It covers data only, so descriptions and messages can be reworded.
 
 import { createHash } from 'node:crypto';
 import { writeCanonicalJson } from '../base/canonical-json.ts';
 import type { Plan } from './plan-types.ts';
-import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidScenario } from './scenario-types.ts';
+import type { ValidGroup, ValidScenario } from './scenario-types.ts';
+
+/**
+ * Increment it when the hash of an unchanged scenario changes, for example because a field is renamed. Hashes of
+ * different versions cannot be compared. Those of version 1, up to release 0.3.0, have no prefix.
+ */
+const PLAN_HASH_VERSION = 2;
 
 export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
-  const scenario = { ...redacted, ...secrets.unredacted };
-  // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
-  const groups = scenario.groups.map((group) => ({
+  // `files` depends on the machine. The files' content is already part of the data and behaviors.
+  const {
+    description: _description,
+    notes: _notes,
+    files: _files,
+    groups,
+    timetable,
+    ...settings
+  } = { ...redacted, ...secrets.unredacted };
+  const faults = timetable?.faults.map(({ text: _text, ...fault }) => fault);
+  const scenario = { ...settings, groups: groups.map(hashedGroup), faultSchedule: timetable && { ...timetable, faults } };
+  const hash = createHash('sha256');
+  writeCanonicalJson({ scenario, plan }, (chunk) => hash.update(chunk));
+  return `v${PLAN_HASH_VERSION}-${hash.digest('hex')}`;
+}
+
+interface K6Behavior {
+  readonly test?: { readonly metrics: readonly object[] };
+}
+
+/** The details of a k6 script follow from its sources, whose hash is in `test`. */
+function hashedK6Behavior({ test, ...options }: K6Behavior): object {
+  const metrics = test?.metrics.map((metric) => ({ ...metric, help: undefined }));
+  return { ...options, test: { ...test, metrics }, details: undefined };
+}
+
+/** Leaves out the description, and what the endpoint type estimates or derives from the behavior. */
+function hashedGroup(group: ValidGroup): object {
+  return {
     ...group,
-    // The details of a k6 script follow from its sources, whose hash is in the behavior.
-    ...(group.isSegmented && { behavior: { ...(group.behavior as object), details: undefined } }),
-    uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT,
+    ...(group.isSegmented && { behavior: hashedK6Behavior(group.behavior as K6Behavior) }),
+    description: undefined,
+    uplinkBps: undefined,
     connections: undefined,
     expectedUse: undefined,
     clientFaults: undefined,
-  }));
-  const timetable = scenario.timetable && {
-    ...scenario.timetable,
-    faults: scenario.timetable.faults.map((fault) => ({ ...fault, text: hashedFaultText(fault.text) })),
   };
-  const hashed = { ...scenario, groups, timetable, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
-  const hash = createHash('sha256');
-  writeCanonicalJson({ scenario: hashed, plan }, (chunk) => hash.update(chunk));
-  return hash.digest('hex');
 }
-
-/** Returns the meeting calls with the field names of the first release. */
-function hashedMeetings(meetings: ValidMeetings | null): object | null {
-  if (meetings === null) return null;
-  const { count, provision, teardown } = meetings;
-  const hashedCalls = (calls: ValidMeetings['provision']): object | null => (calls !== null && 'url' in calls ? hashedCall(calls) : calls);
-  return { count, provision: hashedCalls(provision), teardown: hashedCalls(teardown) };
-}
-
-function hashedCall({ timeout: timeoutMs, rate: ratePerS, captures, save, ...rest }: MeetingCall): object {
-  const captureEntries = Object.entries(save ?? captures).map(([name, capture]) => [
-    name,
-    typeof capture === 'string' ? { json: capture } : capture,
-  ]);
-  return { ...rest, timeoutMs, ratePerS, save: Object.fromEntries(captureEntries) };
-}
-
-/** Phrases of fault descriptions, and how release 2615698b wrote them. The descriptions are part of that release's hash. */
-const RELEASED_PHRASES: readonly (readonly [RegExp, string])[] = [
-  [/^all traffic is dropped/, 'nothing passes'],
-  [/^alternately (.*? up),/, '$1 in turns,'],
-  [/^a memory leak of (\S+ \w+)/, '$1 of memory leak away'],
-  [/ is full except for /, ' is full but for '],
-  [/ is paused$/, ' stands still'], // released wording
-  [/ and restarted$/, ', and started again'],
-  [/ is limited to (.*?) per second on the disk /, ' gets $1 a second from the disk '],
-  [/including ssh/, 'ssh too'],
-  [/ does not respond/, ' does not answer'],
-  [/% reordered/g, '% out of order'],
-  [/% duplicated/g, '% twice'],
-];
-
-export const hashedFaultText = (text: string): string =>
-  RELEASED_PHRASES.reduce((result, [phrase, released]) => result.replace(phrase, released), text);

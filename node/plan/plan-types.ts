@@ -43,7 +43,7 @@ export interface Shard {
 
 /** The plan that the core and every node work from. plan.ts computes it from the scenario and its variables. */
 export interface Plan {
-  /** Hex SHA-256 of the canonical plan. The run does not start unless it is equal on all nodes. */
+  /** A version prefix and the hex SHA-256 of the canonical plan. The run does not start unless it is equal on all nodes. */
   readonly hash: string;
   readonly shards: readonly Shard[];
   readonly meetingCount: number;

@@ -1,7 +1,7 @@
 // Types of a validated scenario, in which references are resolved, durations are in milliseconds and defaults are
 // filled in. parseScenario produces it, identically on every node; plan.ts turns it into shards, and workers read their
 // groups' options from it. Strings that still contain ${meeting.x}, ${data.x}, ${endpoint.x} or ${group.name} are
-// templates for substitute.ts. Field names are part of the plan hash and must not change.
+// templates for substitute.ts. Renaming a field needs a new version of the plan hash.
 
 import type { Problem } from '../base/errors.ts';
 import type { StreamPolicies } from '../stats/delivery-account.ts';

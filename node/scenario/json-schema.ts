@@ -53,7 +53,7 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const jsonSchema = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const text = JSON.stringify(allowVariables(addStandardKeys(inlineSingleUses(jsonSchema)))).replaceAll(
+  const text = JSON.stringify(allowVariables(addOlderKeys(inlineSingleUses(jsonSchema)))).replaceAll(
     /(?<=["/])__schema(\d+)(?=")/g,
     `${name}$1`,
   );
@@ -77,20 +77,19 @@ function inlineSingleUses({ $defs = {}, ...root }: Json): Json {
   return inline({ ...root, $defs: Object.fromEntries(shared) }) as Json;
 }
 
-/** Adds the standard name of each key that has one, and marks the older name as deprecated. Either name satisfies `required`. */
-function addStandardKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(addStandardKeys);
+/** Adds the older name of each key that has one, marked as deprecated. Either name satisfies `required`. */
+function addOlderKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(addOlderKeys);
   if (!isJson(value)) return value;
-  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, addStandardKeys(inner)]));
+  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, addOlderKeys(inner)]));
   if (copy.type !== 'object' || !isJson(copy.properties)) return copy;
   const properties = copy.properties;
   for (const [older, standard] of STANDARD_KEYS) {
-    const field = properties[older];
-    if (!isJson(field) || standard in properties) continue;
-    properties[standard] = field;
+    const field = properties[standard];
+    if (!isJson(field) || older in properties) continue;
     properties[older] = { ...field, description: `Older name of ${standard}.`, deprecated: true };
-    if (!Array.isArray(copy.required) || !copy.required.includes(older)) continue;
-    copy.required = copy.required.filter((key) => key !== older);
+    if (!Array.isArray(copy.required) || !copy.required.includes(standard)) continue;
+    copy.required = copy.required.filter((key) => key !== standard);
     copy.allOf = [...((copy.allOf as Json[] | undefined) ?? []), { oneOf: [{ required: [standard] }, { required: [older] }] }];
   }
   return copy;

@@ -378,7 +378,7 @@ export const faultFields = {
 export const faultScheduleSections = {
   scouts: z.int().min(0).max(1000).optional().describe('Number of scouts that must join before the load starts.'),
   steady: conditionsSchema.optional().describe('The steady state: thresholds that must be met before each fault, and again after it.'),
-  steadyOver: durationSchema
+  steadyWindow: durationSchema
     .refine((ms) => ms >= 1000 && ms <= 60_000, 'must be from 1s to 1m')
     .prefault('5s')
     .describe('Length of the sliding window over which `steady` is evaluated, from 1s to 1m.'),

@@ -33,7 +33,7 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
       baseUrl: `http://127.0.0.1:${port}`,
       timeout: '800ms',
       think: '20ms',
-      retryPause: '20ms',
+      retryDelay: '20ms',
       onFailure: 'continue',
       requests: [
         { name: 'get', url: '/', checks: [{ status: 200 }], captures: { ok: { json: '$.ok' } } },
@@ -43,7 +43,7 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
     expectedMetric: 'http_req_duration',
   },
   script: {
-    behavior: (port) => ({ file: './journey.js', baseUrl: `http://127.0.0.1:${port}`, timeout: '800ms', retryPause: '20ms' }),
+    behavior: (port) => ({ file: './journey.js', baseUrl: `http://127.0.0.1:${port}`, timeout: '800ms', retryDelay: '20ms' }),
     expectedMetric: 'http_req_duration',
   },
   websocket: {
@@ -65,7 +65,7 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
   viewer: {
     behavior: (port) => ({
       stream: { url: `http://127.0.0.1:${port}/live.m3u8`, timeout: '800ms', restart: '50ms' },
-      socket: { url: `ws://127.0.0.1:${port}/`, hello: [{ text: 'here' }], reconnect: { attempts: 5, wait: '20ms', factor: 1 } },
+      socket: { url: `ws://127.0.0.1:${port}/`, onOpen: [{ text: 'here' }], reconnect: { attempts: 5, wait: '20ms', factor: 1 } },
     }),
     expectedMetric: 'hls_first_frame',
   },
@@ -97,7 +97,7 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
       call: `sip:meeting@127.0.0.1:${port}`,
       joinedWhen: 'media',
       redial: { attempts: 5, wait: '20ms', factor: 1 },
-      media: { firstPacketWithin: '800ms' },
+      media: { firstPacketTimeout: '800ms' },
     }),
     expectedMetric: 'sip_call_setup',
   },
@@ -114,7 +114,7 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
     behavior: (port) => ({
       streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }],
       joinedWhen: 'media',
-      firstPacketWithin: '800ms',
+      firstPacketTimeout: '800ms',
     }),
     expectedMetric: 'rtp_first_packet',
     isDatagram: true,

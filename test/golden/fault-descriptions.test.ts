@@ -1,9 +1,8 @@
-// The plan hash covers each fault's description, so rewording one would change the hash of existing scenarios. These
-// rows pin the hashed text to that of release 2615698b.
+// Pins the description of each fault type, in the wording that version 1 of the plan hash covered.
 
 import { expect, it } from 'vitest';
-import { hashedFaultText } from '../../node/plan/plan-hash.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
+import { hashedFaultText } from '../support/released-plan-hash.ts';
 
 const types = await loadFaultTypes();
 
@@ -26,10 +25,10 @@ it.each<[string, unknown, string]>([
   ['dns', { mode: 'refusing' }, 'DNS refuses'],
   ['flap', { down: '2s', up: '3s' }, '2s down and 3s up in turns, to and from everybody'],
   ['flap', { down: '2s', up: '3s', ssh: 'cut' }, '2s down and 3s up in turns, to and from everybody (ssh too)'],
-  ['impairment', { share: '20%', loss: '5%', delay: '80ms' }, 'the network of 20% of the callers: 5% loss, 80 ms delay each way'],
+  ['impairment', { percentage: '20%', loss: '5%', delay: '80ms' }, 'the network of 20% of the callers: 5% loss, 80 ms delay each way'],
   [
     'impairment',
-    { share: '20%', loss: '5%', delay: '80ms', reorder: '1%', duplicate: '2%' },
+    { percentage: '20%', loss: '5%', delay: '80ms', reorder: '1%', duplicate: '2%' },
     'the network of 20% of the callers: 5% loss, 80 ms delay, 1% out of order, 2% twice each way',
   ],
   ['kill', 'mixer', 'mixer is killed'],

@@ -9,14 +9,15 @@ import { describe, expect, it } from 'vitest';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
 import { decodeTicket } from '../../bootstrap/ticket.ts';
 import { OLDER_FLAGS } from '../../node/app/options/flag-aliases.ts';
+import { readScenarioFile } from '../../node/app/plan/read-scenario.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
 import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
-import { makePlan } from '../../node/plan/plan.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { NO_FILES } from '../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
+import { releasedPlanHash } from '../support/released-plan-hash.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 const folder = resolve(import.meta.dirname, 'released');
@@ -48,7 +49,13 @@ const files = { ...NO_FILES, commandExists: () => true };
 function planHash(text: string, name: string): string {
   const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
-  return makePlan(parsed.value).hash;
+  return releasedPlanHash(parsed.value);
+}
+
+async function planHashOfFile(path: string, variable: Record<string, string> = {}): Promise<string> {
+  const read = await readScenarioFile(path, { variable });
+  if (!read.ok) throw new Error(renderProblems(read.problems));
+  return releasedPlanHash(read.value.scenario);
 }
 
 /** The short and long flags that a help text defines, and its environment variables. Descriptions are free to change. */
@@ -124,21 +131,21 @@ describe.each(readdirSync(folder))('release %s', (release) => {
     expect(budget.results).toContainEqual(expect.objectContaining({ what: expect.stringContaining('p(95)'), state: 'pass' }));
   });
 
-  it('left a scenario that expands to the same plan hash, by which nodes recognize the same run', () => {
+  it('left a scenario that expands to the same plan', async () => {
     const { variables } = JSON.parse(read('run', 'started.json')) as { variables: Record<string, string> };
-    const values = Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
     const { hash } = JSON.parse(read('run', 'plan.json')) as { hash: string };
-    expect(JSON.parse(quilt(path('run'), 'plan', 'scenario.yaml', '--json', ...values))).toMatchObject({ plan: { hash } });
+    expect(await planHashOfFile(path('run', 'scenario.yaml'), variables)).toBe(hash);
   });
 
-  it('accepted scenarios that are still valid and still have the same plans', () => {
+  it('accepted scenarios that are still valid and still have the same plans', async () => {
     const names = readdirSync(path('scenarios')).filter((name) => name.endsWith('.yaml'));
     // A scenario that has files of its own is planned in its folder.
-    const hashOf = (name: string): string =>
+    const hashOf = async (name: string): Promise<string> =>
       /\bfile: |\.(csv|ts|js)\b/.test(read('scenarios', name))
-        ? JSON.parse(quilt(path('scenarios'), 'plan', name, '--json')).plan.hash
+        ? planHashOfFile(path('scenarios', name))
         : planHash(read('scenarios', name), name);
-    expect(Object.fromEntries(names.map((name) => [name, hashOf(name)]))).toEqual(JSON.parse(read('plans.json')));
+    const hashes = await Promise.all(names.map(async (name) => [name, await hashOf(name)]));
+    expect(Object.fromEntries(hashes)).toEqual(JSON.parse(read('plans.json')));
   });
 
   it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (command) => {

@@ -1,6 +1,5 @@
 // Renders the fault types and the keys of scout.yaml.
 
-import { withStandardKeys } from '../../node/base/yaml/key-aliases.ts';
 import type { FaultRegistry, FaultType } from '../../node/faults/fault.ts';
 import { scoutFileSchema } from '../../node/faults/scout/scout-file.ts';
 import { faultDescription } from '../../node/scenario/json-schema.ts';
@@ -56,7 +55,7 @@ function faultBlocks(fault: FaultType, tables: KeyTables): string[] {
   return [
     `## ${type}`,
     `${escapeText(faultDescription(fault))}${isInstantaneous ? ' It takes no `for`.' : ''}`,
-    `Example: ${code(`${type}: ${inlineYaml(withStandardKeys(example))}`)}`,
+    `Example: ${code(`${type}: ${inlineYaml(example)}`)}`,
     ...tables.render(options, { page: FAULTS_PATH, heading: type, path: type, linksSharedKeys: true }),
   ];
 }

@@ -4,8 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import type { ZodType } from 'zod';
 import { formatDuration } from '../../node/base/duration.ts';
-import type { SchemaDefinition } from '../../node/base/yaml/key-aliases.ts';
-import { standardKey } from '../../node/base/yaml/key-aliases.ts';
 import * as option from '../../node/plan/option-schemas.ts';
 import { spreadSchema } from '../../node/scenario/schema.ts';
 
@@ -33,7 +31,16 @@ export interface Key {
   readonly isRequired: boolean;
 }
 
-interface Definition extends SchemaDefinition {
+interface Definition {
+  readonly type: string;
+  readonly shape?: Readonly<Record<string, ZodType>>;
+  readonly innerType?: ZodType;
+  readonly in?: ZodType;
+  readonly out?: ZodType;
+  readonly element?: ZodType;
+  readonly valueType?: ZodType;
+  readonly options?: readonly ZodType[];
+  readonly getter?: () => ZodType;
   readonly items?: readonly ZodType[];
   readonly defaultValue?: unknown;
 }
@@ -87,7 +94,7 @@ export function keysOf(schemas: readonly ZodType[]): Key[] {
   return unique(shapes.flatMap(Object.keys)).map((key) => {
     const fields = unique(shapes.flatMap((shape) => shape[key] ?? []));
     return {
-      name: standardKey(key),
+      name: key,
       schemas: fields,
       description: unique(fields.map(descriptionOf))
         .sort((a, b) => b.length - a.length)

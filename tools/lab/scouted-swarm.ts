@@ -25,8 +25,8 @@ const ALLOW = {
   faults: ['bandwidth', 'blip', 'delay', 'dependency', 'dns', 'flap', 'loss', 'partition', 'port'],
   ports: 'all',
   peers: 'all',
-  longest: '1m',
-  atOnce: 2,
+  maxDuration: '1m',
+  maxConcurrent: 2,
 };
 
 export async function startScoutedSwarm(

@@ -5,7 +5,6 @@ import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
-import { withStandardKeys } from '../../base/yaml/key-aliases.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { FaultCommand } from '../../core/fault-injection.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
@@ -21,7 +20,7 @@ export const makeCommandId = (): string => `h${randomBytes(6).toString('hex')}`;
 
 /** Formats the type's example options as a user would type them. */
 export const exampleText = ({ example }: FaultType): string =>
-  stringify(withStandardKeys(example), { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
+  stringify(example, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
 function faultCommandOf(status: StatusView, fault: FaultCommand): Result<OperatorCommand> {
   const runId = runIdOf(status);

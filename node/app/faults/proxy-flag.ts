@@ -34,5 +34,5 @@ export const proxyArgs = (proxies: ProxyFlag): string[] =>
 export const scoutFileOfProxies = (proxies: ProxyFlag): ScoutFile => ({
   ...MONITOR_ONLY,
   proxies,
-  allow: { ...MONITOR_ONLY.allow, faults: ['proxy'], proxies: 'all', longest: FAULT_MS_MAX, atOnce: CONCURRENT_MAX },
+  allow: { ...MONITOR_ONLY.allow, faults: ['proxy'], proxies: 'all', maxDuration: FAULT_MS_MAX, maxConcurrent: CONCURRENT_MAX },
 });

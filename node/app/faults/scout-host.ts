@@ -79,7 +79,7 @@ function row<T>(title: string, items: 'all' | readonly T[], textOf: (item: T) =>
 function allowedLines({ allow, processes, proxies }: ScoutFile): string[] {
   if (allow.faults.length === 0) return ['monitoring only: no faults are allowed'];
   return [
-    `the swarm's operator may inject faults here, ${allow.atOnce} at a time and for at most ${formatDuration(allow.longest)}`,
+    `the swarm's operator may inject faults here, ${allow.maxConcurrent} at a time and for at most ${formatDuration(allow.maxDuration)}`,
     ...row('faults', allow.faults),
     ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
     ...row('proxies', allow.proxies === 'all' ? Object.keys(proxies) : allow.proxies),

@@ -62,8 +62,8 @@ function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
 }
 
 export function renderFaultPlan(plan: FaultPlan): string[] {
-  const { faults, steady, steadyOverMs } = plan;
-  const conditions = steady.map((threshold) => `${conditionText(threshold)}  over ${formatDuration(steadyOverMs)}`);
+  const { faults, steady, steadyWindowMs } = plan;
+  const conditions = steady.map((threshold) => `${conditionText(threshold)}  over ${formatDuration(steadyWindowMs)}`);
   return [
     ...(faults.length === 0 ? [] : ['faults']),
     ...faults.toSorted((a, b) => a.earliestMs - b.earliestMs).flatMap(faultLines),

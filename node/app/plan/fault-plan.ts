@@ -142,16 +142,21 @@ async function rowOf(
   const longestVariant = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
   const reach = type.scope(type.options.parse(fault.options));
   const verdictOf = async (host: KnownHost): Promise<HostFaultVerdict> => {
-    const { atOnce } = host.file.allow;
+    const { maxConcurrent } = host.file.allow;
     const others = overlappingFaults(fault, allFaults).filter((other) => appliesToHost(host, other));
-    const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
+    const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${maxConcurrent}`;
     const violation =
       (types.has(fault.type) || host.file.plugins.length > 0 ? null : unknownTypeMessage(fault.type)) ??
       policyViolationOf(host.file, longestVariant, type);
     const ambiguity = violation === null ? await localRefusalOf(host, type, fault, reach) : null;
     const isCertain = host.isHere !== 'maybe' || isSameEverywhere(host.file, type);
-    const refusal = violation ?? (isCertain ? ambiguity : null) ?? (others.filter(affectsAllHosts).length >= atOnce ? overlapReason : null);
-    return { file: host.path, refusal, doubt: refusal === null ? (ambiguity ?? (others.length >= atOnce ? overlapReason : null)) : null };
+    const refusal =
+      violation ?? (isCertain ? ambiguity : null) ?? (others.filter(affectsAllHosts).length >= maxConcurrent ? overlapReason : null);
+    return {
+      file: host.path,
+      refusal,
+      doubt: refusal === null ? (ambiguity ?? (others.length >= maxConcurrent ? overlapReason : null)) : null,
+    };
   };
   const matchingHosts = hosts.filter((host) => appliesToHost(host, fault));
   return { ...row, reach, hosts: await Promise.all(matchingHosts.map(verdictOf)) };

@@ -22,9 +22,7 @@ const GENERATED_KEYS = ['groups', 'type', 'behavior', 'file'];
 const LEVEL_BY_KEY = new Map(
   Object.entries(LEVELS)
     .reverse()
-    .flatMap(([level, shape]) =>
-      Object.keys(shape).flatMap((key) => (GENERATED_KEYS.includes(key) ? [] : [[standardKey(key), level] as const])),
-    ),
+    .flatMap(([level, shape]) => Object.keys(shape).flatMap((key) => (GENERATED_KEYS.includes(key) ? [] : [[key, level] as const]))),
 );
 const K6_LOAD_KEYS = ['vus', 'duration', 'stages', 'scenarios'];
 /** The time limit of a fixed number of iterations, as in k6, and of one arrival. */

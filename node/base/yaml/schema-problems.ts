@@ -3,7 +3,8 @@
 
 import type { ZodType, z } from 'zod';
 import { nearest, suggestion } from '../suggest.ts';
-import { standardKey } from './key-aliases.ts';
+import { otherNameOf } from './key-aliases.ts';
+import { declaredKeysOf, formsAt, formsOf } from './schema-forms.ts';
 
 /** A problem that has no position in the file yet. `part` indicates whether the key or the value is wrong. */
 export interface ScenarioFinding {
@@ -143,16 +144,13 @@ const LOAD_KEY_EXAMPLES: Readonly<Record<string, string>> = {
 
 /** Returns the known key that is closest under either of its names. */
 function nearestKey(key: string, known: readonly string[]): string | null {
-  const closestMatch = nearest(key, [...new Set([...known.map(standardKey), ...known])]);
-  return known.find((each) => each === closestMatch || standardKey(each) === closestMatch) ?? null;
+  const closestMatch = nearest(key, [...new Set([...known, ...known.map(otherNameOf)])]);
+  return known.find((each) => each === closestMatch || otherNameOf(each) === closestMatch) ?? null;
 }
 
 export function hintForKey(key: string, known: readonly string[]): string {
   const closestMatch = nearestKey(key, known);
-  return (
-    otherToolKeyHint(key, known) ??
-    (closestMatch === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(closestMatch)}?`)
-  );
+  return otherToolKeyHint(key, known) ?? (closestMatch === null ? suggestion(key, known) : `did you mean ${closestMatch}?`);
 }
 
 function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'intendedKey'> {
@@ -210,7 +208,7 @@ const MINIMAL_MAP_HINTS = new Map<unknown, string>([
 
 /** Keys that hold durations, where a bare number needs a unit rather than quotes. */
 const DURATION_KEYS =
-  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|warmUp|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|stopWindow|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
+  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|warmUp|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyWindow|stopWindow|expires|after|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => DURATION_KEYS.test(String(path.at(-1) ?? ''));
 
 const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hint'> => ({
@@ -318,27 +316,7 @@ export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return at;
 }
 
-interface Definition {
-  readonly type: string;
-  readonly shape?: Readonly<Record<string, ZodType>>;
-  readonly innerType?: ZodType;
-  readonly in?: ZodType;
-  readonly element?: ZodType;
-  readonly valueType?: ZodType;
-  readonly items?: readonly ZodType[];
-  readonly options?: readonly ZodType[];
-  /** Set for a recursive (lazy) schema. */
-  readonly getter?: () => ZodType;
-}
-
 /** Returns the keys that a schema accepts at a path, looking through wrappers and all members of a union. */
 export function keysAt(schema: ZodType, path: readonly PropertyKey[]): string[] {
-  const definition = schema._zod.def as unknown as Definition;
-  const inner = definition.innerType ?? definition.in ?? definition.getter?.();
-  if (inner !== undefined) return keysAt(inner, path);
-  if (definition.options !== undefined) return [...new Set(definition.options.flatMap((option) => keysAt(option, path)))];
-  const [step, ...rest] = path;
-  if (step === undefined) return Object.keys(definition.shape ?? {});
-  const next = definition.shape?.[String(step)] ?? definition.element ?? definition.valueType ?? definition.items?.[Number(step)];
-  return next === undefined ? [] : keysAt(next, rest);
+  return declaredKeysOf(path.reduce(formsAt, formsOf(schema)));
 }

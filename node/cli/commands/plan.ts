@@ -18,6 +18,7 @@ import { scenarioArgument, targetOption } from '../../app/options/scenario-argum
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
 import { planFaults, readHosts, scoutOption, withLocation } from '../../app/plan/fault-plan.ts';
+import { faultPlanJson } from '../../app/plan/fault-plan-json.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { placeOnInstances, placeWithMinNodes } from '../../app/plan/placed-plan.ts';
 import { renderPlan } from '../../app/plan/plan-view.ts';
@@ -86,7 +87,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
         unplaceable,
         targets,
         thresholds: scenario.thresholds,
-        timetable: faults?.plan,
+        timetable: faults && faultPlanJson(faults.plan),
         ...(held === null ? {} : { held }),
         ...(cost === null ? {} : { machines, cost: cost.estimate }),
         ...(layout === null ? {} : { committee: committeeOf(layout.requests), minNodes: layout.minNodes }),

@@ -129,7 +129,7 @@ export class H323CallAdapter implements Call {
           if (detail !== null) listener.requestRejected(DECLINED_FILE, detail);
         }
         if (this.#stage === 'connected') this.#stage = 'open';
-        if (this.#negotiated.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
+        if (this.#negotiated.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketTimeout;
         return listener.opened(atMs);
       case 'channel-rejected':
         this.#group.series.unexpected(`${event.of}-channel-rejected`, 1);

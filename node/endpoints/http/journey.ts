@@ -142,7 +142,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
         return true;
       }
       if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
-      const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryPause), failures, LOGIN_PAUSE_MS_MAX);
+      const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay), failures, LOGIN_PAUSE_MS_MAX);
       this.#runner.dueMs = Math.max(clock.nowMs(), this.#session.lastEndMs) + pauseMs;
       this.#session.resetIteration();
       if ((await clock.until(this.#runner.dueMs, signal)) === 'aborted') return false;
@@ -220,7 +220,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
   /** Pauses after an iteration that made no request. */
   async #pauseAfterIdle(end: ProgramEnd): Promise<ProgramEnd> {
     const { clock, options } = this;
-    this.#runner.dueMs = Math.max(this.#runner.dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
+    this.#runner.dueMs = Math.max(this.#runner.dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay));
     return (await clock.until(this.#runner.dueMs, this.context.signal)) === 'due' ? end : 'session-ended';
   }
 

@@ -184,7 +184,7 @@ const journeySchema = z.strictObject({
   every: durationSchema
     .optional()
     .describe('Starts iterations at this fixed interval (open model). Without it, each iteration starts when the previous one ends.'),
-  retryPause: durationSchema
+  retryDelay: durationSchema
     .default(1000)
     .describe('Minimum wait after a request that got no response, so that an unreachable target is not flooded.'),
   onFailure: z

@@ -22,7 +22,7 @@ export type ProgramEnd = 'complete' | 'aborted' | 'session-ended';
 
 /** The endpoint that a runner works for. */
 export interface RunnerOwner {
-  readonly options: Pick<HttpOptions, 'onFailure' | 'retryPause'>;
+  readonly options: Pick<HttpOptions, 'onFailure' | 'retryDelay'>;
   readonly clock: Clock;
   readonly context: EndpointContext;
   /** Called for each request that was attempted. */
@@ -88,7 +88,7 @@ export class JourneyRunner {
         if (outcome === 'left') return 'session-ended';
         this.#owner.onRequest(outcome === 'ok');
         // Without this pause, a journey with no think times would flood an unreachable target.
-        const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
+        const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryDelay) : 0;
         this.dueMs = session.lastEndMs + Math.max(pauseMs, this.thinkMs(think));
         if (outcome !== 'ok' && options.onFailure !== 'continue') return this.#endAfterFailure();
       }

@@ -49,8 +49,8 @@ export const optionsSchema = z.strictObject({
     .enum(['sending', 'media'])
     .default('sending')
     .describe('The endpoint counts as joined immediately (`sending`) or when the first packet arrives (`media`).'),
-  firstPacketWithin: durationSchema.default(5000).describe('Time limit for the first packet. Exceeding it is the error `media-silent`.'),
-  silenceMax: durationSchema
+  firstPacketTimeout: durationSchema.default(5000).describe('Time limit for the first packet. Exceeding it is the error `media-silent`.'),
+  idleTimeout: durationSchema
     .default(10_000)
     .describe('Maximum time without packets after the first one. Exceeding it is the error `media-lost`.'),
   expectReports: expectReportsSchema,

@@ -85,7 +85,7 @@ export class RtpParticipant implements Endpoint {
       this.#ports.push(port);
       if (signal.aborted) return false;
       const { script, payloadType, isReceiving, series } = compiled;
-      const expectations = new CallExpectations(this.#context, options.firstPacketWithin);
+      const expectations = new CallExpectations(this.#context, options.firstPacketTimeout);
       const stream = engine.openStream({
         port,
         remote,
@@ -172,7 +172,7 @@ export class RtpParticipant implements Endpoint {
     const { clock, options } = this.#group;
     const { signal } = this.#context;
     const silent = new Set<MediaStream>();
-    let waitMs = options.firstPacketWithin;
+    let waitMs = options.firstPacketTimeout;
     while ((await clock.until(clock.nowMs() + waitMs, signal)) === 'due') {
       for (const entry of this.#streams) {
         const received = entry.stream.totals().packetsUsable;
@@ -184,7 +184,7 @@ export class RtpParticipant implements Endpoint {
         const hint = entry.port.describeDiscarded(clock.nowMs() - waitMs);
         this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, hint));
       }
-      waitMs = options.silenceMax;
+      waitMs = options.idleTimeout;
     }
   }
 

@@ -173,7 +173,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       const endMs = clock.nowMs();
       this.#record(isComplete, endMs - dueMs, endMs);
       // An exception skips the script's own sleeps, which must not multiply the load.
-      dueMs = endMs + Math.max(isComplete ? 0 : options.retryPause, session.hasWaited ? 0 : IDLE_PAUSE_MS);
+      dueMs = endMs + Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
     }
     if (options.every !== undefined && context.leaving !== null)
       this.#recordUnsent(context.dueMs + index * options.every, options.every, countMax - index);

@@ -58,7 +58,7 @@ export const optionsSchema = z.strictObject({
       'CPU cost of one user in thousandths of a core, for planning nodes. Raise it for a script that computes much or ' +
         'never sleeps. Without it, an arrival of `load.rate` is assumed to be busy for 1 s per iteration.',
     ),
-  retryPause: durationSchema
+  retryDelay: durationSchema
     .default(1000)
     .describe('Minimum wait after an iteration that an exception ended, so that an unreachable target is not flooded.'),
 });

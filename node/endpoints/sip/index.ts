@@ -46,7 +46,8 @@ function checkCombinations({ server, call, register, reject, expectRejections }:
   if (expectRejections !== undefined && call === undefined)
     addProblem('expectRejections', 'a phone without call places no calls', 'move expectRejections to the calling group');
   // The tolerance allows for the rounding of percentages.
-  if ((reject ?? []).reduce((sum, { share }) => sum + share, 0) > 1 + 1e-9) addProblem('reject', 'the shares exceed 100%', 'lower a share');
+  if ((reject ?? []).reduce((sum, { percentage }) => sum + percentage, 0) > 1 + 1e-9)
+    addProblem('reject', 'the percentages exceed 100%', 'lower a percentage');
   return problems;
 }
 

@@ -81,7 +81,7 @@ export const optionsSchema = z.strictObject({
   reject: z
     .array(
       z.strictObject({
-        share: percentageSchema.describe('Percentage of the incoming calls that get this outcome.'),
+        percentage: percentageSchema.describe('Percentage of the incoming calls that get this outcome.'),
         status: rejectionSchema.default(486).describe('The final status, or `no-answer` to ring until the caller gives up.'),
       }),
     )

@@ -149,8 +149,8 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     const { options, series } = this.group;
     if (options.reject === undefined || handler.isBusy()) return this.accept(call, handler);
     let draw = this.context.rng.float();
-    const status = options.reject.find(({ share }) => {
-      draw -= share;
+    const status = options.reject.find(({ percentage }) => {
+      draw -= percentage;
       return draw < 0;
     })?.status;
     series.callRejected('in').add(status !== undefined);

@@ -72,7 +72,7 @@ const commonSchema = z.strictObject({
   turns: z
     .strictObject({
       every: periodSchema.describe('Length of a turn.'),
-      share: percentageSchema
+      percentage: percentageSchema
         .default(0.25)
         .describe('Fraction of turns in which the endpoint talks, if the server does not list the other participants.'),
     })

@@ -19,7 +19,7 @@ export interface VisitContext {
 
 interface TurnsOptions {
   readonly every: number;
-  readonly share: number;
+  readonly percentage: number;
 }
 
 /** `talkers` may or may not include `name`. */
@@ -59,7 +59,7 @@ export class SpeakerTurns {
 
   #startTurn(turn: number, peer: Pick<Peer, 'setTalking'>): void {
     const { client, context, clock } = this.#visit;
-    const isMyTurn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
+    const isMyTurn = this.talkers === null ? context.rng.float() < this.#options.percentage : isTurnOf(this.name, this.talkers(), turn);
     if (isMyTurn !== this.#isTalking) {
       this.#isTalking = isMyTurn;
       this.#talkStartMs = isMyTurn ? clock.nowMs() : null;

@@ -134,7 +134,7 @@ function shouldContinueSearch(pass: SchedulingPass, { search }: PlannedFault, la
   const isFullyHealed = injection.hosts.every((host) => host.state === 'healed');
   if (liveRecoveryOf(injection)?.isSteady !== true || !isFullyHealed || missOf(injection) !== undefined) return false;
   if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
-  if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
+  if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyWindowMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
   return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidateNodes(pass, last).length);
 }
 
@@ -238,9 +238,9 @@ function maybeRelapse(pass: SchedulingPass, fault: PlannedFault): RelapseReport[
 }
 
 /** Returns the most recent interval for which all windows have arrived. */
-export function evaluationInterval({ steadyOverMs }: FaultSchedule, t0Ms: number, nowMs: number): SwarmInterval {
+export function evaluationInterval({ steadyWindowMs }: FaultSchedule, t0Ms: number, nowMs: number): SwarmInterval {
   const untilMs = nowMs - WINDOW_LAG_MS;
-  return { fromMs: Math.max(t0Ms, untilMs - steadyOverMs), untilMs };
+  return { fromMs: Math.max(t0Ms, untilMs - steadyWindowMs), untilMs };
 }
 
 /** Returns the messages that the acting coordinator must append now. It returns the same ones until they are in the log. */

@@ -55,11 +55,11 @@ function summarizeResults(results: readonly ThresholdResult[], elapsedMs: number
 }
 
 export function createRecentThresholds(schedule: FaultSchedule, run: MonitoredRun): RecentThresholds {
-  const { steady, steadyOverMs, stop } = schedule;
+  const { steady, steadyWindowMs, stop } = schedule;
   const { metrics } = run;
   const triggers = triggersOf(schedule);
   const allThresholds = [...steady, ...triggers.flatMap(([, thresholds]) => thresholds)];
-  const windows = createRecentWindows(allThresholds, metrics, steadyOverMs + WINDOW_LAG_MS * 2);
+  const windows = createRecentWindows(allThresholds, metrics, steadyWindowMs + WINDOW_LAG_MS * 2);
   const monitor = stop && createStopMonitor(stop, run);
   return {
     add(node, window, nowSwarmMs) {

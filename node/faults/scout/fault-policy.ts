@@ -24,8 +24,8 @@ export function policyViolationOf(file: ScoutFile, fault: Pick<Fault, 'options' 
   if (type.actor !== 'scout') return `${type.type} is not a fault that scouts apply`;
   if (allow.faults.length === 0) return `this scout only monitors: start it with --allow scout.yaml, and add ${type.type} to allow.faults`;
   if (allow.faults !== 'all' && !allow.faults.includes(type.type)) return deniedMessage(`the fault ${type.type}`, 'faults');
-  if (!(fault.forMs <= allow.longest))
-    return `scout.yaml allows ${formatDuration(allow.longest)} at most, not ${formatDuration(fault.forMs)}: shorten it, or raise allow.maxDuration`;
+  if (!(fault.forMs <= allow.maxDuration))
+    return `scout.yaml allows ${formatDuration(allow.maxDuration)} at most, not ${formatDuration(fault.forMs)}: shorten it, or raise allow.maxDuration`;
   const options = type.options.safeParse(fault.options);
   if (!options.success)
     return `this scout does not support the options of ${type.type}: install the same version of quilt-swarm as on the swarm`;

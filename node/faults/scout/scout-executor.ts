@@ -247,7 +247,7 @@ class ScoutExecutor implements FaultExecutor {
     // Read the journal first: a fault that is healed while the type inspects the host has still affected what the type saw.
     const recordsBefore = journal.records();
     const changes = await this.#computeChanges(allowed, task, tag);
-    const conflict = (records = journal.records()): string | null => faultConflict(records, tag, changes, file.allow.atOnce);
+    const conflict = (records = journal.records()): string | null => faultConflict(records, tag, changes, file.allow.maxConcurrent);
     throwIfRejected(conflict(recordsBefore) ?? conflict());
     journal.write(tag, watchdog, { runId: task.peerContext.runId, name: task.fault.name, changes });
     // Another scout of this run may have written concurrently.

@@ -189,8 +189,8 @@ const allowSchema = z.strictObject({
   maxContainers: z.int().min(1).max(64).default(1).describe('Maximum number of containers that one fault may hit.'),
   maxPods: z.int().min(1).max(64).default(1).describe('Maximum number of pods that one fault may hit.'),
   /** In milliseconds. */
-  longest: durationSchema.prefault('5m').describe('Maximum duration of a fault.'),
-  atOnce: z
+  maxDuration: durationSchema.prefault('5m').describe('Maximum duration of a fault.'),
+  maxConcurrent: z
     .preprocess((input) => (typeof input === 'string' ? (parseLenientNumber(input) ?? input) : input), z.int().min(1).max(16))
     .default(1)
     .describe('Maximum number of concurrent faults.'),

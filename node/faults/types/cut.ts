@@ -11,13 +11,13 @@ const options = z
   .union([
     percentageSchema,
     z.strictObject({
-      share: percentageSchema.optional().describe('Percentage of the endpoints that are affected.'),
+      percentage: percentageSchema.optional().describe('Percentage of the endpoints that are affected.'),
       groups: groupsSchema.optional(),
     }),
   ])
   .transform((input): ClientFault => {
-    const { share = 1, groups = [] } = typeof input === 'number' ? { share: input } : input;
-    return { groups, share, what: 'cut' };
+    const { percentage = 1, groups = [] } = typeof input === 'number' ? { percentage: input } : input;
+    return { groups, share: percentage, what: 'cut' };
   });
 
 export const faultType: ClientFaultType<ClientFault> = {

@@ -10,7 +10,7 @@ import type { ClientFaultType } from '../fault.ts';
 const longFormSchema = impairmentSchema.extend({ groups: groupsSchema.optional() }).superRefine(checkImpairment);
 type Options = z.output<typeof longFormSchema>;
 
-const selectionOf = ({ groups = [], share = 1 }: Options) => ({ groups, share });
+const selectionOf = ({ groups = [], percentage = 1 }: Options) => ({ groups, share: percentage });
 
 function conditionsText(conditions: LinkConditions | null): string {
   if (conditions === null) return '';
@@ -28,7 +28,7 @@ function conditionsText(conditions: LinkConditions | null): string {
 }
 
 function networkText(options: Options): string {
-  const { preset, groups: _groups, share: _share, ...overrides } = options;
+  const { preset, groups: _groups, percentage: _percentage, ...overrides } = options;
   if (preset !== undefined && Object.keys(overrides).length === 0) return preset;
   const impairment = impairmentOf(options);
   const up = conditionsText(impairment.up);
@@ -44,7 +44,7 @@ export const faultType: ClientFaultType<Options> = {
     "It adds to the group's own impairment, and does not set the tag `network`. A worker can hold one million " +
     'delayed packets and 256 MB. Beyond that, it drops packets and marks the second as tainted.',
   options: z.union([presetSchema, longFormSchema]).transform((input) => (typeof input === 'string' ? { preset: input } : input)),
-  example: { share: '20%', loss: '5%', delay: '80ms' },
+  example: { percentage: '20%', loss: '5%', delay: '80ms' },
   hitUnit: 'endpoints',
   describe: (options) => `the network of ${affectedCallersText(selectionOf(options))}: ${networkText(options)}`,
   toClientFault: (options) => ({ ...selectionOf(options), what: impairmentOf(options) }),

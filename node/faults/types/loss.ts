@@ -16,11 +16,11 @@ import {
 } from '../scout/network/options.ts';
 
 const options = withShortForm(
-  'share',
+  'percentage',
   amountSchema,
   z.strictObject({
-    share: percentageSchema
-      .refine((share) => share >= 1e-5, 'at least 0.001%')
+    percentage: percentageSchema
+      .refine((percentage) => percentage >= 1e-5, 'at least 0.001%')
       .describe('Percentage of the packets to drop in each direction.'),
     peers: peersSchema.optional(),
     direction: directionSchema,
@@ -36,8 +36,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   options,
   example: '10%',
   hitUnit: 'packets',
-  describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
+  describe: (loss) => `${Number((loss.percentage * 100).toFixed(4))}% loss ${trafficText(loss)}`,
   scope: trafficScopeOf,
-  missingPrerequisite: (host, { share }) => missingDropPrerequisite(host, share),
-  changes: (loss, context) => dropOnPath(loss, context, loss.share),
+  missingPrerequisite: (host, { percentage }) => missingDropPrerequisite(host, percentage),
+  changes: (loss, context) => dropOnPath(loss, context, loss.percentage),
 };

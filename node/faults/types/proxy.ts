@@ -67,8 +67,8 @@ const options = z
       .describe(
         'The data that is affected and counted. `downstream` is the data to the client. With `both`, a round trip has twice the delay.',
       ),
-    share: percentageSchema
-      .refine((share) => share > 0, 'must be more than 0%')
+    percentage: percentageSchema
+      .refine((percentage) => percentage > 0, 'must be more than 0%')
       .prefault('100%')
       .describe('Percentage of the connections that are affected, rounded up. With `status`, it is the probability for each request.'),
   })
@@ -90,8 +90,8 @@ const cutText = (verb: string, point: CutPoint | undefined): string | undefined 
   `${verb} ${'bytes' in point ? `after ${formatBytes(point.bytes)}` : point.ms > 0 ? `after ${formatDuration(point.ms)}` : 'at once'}`;
 
 function effectsText(fault: Options): string {
-  const { delay, jitter, bandwidth, slice, closeDelay, hang, refuse, status, direction, share } = fault;
-  if (status !== undefined) return `status ${status} for ${percentText(share)} of requests`;
+  const { delay, jitter, bandwidth, slice, closeDelay, hang, refuse, status, direction, percentage } = fault;
+  if (status !== undefined) return `status ${status} for ${percentText(percentage)} of requests`;
   const shaping = [
     delay && `${formatDuration(delay)} delay`,
     jitter && `${formatDuration(jitter)} jitter`,
@@ -106,7 +106,7 @@ function effectsText(fault: Options): string {
     cutText('closes', fault.closeAfter),
     refuse && 'refuses new connections',
   ];
-  return `${phrases.filter(Boolean).join(', ')}${share < 1 ? ` (${percentText(share)} of connections)` : ''}`;
+  return `${phrases.filter(Boolean).join(', ')}${percentage < 1 ? ` (${percentText(percentage)} of connections)` : ''}`;
 }
 
 export const faultType: HostFaultType<Options> = {
@@ -123,9 +123,9 @@ export const faultType: HostFaultType<Options> = {
   describe: (fault) => `proxy ${fault.name}: ${effectsText(fault)}`,
   scope: ({ name }) => ({ proxies: [name] }),
   missingPrerequisite: noPrerequisites,
-  async changes({ name, ...effects }, { file, journalFolder, tag, seed }) {
+  async changes({ name, percentage, ...effects }, { file, journalFolder, tag, seed }) {
     const definition = file.proxies[name];
     assert(definition !== undefined && journalFolder !== undefined, 'a scout has checked the proxy against scout.yaml');
-    return ok([proxyChange(name, definition, effects, { journalFolder, tag, seed })]);
+    return ok([proxyChange(name, definition, { ...effects, share: percentage }, { journalFolder, tag, seed })]);
   },
 };

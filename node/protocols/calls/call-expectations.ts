@@ -12,12 +12,12 @@ const PEER_REPORT_INTERVAL_MS = 300_000;
 
 export class CallExpectations {
   readonly #context: Pick<EndpointContext, 'expect'>;
-  readonly #firstPacketWithinMs: number;
+  readonly #firstPacketTimeoutMs: number;
   readonly #open = new Map<string, Expectation>();
 
-  constructor(context: Pick<EndpointContext, 'expect'>, firstPacketWithinMs: number) {
+  constructor(context: Pick<EndpointContext, 'expect'>, firstPacketTimeoutMs: number) {
     this.#context = context;
-    this.#firstPacketWithinMs = firstPacketWithinMs;
+    this.#firstPacketTimeoutMs = firstPacketTimeoutMs;
   }
 
   /** Starts or resumes expecting an incoming stream, or suspends that. */
@@ -26,7 +26,7 @@ export class CallExpectations {
     const expectation = this.#open.get(name);
     if (!isExpecting) expectation?.suspend();
     else if (expectation !== undefined) expectation.resume();
-    else this.#open.set(name, this.#context.expect(name, { withinMs: this.#firstPacketWithinMs, intervalMs: QUALITY_INTERVAL_MS }));
+    else this.#open.set(name, this.#context.expect(name, { withinMs: this.#firstPacketTimeoutMs, intervalMs: QUALITY_INTERVAL_MS }));
   }
 
   /** Reports a measurement of the engine. An outgoing stream is expected only once the peer has reported on it. */

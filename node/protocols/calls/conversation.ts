@@ -196,7 +196,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#packetsAtLastCheck = this.#call.media.packetsReceived();
     series.callsActive.add(1);
     if (this.#direction === 'out') series.callSetup.record(responseMs);
-    this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
+    this.#watchMedia(behavior.options.media.firstPacketTimeout, 'media-silent');
   }
 
   opened(atMs: number): void {
@@ -233,7 +233,7 @@ export class Conversation<C extends Call> implements CallListener {
     media.start(atMs, () => this.#join());
     if (this.#mediaTimer !== null) clock.cancel(this.#mediaTimer);
     this.#packetsAtLastCheck = 0;
-    this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
+    this.#watchMedia(behavior.options.media.firstPacketTimeout, 'media-silent');
   }
 
   #join(): void {
@@ -300,7 +300,7 @@ export class Conversation<C extends Call> implements CallListener {
       }
       media.checkVideo(withinMs);
       this.#packetsAtLastCheck = received;
-      this.#watchMedia(behavior.options.media.silenceMax, 'media-lost');
+      this.#watchMedia(behavior.options.media.idleTimeout, 'media-lost');
     });
   }
 

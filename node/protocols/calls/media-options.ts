@@ -36,10 +36,10 @@ export const callMediaOptions = {
       '`shared` uses one local port pair per worker. `own` gives each endpoint its own ' +
         'ports, for peers that identify callers by source address.',
     ),
-  firstPacketWithin: durationSchema
+  firstPacketTimeout: durationSchema
     .default(5000)
     .describe('Time limit from the answer to the first packet. Exceeding it is the error `media-silent`.'),
-  silenceMax: durationSchema
+  idleTimeout: durationSchema
     .default(10_000)
     .describe('Maximum time without packets after the first one. Exceeding it is the error `media-lost`.'),
   whenMuted: z

@@ -42,7 +42,7 @@ export function callOnce<Options extends CallerOptions>(options: Options, stayMs
     .slice(0, hangUpIndex < 0 ? undefined : hangUpIndex)
     .flatMap((step) => [...('transfer' in step ? [talk] : []), shortenWaits(step)]);
   return {
-    // The call can end before `firstPacketWithin` has passed, so a call without media must not count as joined.
+    // The call can end before `firstPacketTimeout` has passed, so a call without media must not count as joined.
     options: {
       ...options,
       do: [...steps, talk, { leave: true }],

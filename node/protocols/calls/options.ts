@@ -83,7 +83,7 @@ export const callOptions = {
 const callSchema = z.object(callOptions);
 /** The call options, plus the `media:` timeouts that a conversation needs (media-options.ts). */
 export type CallOptions = z.output<typeof callSchema> & {
-  readonly media: { readonly firstPacketWithin: number; readonly silenceMax: number };
+  readonly media: { readonly firstPacketTimeout: number; readonly idleTimeout: number };
 };
 
 /** A protocol-specific step: a request, whose `text` is rendered on each execution, a state that is held for some time, or a transfer. */

@@ -41,7 +41,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     this.#group = group;
     this.#context = context;
     this.#signaling = signaling;
-    this.#expectations = new CallExpectations(context, group.behavior.options.media.firstPacketWithin);
+    this.#expectations = new CallExpectations(context, group.behavior.options.media.firstPacketTimeout);
   }
 
   async run(): Promise<void> {

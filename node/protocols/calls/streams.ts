@@ -296,7 +296,7 @@ export class CallStreams implements CallMedia {
       // Silence from a peer that keeps the call on hold until the end is not an outage.
       if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
       end(stream);
-      // An echo has had nothing to return to a caller that was muted all along. `firstPacketWithin` limits that wait.
+      // An echo has had nothing to return to a caller that was muted all along. `firstPacketTimeout` limits that wait.
       const { packetsSent, packetsUsable } = stream.totals();
       if (this.#isSilenced() && !this.#isLost && packetsSent + packetsUsable === 0)
         this.#expectations?.setExpecting(negotiated.kind, false);

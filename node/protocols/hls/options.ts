@@ -31,16 +31,16 @@ export const streamFields = {
     .boolean()
     .default(false)
     .describe('Appends the query string of `url` to every request, as some players do with access tokens.'),
-  lines: z
+  networks: z
     .array(
       z.strictObject({
-        share: percentageSchema.describe('Percentage of the viewers that have this connection.'),
+        percentage: percentageSchema.describe('Percentage of the viewers that have this connection.'),
         down: bitrateSchema.optional().describe('Download bandwidth.'),
         delay: durationSchema.optional().describe('Latency added to each request.'),
       }),
     )
     .max(20)
-    .refine((lines) => lines.reduce((sum, { share }) => sum + share, 0) <= 1 + 1e-9, {
+    .refine((networks) => networks.reduce((sum, { percentage }) => sum + percentage, 0) <= 1 + 1e-9, {
       message: 'the percentages add up to more than 100%',
     })
     .optional()

@@ -157,7 +157,7 @@ export class PlaybackSession {
     this.#group = group;
     this.#init = init;
     const { options, clock } = group.init;
-    const linkProfile = options.lines === undefined ? undefined : pickByFraction(options.lines, init.context.rng.float());
+    const linkProfile = options.networks === undefined ? undefined : pickByFraction(options.networks, init.context.rng.float());
     this.#slowLink = linkProfile?.down === undefined ? null : new ReadThrottle(clock, linkProfile.down);
     this.#delayMs = linkProfile?.delay ?? 0;
     this.#restartSleep = new InterruptibleSleep(clock);
@@ -406,10 +406,10 @@ export class PlaybackSession {
 }
 
 /** Picks an entry by its fraction. Returns undefined if `at` is beyond the sum of all fractions. */
-function pickByFraction<Share extends { readonly share: number }>(entries: readonly Share[], at: number): Share | undefined {
+function pickByFraction<Entry extends { readonly percentage: number }>(entries: readonly Entry[], at: number): Entry | undefined {
   let cumulative = 0;
-  return entries.find(({ share }) => {
-    cumulative += share;
+  return entries.find(({ percentage }) => {
+    cumulative += percentage;
     return at < cumulative;
   });
 }

@@ -68,13 +68,13 @@ export interface CompiledWebsocket {
   readonly headers: readonly (readonly [string, Template])[];
   readonly subprotocols: readonly string[];
   /** Messages sent when the connection opens, and after the endpoint has joined. */
-  readonly hello: readonly CompiledMessage[];
-  readonly helloAfterJoin: readonly CompiledMessage[];
-  readonly goodbye: readonly CompiledMessage[];
+  readonly onOpen: readonly CompiledMessage[];
+  readonly onJoin: readonly CompiledMessage[];
+  readonly onClose: readonly CompiledMessage[];
   readonly replies: readonly CompiledReply[];
   readonly steps: readonly SocketStep[];
   /** Prefix that precedes the JSON in messages. */
-  readonly jsonAfter: string;
+  readonly jsonPrefix: string;
   /** True if conditions refer to the endpoint's values, which are otherwise not created. */
   readonly needsValues: boolean;
   /** True if any message needs an ID. */
@@ -102,17 +102,17 @@ const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
 
 export function compileWebsocket(configured: WebSocketConnectionOptions & WebSocketSessionOptions, recorder?: Recorder): CompiledWebsocket {
   const options = withProtocol(configured);
-  const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonAfter = '', replies = [] } = options;
-  const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonAfter);
+  const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonPrefix = '', replies = [] } = options;
+  const compilePayload = (payload: MessagePayload): CompiledMessage => compileMessage(payload, jsonPrefix);
   return {
     url: compileTemplate(options.url, urlEscape),
     headers: Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
     subprotocols,
-    jsonAfter,
+    jsonPrefix,
     needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
     needsIds:
       send !== undefined ||
-      [...configured.hello, ...replies, ...configured.goodbye, ...listSocketSteps(options.steps).map(({ step }) => step)].some(
+      [...configured.onOpen, ...replies, ...configured.onClose, ...listSocketSteps(options.steps).map(({ step }) => step)].some(
         hasMessageNames,
       ),
     disconnectMessage: options.disconnectMessage,
@@ -120,15 +120,15 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
       after,
       ack,
       when: compileCondition(when),
-      message: Object.keys(payload).length === 0 ? null : compileMessage(payload, ack ? '' : jsonAfter),
+      message: Object.keys(payload).length === 0 ? null : compileMessage(payload, ack ? '' : jsonPrefix),
       captures: Object.entries(captures).map(
         ([name, source]) => [`captured.${name}`, pathOf(typeof source === 'string' ? source : source.json)] as const,
       ),
     })),
-    steps: (options.steps ?? []).map((step) => compileStep(step, jsonAfter, recorder)),
-    hello: options.hello.map(compilePayload),
-    helloAfterJoin: options.helloAfterJoin.map(compilePayload),
-    goodbye: options.goodbye.map(compilePayload),
+    steps: (options.steps ?? []).map((step) => compileStep(step, jsonPrefix, recorder)),
+    onOpen: options.onOpen.map(compilePayload),
+    onJoin: options.onJoin.map(compilePayload),
+    onClose: options.onClose.map(compilePayload),
     joinedWhen: joinedWhen === undefined ? null : compileCondition(joinedWhen),
     failWhen: failWhen === undefined ? null : compileCondition(failWhen),
     send: send === undefined ? null : { message: compilePayload(send), size: send.size ?? 0, intervalMs: 1000 / send.rate },
@@ -153,7 +153,7 @@ export function compileWebsocket(configured: WebSocketConnectionOptions & WebSoc
   };
 }
 
-function compileStep(step: SocketStepOptions, jsonAfter: string, recorder: Recorder | undefined): SocketStep {
+function compileStep(step: SocketStepOptions, jsonPrefix: string, recorder: Recorder | undefined): SocketStep {
   const {
     name,
     until,
@@ -168,7 +168,7 @@ function compileStep(step: SocketStepOptions, jsonAfter: string, recorder: Recor
   } = step;
   return {
     name,
-    message: step.json === undefined && (step.text ?? step.base64) === undefined ? null : compileMessage(step, jsonAfter),
+    message: step.json === undefined && (step.text ?? step.base64) === undefined ? null : compileMessage(step, jsonPrefix),
     until: until === undefined ? null : compileCondition(until),
     ack,
     timeoutMs: timeout,
@@ -177,7 +177,7 @@ function compileStep(step: SocketStepOptions, jsonAfter: string, recorder: Recor
     think,
     repeat: repeat === 'until leave' ? Number.POSITIVE_INFINITY : repeat,
     list: forEach === undefined ? null : compileItemList(forEach, step.as),
-    steps: steps.map((inner) => compileStep(inner, jsonAfter, recorder)),
+    steps: steps.map((inner) => compileStep(inner, jsonPrefix, recorder)),
   };
 }
 
@@ -185,10 +185,10 @@ const sourceOf = ({ json, text, base64 }: MessagePayload): string => text ?? bas
 const hasMessageNames = (payload: MessagePayload): boolean => /\$\{\s*message\./.test(sourceOf(payload));
 const hasSendTime = (payload: MessagePayload): boolean => /\$\{\s*message\.sentAtMs/.test(sourceOf(payload));
 
-function compileMessage(payload: MessagePayload, jsonAfter: string): CompiledMessage {
+function compileMessage(payload: MessagePayload, jsonPrefix: string): CompiledMessage {
   const { json, text, base64 } = payload;
   const isNumbered = hasMessageNames(payload);
   if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
   if (text !== undefined) return { template: compileTemplate(text), isBinary: false, isNumbered };
-  return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false, isNumbered };
+  return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonPrefix), isBinary: false, isNumbered };
 }

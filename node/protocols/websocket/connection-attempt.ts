@@ -64,7 +64,7 @@ export class ConnectionAttempt implements WebSocketListener {
   #timer: TimerEntry | null = null;
   /** Kept only until the connection is open. */
   #url = '';
-  /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
+  /** With `idleTimeout`: the time of the last received data, and the timer of the next check. */
   #silence: { receivedMs: number; timer: TimerEntry } | null = null;
   /** Set from the request to leave until the closing handshake starts. */
   #drain: { readonly leftMs: number; readonly endMs: number; timer: TimerEntry | null } | null = null;
@@ -118,7 +118,7 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#drain = null;
     if (connection.isConnecting) return this.#abandonHandshake(connection);
     if (leaving === 'now' || !connection.isOpen) return this.#end('left');
-    for (const message of compiled.goodbye) this.#session?.send(message);
+    for (const message of compiled.onClose) this.#session?.send(message);
     connection.close(options.closeCode);
     this.#setTimer(drain.leftMs + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
   }
@@ -154,7 +154,7 @@ export class ConnectionAttempt implements WebSocketListener {
     listener.account?.enterRoom(this.#url);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
-    if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
+    if (options.idleTimeout !== undefined) this.#watchSilence(atMs, options.idleTimeout);
     this.#session = new WebSocketSession(this.#group, this.#init, connection, atMs, this);
     if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
     this.#session.begin();

@@ -16,14 +16,14 @@ const RECORD_SEPARATOR = '\x1e';
 const RECORD_END = new RegExp(`\\r?\\n|(?<=${RECORD_SEPARATOR})`);
 
 export class MessageReader {
-  readonly #jsonAfter: string;
+  readonly #jsonPrefix: string;
   readonly #bytes = Buffer.allocUnsafeSlow(CACHED_BYTES_MAX);
   #length = -1;
   #last: readonly IncomingWebSocketMessage[] | null = null;
 
   /** Some protocols put numbers before the JSON, for the packet type and the acknowledgment ID. */
-  constructor(jsonAfter: string) {
-    this.#jsonAfter = jsonAfter;
+  constructor(jsonPrefix: string) {
+    this.#jsonPrefix = jsonPrefix;
   }
 
   /** Returns several messages if the data holds several JSON records. */
@@ -31,7 +31,7 @@ export class MessageReader {
     const { length } = data;
     if (this.#last !== null && length === this.#length && data.compare(this.#bytes, 0, length) === 0) return this.#last;
     const text = data.toString('utf8');
-    const messages = (splitJsonRecords(text) ?? [text]).map((record) => createIncomingMessage(record, this.#jsonAfter));
+    const messages = (splitJsonRecords(text) ?? [text]).map((record) => createIncomingMessage(record, this.#jsonPrefix));
     this.#length = length <= CACHED_BYTES_MAX ? length : -1;
     this.#last = this.#length < 0 ? null : messages;
     if (this.#length >= 0) data.copy(this.#bytes);
@@ -58,13 +58,13 @@ function parseAfter(text: string, prefix: string): unknown {
   return value === undefined ? parseJson(text.slice(text.search(/[[{]/))) : value;
 }
 
-function createIncomingMessage(text: string, jsonAfter: string): IncomingWebSocketMessage {
+function createIncomingMessage(text: string, jsonPrefix: string): IncomingWebSocketMessage {
   let value: unknown;
   let isParsed = false;
   return {
     text,
     json() {
-      if (!isParsed) value = parseAfter(text, jsonAfter);
+      if (!isParsed) value = parseAfter(text, jsonPrefix);
       isParsed = true;
       return value;
     },

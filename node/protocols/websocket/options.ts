@@ -167,7 +167,7 @@ export const connectionFields = {
 };
 
 export const sessionFields = {
-  hello: z
+  onOpen: z
     .array(payloadSchema)
     .max(20)
     .default([])
@@ -176,7 +176,7 @@ export const sessionFields = {
   joinedWhen: messageConditionSchema
     .optional()
     .describe('The endpoint counts as joined when a message matches this condition. By default, it has joined when the connection opens.'),
-  jsonAfter: z
+  jsonPrefix: z
     .string()
     .min(1)
     .max(100)
@@ -206,7 +206,7 @@ export const sessionFields = {
         .max(1024 * 1024)
         .optional()
         .describe('Total size of the message. `${message.padding}` expands to reach it.'),
-      behindMax: durationSchema.default(5_000).describe('Messages that are further behind schedule than this are skipped and counted.'),
+      maxLag: durationSchema.default(5_000).describe('Messages that are further behind schedule than this are skipped and counted.'),
     })
     .refine(isPayload, PAYLOAD_ERROR)
     .optional()
@@ -233,7 +233,7 @@ export const sessionFields = {
           "JSON path of `${message.id}`. It is used to exclude the endpoint's own messages and to detect gaps (`ws_delivery_ratio`).",
         ),
       sentAt: jsonPathSchema.describe('JSON path of `${message.sentAtMs}`.'),
-      toAll: z
+      broadcast: z
         .boolean()
         .optional()
         .describe(
@@ -241,14 +241,14 @@ export const sessionFields = {
             'Requires `id`. Without it, endpoints with the same meeting and URL path count as one room.',
         ),
     })
-    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
+    .refine(({ broadcast, id }) => broadcast !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
     .optional()
     .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
   ping: durationSchema.optional().describe('Interval between WebSocket pings, which measure `ws_ping`.'),
-  silenceMax: durationSchema
+  idleTimeout: durationSchema
     .optional()
     .describe('Idle timeout. If no message or pong arrives within this time, the connection counts as lost, with the cause `silent`.'),
-  goodbye: z.array(payloadSchema).max(20).default([]).describe('Messages to send before closing the connection.'),
+  onClose: z.array(payloadSchema).max(20).default([]).describe('Messages to send before closing the connection.'),
 };
 
 /** Reconnection with exponential backoff after a lost connection. */

@@ -5,7 +5,7 @@
 import type { MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 
 type Options = WebSocketConnectionOptions & WebSocketSessionOptions;
-type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
+type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonPrefix'> & {
   readonly subprotocols?: Options['subprotocols'];
   readonly replies: NonNullable<Options['replies']>;
   /** The default handshake message. One from the scenario, for example with a token, replaces it. */
@@ -23,13 +23,13 @@ export function socketIoUrl(url: string): string {
 }
 
 /** Every packet of a namespace names it after the packet type, as in the handshake `40/live,`. */
-function socketIo({ hello }: Options): ProtocolPreset {
+function socketIo({ onOpen }: Options): ProtocolPreset {
   const isOpening = ({ text = '' }: MessagePayload): boolean => text.startsWith('40');
-  const name = /^40(\/[^,]+)/.exec(hello.find(isOpening)?.text ?? '')?.[1];
+  const name = /^40(\/[^,]+)/.exec(onOpen.find(isOpening)?.text ?? '')?.[1];
   // A namespace that varies by endpoint must be written into the scenario's messages.
   const namespace = name === undefined || name.includes('${') ? '' : `${name},`;
   return {
-    jsonAfter: `42${namespace}`,
+    jsonPrefix: `42${namespace}`,
     opening: { text: '40' },
     isOpening,
     joinedWhen: { startsWith: `40${namespace}` },
@@ -53,25 +53,25 @@ const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Opt
 
 export type WithProtocol<T> = T & {
   /** Messages sent after the endpoint has joined. */
-  readonly helloAfterJoin: Options['hello'];
+  readonly onJoin: Options['onOpen'];
   readonly disconnectMessage: string | null;
 };
 
 /** Returns the options merged with the protocol's preset. */
 export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
-  if (options.protocol === undefined) return { ...options, helloAfterJoin: [], disconnectMessage: null };
+  if (options.protocol === undefined) return { ...options, onJoin: [], disconnectMessage: null };
   const preset = protocols[options.protocol](options);
-  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter, disconnectMessage = null } = preset;
-  const customOpenings = options.hello.filter(isOpening);
+  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonPrefix, disconnectMessage = null } = preset;
+  const customOpenings = options.onOpen.filter(isOpening);
   return {
     ...options,
     disconnectMessage,
     joinedWhen: options.joinedWhen ?? joinedWhen,
     failWhen: options.failWhen ?? failWhen,
-    jsonAfter: options.jsonAfter ?? jsonAfter,
+    jsonPrefix: options.jsonPrefix ?? jsonPrefix,
     url: options.protocol === 'socket.io' ? socketIoUrl(options.url) : options.url,
-    hello: customOpenings.length > 0 ? customOpenings : [opening],
-    helloAfterJoin: options.hello.filter((message) => !isOpening(message)),
+    onOpen: customOpenings.length > 0 ? customOpenings : [opening],
+    onJoin: options.onOpen.filter((message) => !isOpening(message)),
     subprotocols: options.subprotocols.length > 0 ? options.subprotocols : subprotocols,
     replies: [...(options.replies ?? []), ...replies],
   };

@@ -53,13 +53,13 @@ export class Rooms {
   readonly #usesMeeting: boolean;
   readonly #byKey = new Map<string, Room>();
 
-  constructor({ url, headers, hello, replies, steps }: WebSocketConnectionOptions & WebSocketSessionOptions) {
+  constructor({ url, headers, onOpen, replies, steps }: WebSocketConnectionOptions & WebSocketSessionOptions) {
     const [path, ...query] = url.split('?');
     this.hasOwnPaths = differsByEndpoint(path);
-    this.isAmbiguous = differsByEndpoint([query, headers, hello, replies, steps]);
-    this.#usesMeeting = variablesIn([url, headers, hello, replies, steps]).some((name) => name.startsWith('meeting.'));
+    this.isAmbiguous = differsByEndpoint([query, headers, onOpen, replies, steps]);
+    this.#usesMeeting = variablesIn([url, headers, onOpen, replies, steps]).some((name) => name.startsWith('meeting.'));
     const parameters = Object.fromEntries(new URLSearchParams(query.join('?')));
-    this.hasOwnNames = !this.#usesMeeting && namesOwnRoom([parameters, headers, hello, replies, steps]);
+    this.hasOwnNames = !this.#usesMeeting && namesOwnRoom([parameters, headers, onOpen, replies, steps]);
   }
 
   /** `url` is the rendered URL. An endpoint's values cost memory from their first use, so they are read only if needed. */

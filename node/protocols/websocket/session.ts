@@ -32,7 +32,7 @@ export interface WebSocketSessionGroup {
   readonly clock: Clock;
   readonly reader: MessageReader;
   readonly idParser: MessageIdParser;
-  /** Null unless `delivery.toAll` is set. */
+  /** Null unless `delivery.broadcast` is set. */
   readonly deliveries: DeliveryTracker | null;
   readonly trace?: Trace | undefined;
 }
@@ -133,7 +133,7 @@ export class WebSocketSession {
     const { series, compiled, options } = this.#group;
     series.sessions.add(1);
     this.#init.listener.account?.connected(this, this.#init.idPrefix);
-    for (const message of compiled.hello) this.send(message);
+    for (const message of compiled.onOpen) this.send(message);
     if (compiled.joinedWhen === null) this.#join();
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
   }
@@ -182,7 +182,7 @@ export class WebSocketSession {
     if (text !== undefined) this.transmit(text, message.isBinary);
   }
 
-  /** Renders an unscheduled message: a hello, reply or goodbye. */
+  /** Renders an unscheduled message: a reply, or one of `onOpen` or `onClose`. */
   #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
     return this.render(message, this.valuesFor(message, dueMs));
   }
@@ -233,7 +233,7 @@ export class WebSocketSession {
     listener.account?.joined(clock.nowMs());
     this.#init.context.joined();
     this.#init.context.session?.('up');
-    for (const message of compiled.helloAfterJoin) this.send(message);
+    for (const message of compiled.onJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
     void this.#steps?.run().then((isComplete) => this.#owner.onStepsEnd(!isComplete && this.isOpen));
   }
@@ -253,7 +253,7 @@ export class WebSocketSession {
 
   #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
     const { clock, options, series, compiled } = this.#group;
-    const isLate = clock.nowMs() - dueMs > (options.send?.behindMax ?? 0);
+    const isLate = clock.nowMs() - dueMs > (options.send?.maxLag ?? 0);
     if (this.reportIfBlocked() || isLate) return series.skipped.add(1);
     const sequence = this.#sequence++;
     const messageValues = this.#messageValuesOf(String(sequence), sequence, dueMs);
@@ -424,7 +424,7 @@ export class WebSocketSession {
     const idText = id === undefined ? '' : jsonText(id);
     if (idPrefix !== null && idText.startsWith(idPrefix)) return listener.account?.receivedOwn();
     const sentMs = context.runStartMs + Number(getAtJsonPath(message.json(), delivery.sentAt) ?? Number.NaN);
-    // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
+    // Without `broadcast`, `when` may be a loose condition that also matches messages without a timestamp.
     if (!Number.isFinite(sentMs) && deliveries === null) return;
     if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportMissingTimestamp(message);
     if (deliveries !== null && (listener.slot === NO_SLOT || !deliveries.isExpected(listener.slot, sentMs))) return;

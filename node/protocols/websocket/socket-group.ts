@@ -40,13 +40,13 @@ export function createSocketGroup(
     reconnect: options.reconnect,
     compiled,
     series,
-    deliveries: options.delivery?.toAll === true ? new DeliveryTracker(series) : null,
+    deliveries: options.delivery?.broadcast === true ? new DeliveryTracker(series) : null,
     accounts: new Set(),
     countUnsent: send && roundTrip ? (lostMs) => new UnsentMessages(series, 1000 / send.rate, roundTrip.timeout, lostMs) : null,
     listening: options.delivery === undefined ? null : createListening(options, compiled.pauseMs, plan),
     link,
     clock,
-    reader: new MessageReader(compiled.jsonAfter),
+    reader: new MessageReader(compiled.jsonPrefix),
     idParser: new MessageIdParser(),
     connect: connectorFor(clientKindFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
     admitTarget,
@@ -56,7 +56,7 @@ export function createSocketGroup(
 
 function createListening(options: ReconnectingSocketOptions, ownPauseMs: number | null, plan?: LivePlan): SocketGroup['listening'] {
   return {
-    rooms: options.delivery?.toAll === true ? null : new Rooms(options),
+    rooms: options.delivery?.broadcast === true ? null : new Rooms(options),
     firstSenderMs: plan?.firstStartMs((behavior) => JSON.stringify(behavior).includes('message.sentAtMs')) ?? 0,
     stopMsOf: (id) => (id === null ? 0 : Math.min(id.untilMs, plan?.scaledStopMs(id.sender) ?? Infinity)),
     ownPauseMs,

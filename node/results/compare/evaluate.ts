@@ -7,6 +7,7 @@ import { type ExitName, fail, ok, type Problem, type Result } from '../../base/e
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import { planIdentityOf } from '../schemas/plan-identity.ts';
 import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
 import { measuredMsOf } from '../summary/warm-up.ts';
 import type { Budget } from './budget.ts';
@@ -182,7 +183,7 @@ function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: Sta
  * step must have failed or ended early. Otherwise the runs cannot tell.
  */
 export const hasVanished = (samples: number, first: Summary, second: Summary): boolean =>
-  first.run.planHash === second.run.planHash && samples >= VANISHED_SAMPLES_MIN;
+  planIdentityOf(first, second) === 'same' && samples >= VANISHED_SAMPLES_MIN;
 
 /** The table of requests has a limited length, and the first release had none. */
 export const hasAllRequests = ({ requests, delivery }: Summary): boolean =>

@@ -63,7 +63,7 @@ const runSummarySchema = named(
     targets: texts('host:port of each target, with secrets masked. Absent in runs of earlier releases.').optional(),
     version: text('Version of quilt-swarm.'),
     revision: count('Revision of the verdict rules and of the meaning of the metrics. Absent up to release 0.3.0.').optional(),
-    planHash: text('Hash of the plan. Equal plans have equal hashes.'),
+    planHash: text('Hash of the plan. Equal plans have equal hashes if the version prefix, such as v2-, is the same.'),
     tags: labels('Tags given with --tag.'),
     startedWallMs: nullable(wallMs('T0, the start of the load. Null if the run never started.')),
     durationMs: ms('Time from T0 to the end of the load, or 0 if the run never started.'),

@@ -63,14 +63,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   endRow('storage-failed', 'storageFailed', 'The results could not be written to disk.', STORAGE_FAILED),
   hookRow(HOOK_THREW, 'simulatorBrokeContract', 'threw an exception'),
   hookRow(HOOK_ABORTED, 'abortedByScenario', 'aborted the test'),
-  {
-    code: 'setup-failed',
-    description: 'The setup of the scenario, a group or the meetings failed.',
-    when: endedBy('setup-failed'),
-    level: 'fail',
-    exit: 'setupFailed',
-    message: (facts) => (facts.endMessage.startsWith('the setup ') ? facts.endMessage : withEndMessage('setup failed')(facts)),
-  },
+  endRow('setup-failed', 'setupFailed', 'The setup of the scenario, a group or the meetings failed.', 'the load did not start'),
   endRow(
     'unplaceable',
     'capacityNeverReached',

@@ -49,7 +49,7 @@ export interface FaultSchedulerRun {
   readonly durationMs: number;
 }
 
-const NO_FAULTS: FaultSchedule = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
+const NO_FAULTS: FaultSchedule = { faults: [], steady: [], steadyWindowMs: 0, scoutsExpected: 0 };
 /** Debounce delay, because entries from hundreds of nodes arrive together. */
 const DEBOUNCE_MS = 50;
 /** A scout that is still starting may be the missing peer of another scout, or may accept the fault. */

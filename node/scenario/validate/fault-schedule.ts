@@ -84,7 +84,7 @@ export function checkFaultSchedule(
     ? null
     : metrics.groupMetrics.map(({ group, type, clientFaults = [] }) => ({ name: group, type, clientFaults }));
   const scoutsExpected = checkValue(validation, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
-  const steadyOverMs = checkValue(validation, faultScheduleSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
+  const steadyWindowMs = checkValue(validation, faultScheduleSections.steadyWindow, tree.steadyWindow, ['steadyWindow']) ?? 0;
   const steady = checkConditions(validation, tree.steady, ['steady'], metrics);
   const hasSteady = Object.keys(mappingOf(tree.steady)).length > 0;
   const paths = new Map<PlannedFault, KeyPath>();
@@ -112,7 +112,7 @@ export function checkFaultSchedule(
     checkOverlap(validation, fault, path, faults);
     const startMs = earliestMsOf(fault, faults);
     if (startMs !== null && context.loadMs !== null) checkLength(validation, fault, path, { startMs, loadMs: context.loadMs });
-    const observedAtMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
+    const observedAtMs = (startMs ?? 0) + fault.forMs + steadyWindowMs + WINDOW_LAG_MS;
     if (hasSteady && context.loadMs !== null && observedAtMs > context.loadMs) {
       const message = 'ends too late to observe the return of the steady state, so the run may fail';
       validation.warnings.push({
@@ -123,13 +123,13 @@ export function checkFaultSchedule(
         hint: `make the load last at least ${formatDuration(observedAtMs)}`,
       });
     }
-    if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
-      const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyOverMs)}`;
+    if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyWindowMs) {
+      const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyWindowMs)}`;
       const hint = 'start it later, or shorten steadyWindow';
       validation.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }
-  const schedule = { faults, steady, steadyOverMs, scoutsExpected };
+  const schedule = { faults, steady, steadyWindowMs, scoutsExpected };
   const stop = stopConditionsOf(validation, tree, context);
   if (stop !== null) return { ...schedule, stop };
   return faults.length + steady.length + scoutsExpected === 0 ? null : schedule;

@@ -5,7 +5,7 @@
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { nearest } from '../../base/suggest.ts';
-import { pathAsWritten, withStandardKeys } from '../../base/yaml/key-aliases.ts';
+import { pathAsWritten } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
@@ -151,8 +151,7 @@ const depthOf = (value: unknown): number =>
 
 function optionsOf(validation: ValidationContext, type: FaultType, raw: unknown, path: KeyPath, groups: FaultCheckContext['groups']) {
   const input = raw ?? [{}, true].find((emptyValue) => type.options.safeParse(emptyValue).success);
-  if (input === undefined)
-    return reportFaultError(validation, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
+  if (input === undefined) return reportFaultError(validation, path, 'needs a value', `e.g. ${JSON.stringify(type.example)}`);
   const options = checkInput(validation, type.options, input, path);
   if (options === null) return null;
   if (Buffer.byteLength(JSON.stringify(input)) > OPTIONS_BYTES_MAX)

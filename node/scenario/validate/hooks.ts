@@ -9,7 +9,7 @@ import { checkBehavior, collectBehaviorWarnings, type GroupCheckContext, kindOfG
 import { setupCaptures } from './names-at.ts';
 import { checkValue, type KeyPath, mappingOf, type ValidationContext } from './schema.ts';
 
-const SHARED_OPTIONS = { repeat: 1, cookies: true, retryPause: '0s' };
+const SHARED_OPTIONS = { repeat: 1, cookies: true, retryDelay: '0s' };
 const OPTIONS: Readonly<Record<Hook, object>> = {
   setup: { ...SHARED_OPTIONS, onFailure: 'leave' },
   // A teardown may be repeated after the loss of a node, when what it removes is already gone.

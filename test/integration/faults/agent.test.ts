@@ -165,7 +165,7 @@ it.each([
   ['http_req_failed', false],
 ])('uses the enrolled hosts for a condition on %s: %s', (metric, expected) => {
   const conditions = [{ metric } as Threshold];
-  const timetable = { faults: [], steady: conditions, steadyOverMs: 5000, scoutsExpected: 0 };
+  const timetable = { faults: [], steady: conditions, steadyWindowMs: 5000, scoutsExpected: 0 };
   expect([needsScouts({ thresholds: conditions }), needsScouts({ thresholds: [], timetable })]).toEqual([expected, expected]);
 });
 

@@ -148,7 +148,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
     await expect(harness.during(dependency, { name: 'x', ports: lifeline }, noop)).rejects.toThrow('own connection to the swarm');
     await expect(harness.during(partition, { from: { zone: 'c' } }, noop)).rejects.toThrow('no other host has zone c');
     await expect(harness.during(partition, '127.0.0.1', noop)).rejects.toThrow('none of this traffic leaves');
-    await expect(harness.during(loss, { share: '1%', interfaces: 'eth1' }, noop)).rejects.toThrow('no interface eth1');
+    await expect(harness.during(loss, { percentage: '1%', interfaces: 'eth1' }, noop)).rejects.toThrow('no interface eth1');
     await expect(harness.during(bandwidth, { rate: '1Mbit', interfaces: 'docker0' }, noop)).rejects.toThrow('would be lost (pfifo 1:)');
   });
 
@@ -229,7 +229,7 @@ describe.skipIf(need.isMissing)(need.title('network faults on a host with a VXLA
     { interfaces: ['vx0', 'eth0'] },
     { interfaces: ['vx0', 'eth1'] },
   ])('a loss of %j applies once in each direction', (selection) =>
-    harness.during(loss, { share: '50%', ...selection }, async () => {
+    harness.during(loss, { percentage: '50%', ...selection }, async () => {
       const { here, there } = harness;
       expect(Math.abs((await countArrivals(here, there, COUNT, INNER_THERE)) - COUNT / 2)).toBeLessThan(200);
       expect(Math.abs((await countArrivals(there, here, COUNT, INNER_HERE)) - COUNT / 2)).toBeLessThan(200);

@@ -38,7 +38,8 @@ async function startProxy(serve?: (socket: Socket) => void) {
   onTestFinished(() => proxy.close());
   const add = (options: object) => {
     const fault = { hits: 0, heal: (): void => undefined };
-    fault.heal = proxy.add({ effects: faultType.options.parse({ name: 'store', ...options }), seed: 1, onHit: () => fault.hits++ });
+    const { percentage, ...effects } = faultType.options.parse({ name: 'store', ...options });
+    fault.heal = proxy.add({ effects: { ...effects, share: percentage }, seed: 1, onHit: () => fault.hits++ });
     return fault;
   };
   return { proxy, server, messages, add, open: () => connect(definition.listen).on('error', () => undefined) };
@@ -89,7 +90,7 @@ describe.each(['fast path', 'fallback'])('on its %s, the proxy', (mode) => {
     const { open, add } = await startProxy();
     const sockets = Array.from({ length: 4 }, open);
     await Promise.all(sockets.map((socket) => ask(socket)));
-    const fault = add({ resetAfter: '0s', share: '50%' });
+    const fault = add({ resetAfter: '0s', percentage: '50%' });
     const results = await Promise.all(sockets.map((socket) => ask(socket)));
     expect([results.filter((result) => result === 'ping').length, fault.hits]).toEqual([2, 2]);
   });

@@ -61,7 +61,7 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
       misspelt: { run: ['true'], undo: [pathOf('none')] },
     };
     const processes = { mixer: { pidFile: pathOf('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
-    const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, atOnce: 2 } });
+    const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, maxConcurrent: 2 } });
     return createScoutExecutor({ file, journal, runtime, loadTypes: loadFaultTypes });
   }
 

@@ -48,7 +48,7 @@ describe('streams to an echo', () => {
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');
     cleanups.push(() => socket.close());
-    const harness = await stream(socket.address().port, { firstPacketWithin: '300ms' }, 3, 1000);
+    const harness = await stream(socket.address().port, { firstPacketTimeout: '300ms' }, 3, 1000);
     expect(harness.errors().map(({ side, cause, count }) => [side, cause, count])).toEqual([['target', 'media-silent', 3]]);
   });
 });

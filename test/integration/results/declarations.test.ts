@@ -77,7 +77,7 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
       cache: http(load, [{ name: 'cached', url: '/ok', checks: [{ header: 'x-cache', equals: 'HIT' }] }]),
       alone: { type: 'websocket', load, behavior: { url: `ws://${address}/room/\${endpoint.id}`, send, delivery } },
       redirected: http(load, [{ name: 'go', url: '/go' }]),
-      muted: sip(load, harness.target.sipPort, { media: { firstPacketWithin: '1m' }, do: [{ mute: '1m' }] }),
+      muted: sip(load, harness.target.sipPort, { media: { firstPacketTimeout: '1m' }, do: [{ mute: '1m' }] }),
       leaving: http(users(20, 3), [{ url: '/rarely-fails' }], { onFailure: 'leave' }),
     };
     const thresholds = [
@@ -102,7 +102,7 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
       wrong: http(load, [{ name: 'cart', url: '/ok', checks: [{ json: '$.ok', equals: true }] }]),
       flaky: http(load, [{ url: '/often-fails' }]),
       hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '2s', repeat: 1 }), stay: '2s' },
-      muted: sip(load, harness.target.sipPort, { media: { firstPacketWithin: '2s' }, do: [{ mute: '1m' }] }),
+      muted: sip(load, harness.target.sipPort, { media: { firstPacketTimeout: '2s' }, do: [{ mute: '1m' }] }),
       busy: sip(load, rejecting.sipPort, { expectRejections: [503] }),
       dropped: sip(load, dropping.sipPort, {}),
     };

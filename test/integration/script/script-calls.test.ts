@@ -231,7 +231,7 @@ describe.concurrent('sessions', () => {
       await user.state.call.joined();
       (await user.fetch('/missing')).json().absent.field;`;
     const run = await (
-      await prepare(context, body, { baseUrl: target.url, repeat: 2, retryPause: '1ms', clients: { sip: clients.sip } })
+      await prepare(context, body, { baseUrl: target.url, repeat: 2, retryDelay: '1ms', clients: { sip: clients.sip } })
     ).run();
     expect([run.causes(), run.saw()]).toEqual([['target status-404'], ['resolved']]);
   });

@@ -167,7 +167,7 @@ describe('target failures', () => {
     const { lab: harness } = await runCalls({
       settings: { sipMedia: 'none' },
       load: shortLoad,
-      behavior: { joinedWhen: 'answered', media: { firstPacketWithin: '300ms' } },
+      behavior: { joinedWhen: 'answered', media: { firstPacketTimeout: '300ms' } },
     });
     expect(causesOf(harness)).toEqual(['target media-silent']);
   });

@@ -82,7 +82,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     const proxy = await startLossyProxy(uas.port, faults);
     cleanups.push(proxy.close);
     // Media would bypass the proxy, so SIPp is expected to send none.
-    const noMediaExpected = { media: { firstPacketWithin: '60s' } };
+    const noMediaExpected = { media: { firstPacketTimeout: '60s' } };
     const harness = await startHarness(
       callerGroups(proxy.port, { ...noMediaExpected, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, constantLoad(20, 4000)),
     );

@@ -105,7 +105,7 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     const transfer = { to: to === 'carol' ? uri(to) : `sip:x@127.0.0.2:${outsider.address().port}`, consult };
     const run = await startPhones(test, {
       bob: callee('bob'),
-      carol: callee('carol', { reject: [{ share: '100%' }] }),
+      carol: callee('carol', { reject: [{ percentage: '100%' }] }),
       ann: caller('ann', { call: uri('bob'), do: [{ transfer }, { leave: true }] }),
     });
     await run.samples('sip_call_failed', 2);
@@ -142,8 +142,8 @@ describe.skipIf(peers.isMissing).concurrent(peers.title('phones'), { timeout: 60
     const run = await startPhones(test, {
       bob: callee('bob', {
         reject: [
-          { share: '0%', status: 500 },
-          { share: '100%', status },
+          { percentage: '0%', status: 500 },
+          { percentage: '100%', status },
         ],
       }),
       ann: caller('ann', { call: uri('bob'), expectRejections, answerTimeout: status === 'no-answer' ? '2s' : '30s' }),

@@ -10,7 +10,7 @@ const { folder } = clipFolder();
 const POLL = { timeout: 20_000 };
 
 async function call(videoLines: readonly string[]) {
-  const media = { video: { file: 'builtin', codec: 'H264' }, firstPacketWithin: '1m' };
+  const media = { video: { file: 'builtin', codec: 'H264' }, firstPacketTimeout: '1m' };
   return startEndpoint('sip', { ...(await startSippVideoPeer(videoLines)), media }, folder);
 }
 

@@ -105,7 +105,7 @@ describe('setup and teardown', { timeout: 120_000 }, () => {
     expect(requests).toEqual([...SETUP, ...REMOVE_USERS, 'POST /logout +token']);
     expect(exitCode).toBe(100);
     expect(reasonsIn(stdout).join('\n')).toMatch(
-      /^the setup failed: POST \S*\/tenants .*409[\s\S]*the teardown failed: POST \S*\/logout .*500/,
+      /^the load did not start: the setup failed: POST \S*\/tenants .*409[\s\S]*the teardown failed: POST \S*\/logout .*500/,
     );
   });
 

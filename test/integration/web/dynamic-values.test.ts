@@ -174,7 +174,7 @@ describe('named values', () => {
         values: { room: 'room-${random.int(7, 7)}' },
         data: { rows: { file: 'rows.csv', per: 'iteration' } },
         meetings: { count: 1, provision: { url: `http://${target}/\${values.room}`, json: { id: '${uuid}' } } },
-        group: { type: 'websocket', behavior: { url: `ws://${target}/`, hello } },
+        group: { type: 'websocket', behavior: { url: `ws://${target}/`, onOpen: hello } },
       },
     );
     const [meetings, endpoints] = harness.shards as [Shard, Shard];

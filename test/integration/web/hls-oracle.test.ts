@@ -34,8 +34,8 @@ describe.skipIf(need.isMissing)(need.title('a viewer matches hls.js'), () => {
   ])('at a bandwidth of %d kbit/s', async (kbps, height, bps) => {
     const url = `${target.url}/live/master.m3u8`;
     const seconds = 9;
-    const lines = [{ share: '100%', down: `${kbps}kbit` }];
-    const [reference, measured] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, lines }, seconds + 1)]);
+    const networks = [{ percentage: '100%', down: `${kbps}kbit` }];
+    const [reference, measured] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, networks }, seconds + 1)]);
     expect(measured.failures).toEqual([]);
     expect(Math.abs((measured.firstFrameMs ?? 0) - (reference.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
     expect([measured.rates.at(-1), reference.levels.at(-1)?.height]).toEqual([bps, height]);

@@ -96,7 +96,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
       asked: (socket) => void (ms === 0 ? socket.destroy() : setTimeout(() => socket.destroy(), ms)),
     });
     const port = await listenWith(onSocket);
-    const behavior = { repeat: 1, insecureTls: true, onFailure: 'continue', retryPause: '1ms', requests: [call(port, method)] };
+    const behavior = { repeat: 1, insecureTls: true, onFailure: 'continue', retryDelay: '1ms', requests: [call(port, method)] };
     const harness = await run(behavior, port);
     expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 4 });
     expect([counterOf(harness.metric('http_reqs_resent')), requestCount()]).toEqual([0, 4]);
@@ -137,7 +137,7 @@ it.each([
 
 it('fails a request when a new connection closes without a response', async () => {
   const port = await listen(createServer((socket) => socket.on('error', () => {}).once('data', () => socket.destroy())));
-  const harness = await run({ repeat: 1, retryPause: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
+  const harness = await run({ repeat: 1, retryDelay: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
   expect(harness.errors().map(({ cause, count }) => `${cause} ${count}`)).toEqual(['reset 1']);
 });
 

@@ -114,7 +114,7 @@ it('chooses by weight, and reports a loop that ends without meeting its conditio
 it('pauses after an iteration that sends no request', async () => {
   const port = await serve((_, response) => void response.end());
   const requests = [{ if: { value: '${endpoint.index}', above: 5 }, url: `http://127.0.0.1:${port}/` }];
-  const harness = await run({ repeat: 3, retryPause: '5ms', requests }, [port]);
+  const harness = await run({ repeat: 3, retryDelay: '5ms', requests }, [port]);
   expect([counterOf(harness.metric('http_reqs')), counterOf(harness.metric('iterations'))]).toEqual([0, 3]);
 });
 
@@ -315,7 +315,7 @@ it('retries a failed login, and continues with a new token after the old one exp
     {
       baseUrl: `http://127.0.0.1:${port}`,
       auth: { bearer: '${captured.token}' },
-      retryPause: '10ms',
+      retryDelay: '10ms',
       repeat: 3,
       before: [token],
       requests: [

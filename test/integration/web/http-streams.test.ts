@@ -21,7 +21,7 @@ async function run(handler: Handler, requests: object[], isHttp2 = false): Promi
   server.on('connection', (socket: Socket) => cleanups.push(() => socket.destroy()));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const target = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const behavior = { baseUrl: `http://${target}`, repeat: 1, onFailure: 'continue', retryPause: '1ms', requests };
+  const behavior = { baseUrl: `http://${target}`, repeat: 1, onFailure: 'continue', retryDelay: '1ms', requests };
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const groups = { users: { type: 'http', load, behavior: { ...behavior, ...(isHttp2 && { http2: 'prior-knowledge' }) } } };
   const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups }), targets: [target] });

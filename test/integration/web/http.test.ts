@@ -146,7 +146,7 @@ it.each([
   ['/garbage', 'garbage', '0'],
   ['/hang', 'timeout', '0'],
 ])('counts a misbehaving target: %s', async (url, cause, status) => {
-  const worker = await run({ repeat: 2, timeout: '200ms', retryPause: '10ms', requests: [{ name: 'bad', url }] });
+  const worker = await run({ repeat: 2, timeout: '200ms', retryDelay: '10ms', requests: [{ name: 'bad', url }] });
   expect(counterOf(worker.metric('http_reqs', { name: 'bad', status }))).toBe(2);
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 2 });
   expect(worker.errors().map((error) => `${error.side} ${error.cause} ${error.count}`)).toEqual([`target ${cause} 2`]);
@@ -187,7 +187,7 @@ it('measures latency from the scheduled time of a request, not from its send tim
     repeat: 2,
     every: '50ms',
     timeout: '200ms',
-    retryPause: '5ms',
+    retryDelay: '5ms',
     onFailure: 'continue',
     requests: [{ name: 'slow', url: '/hang' }],
   });
@@ -329,7 +329,7 @@ it.each(['shared', 'per-endpoint'])('opens the configured number of connections:
 it('reports an undefined variable as a generator error without busy-looping', async () => {
   const worker = await run({
     repeat: 3,
-    retryPause: '5ms',
+    retryDelay: '5ms',
     captures: undefined,
     requests: [{ url: '/a', captures: { gone: { header: 'x-gone' } } }, { url: '/b/${captured.gone}' }],
     onFailure: 'continue',

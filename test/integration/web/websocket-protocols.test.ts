@@ -53,10 +53,10 @@ it('stays connected to Socket.IO, and measures its events', async () => {
   const harness = await run(host, {
     url: `ws://${host}`,
     protocol: 'socket.io',
-    hello: [{ json: ['join', 'lobby'] }],
+    onOpen: [{ json: ['join', 'lobby'] }],
     send: { rate: 5, json: ['chat', { id: '${message.id}' }] },
     roundTrip: { when: { contains: 'chat' }, id: '$[1].id' },
-    goodbye: [{ text: '41' }],
+    onClose: [{ text: '41' }],
   });
   await io.close();
   expect(harness.errors()).toEqual([]);
@@ -146,7 +146,7 @@ it('replies to messages, captures values from them, and sends binary data', asyn
         { when: { json: '$.type', equals: 'hello' }, captures: { session: '$.session' } },
         { when: { contains: 'hello' }, text: 'in ${captured.session}' },
       ],
-      hello: [{ base64: 'AP8=' }],
+      onOpen: [{ base64: 'AP8=' }],
     },
     '500ms',
   );
@@ -223,7 +223,7 @@ it.each([
   { closeCode: 1005 },
   { closeCode: 2000 },
   { headers: { 'Sec-WebSocket-Protocol': 'x' } },
-  { hello: [{ text: 'a', base64: 'b' }] },
+  { onOpen: [{ text: 'a', base64: 'b' }] },
 ])('rejects %j before anything starts', (invalidOptions) =>
   expect(optionsSchema.safeParse({ url: 'ws://h/', ...invalidOptions }).success).toBe(false),
 );

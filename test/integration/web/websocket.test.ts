@@ -107,7 +107,7 @@ describe('rooms of the embedded target', () => {
       size: 120,
       json: { n: '${message.seq}', at: '${message.sentAtMs}', id: '${message.id}', pad: '${message.padding}' },
     };
-    const harness = await runPlain({ url, hello: [{ text: 'hello ${endpoint.id}' }], goodbye: [{ text: 'bye' }], send }, url, '300ms');
+    const harness = await runPlain({ url, onOpen: [{ text: 'hello ${endpoint.id}' }], onClose: [{ text: 'bye' }], send }, url, '300ms');
     expect(received[0]).toBe('hello people-0');
     expect(received.at(-1)).toBe('bye');
     expect(Buffer.byteLength(received[1] ?? '')).toBe(120);

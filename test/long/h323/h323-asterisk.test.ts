@@ -27,7 +27,7 @@ async function serve({ onTestFinished }: TestContext, init?: AsteriskInit) {
 /** Runs one endpoint and one call for each behavior. */
 async function run({ expect, onTestFinished }: TestContext, server: string, behaviors: readonly object[]) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
-  const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
+  const common = { server, media: { dtmf: 'h245', firstPacketTimeout: '20s' }, do: [{ talk: '3s' }, LEAVE] };
   const groups = Object.fromEntries(
     behaviors.map((overrides, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...overrides } }]),
   );

@@ -79,7 +79,7 @@ const windowOf = (startMs: number, isFailing: boolean): Window => ({
 
 export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   const { zones = 'ab', seed = 1, durationMs = 30_000, faults = [], steady = [], scoutsExpected = zones.length } = init;
-  const schedule: FaultSchedule = { faults, steady, steadyOverMs: 2000, scoutsExpected, ...(init.stop && { stop: init.stop }) };
+  const schedule: FaultSchedule = { faults, steady, steadyWindowMs: 2000, scoutsExpected, ...(init.stop && { stop: init.stop }) };
   const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
   const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
   const schedulers = new Map<NodeId, NodeFaultScheduler>();

@@ -95,7 +95,7 @@ const launchSlowStore = () =>
 async function planProblems(type: string, labels: object, target = '127.0.0.1:80', scoutsExpected = 0): Promise<string[]> {
   const file = scoutFileOf({ labels, processes: { store: { comm: 'store', start: START } }, allow: { faults: 'all', processes: 'all' } });
   const fault = { ...faultOf(type, 'store'), when: { kind: 'at', atMs: 0 } as const, search: null, recoverMsMax: 0 };
-  const schedule = { faults: [fault], steady: [], steadyOverMs: 0, scoutsExpected };
+  const schedule = { faults: [fault], steady: [], steadyWindowMs: 0, scoutsExpected };
   const host = withLocation({ path: 'scout.yaml', file }, [target], schedule);
   const { plan, problems } = await planFaults(schedule, [host], { text: 'faults: {}', file: '' });
   const doubt = plan.faults[0]?.hosts[0]?.doubt;

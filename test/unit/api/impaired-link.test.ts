@@ -31,9 +31,9 @@ describe('the configuration', () => {
   });
 
   it.each([
-    [{ share: '5%' }, 'no impairment is set'],
+    [{ percentage: '5%' }, 'no impairment is set'],
     [{ delay: '10ms', jitter: '20ms' }, 'needs at least as much delay'],
-    [[{ preset: '3g' }, { preset: '4g', share: '5%' }], 'add up to 105%'],
+    [[{ preset: '3g' }, { preset: '4g', percentage: '5%' }], 'add up to 105%'],
     [{ name: 'clean', loss: '1%' }, 'is already in use'],
   ])('rejects %j', (input, message) => expect(impairmentMixSchema.safeParse(input).error?.message).toContain(message));
 

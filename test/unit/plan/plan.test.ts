@@ -102,6 +102,8 @@ describe('hash', () => {
   const scenario = scenarioOf({ load: flat(10) });
   it('is the same for the same scenario, regardless of file names', () => {
     expect(makePlan({ ...scenario, files: ['a.csv'] }).hash).toBe(makePlan(scenario).hash);
+    const groups = scenario.groups.map((group) => ({ ...group, description: 'reworded' }));
+    expect(makePlan({ ...scenario, groups, description: 'reworded' }).hash).toBe(makePlan(scenario).hash);
     expect(makePlan(structuredClone(scenario)).hash).toBe(makePlan(scenario).hash);
   });
   it.each<[string, Partial<ValidScenario>]>([

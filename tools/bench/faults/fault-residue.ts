@@ -46,7 +46,7 @@ async function killOne(harness: SwarmHarness, host: LabHost, name: string, ticke
   });
   const processes = { mixer: service('mixer'), store: service('store') };
   const commands = { 'switch-off': { run: ['sh', '-c', 'sleep 0.5; touch "$0"', pathOf('off')], undo: ['rm', '-f', pathOf('off')] } };
-  const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', commands, atOnce: 5 };
+  const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', commands, maxConcurrent: 5 };
   writeFileSync(pathOf('scout.yaml'), JSON.stringify({ labels: { host: name }, processes, allow }));
   for (const suffix of Object.keys(processes)) spawn('tail', ['-F', pathOf(suffix)], { stdio: 'ignore' }).unref();
   host.run(['nft', 'add table inet theirs']);

@@ -26,7 +26,7 @@ groups:
     behavior:
       server: ${targets.a}
       call: sip:echo@${vars.a}
-      media: &media { silenceMax: 3s }
+      media: &media { idleTimeout: 3s }
       redial: &redial { attempts: 20, wait: { uniform: [500ms, 1500ms] }, factor: 1 }
   callers-b:
     type: sip
@@ -42,7 +42,7 @@ groups:
 scouts: 2
 steady:
   http_req_failed: rate<0.01
-steadyOver: 3s
+steadyWindow: 3s
 
 faults:
   store-gone: { at: 15s, for: 6s, dependency: redis, where: { zone: a }, recoverWithin: 15s }

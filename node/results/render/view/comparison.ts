@@ -15,6 +15,7 @@ import {
 } from '../../../stats/units.ts';
 import { requestSubject, statisticKey } from '../../compare/profile.ts';
 import type { RunComparisonResult } from '../../compare/runs.ts';
+import { planIdentityOf } from '../../schemas/plan-identity.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { mainReasonOf } from '../../summary/main-reason.ts';
 import { measuredMsOf } from '../../summary/warm-up.ts';
@@ -180,7 +181,7 @@ export function runComparison(first: Summary, second: Summary): TableSection {
     ...textRow('verdict', ({ verdict }) => outcomeOf(verdict), change),
     ...textRow('reason', (summary) => (summary.verdict.reasons.length === 0 ? EMPTY_CELL : mainReasonOf(summary).text)),
     ...textRow('scenario', ({ run }) => run.scenario),
-    ...textRow('plan', ({ run }) => run.planHash.slice(0, 12) || EMPTY_CELL),
+    ...(planIdentityOf(first, second) === 'unknown' ? [] : textRow('plan', ({ run }) => run.planHash.slice(0, 12) || EMPTY_CELL)),
     ...numberRow('duration', ({ run }) => run.durationMs, formatElapsed),
     ...numberRow('nodes', ({ nodes }) => nodes.length, formatCount),
     ...numberRow('cost', ({ spending }) => spending?.usd ?? null, formatUsd),

@@ -2,6 +2,7 @@
 // runs.
 
 import { formatElapsed } from '../../../stats/units.ts';
+import { planIdentityOf } from '../../schemas/plan-identity.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 
 /** The same request in both runs. An element is undefined if that run did not make the request. */
@@ -31,11 +32,12 @@ const DURATION_RATIO_MIN = 0.95;
 function hadSamePlan(first: Summary, second: Summary): boolean {
   const current = first.load.curve;
   const other = second.load.curve;
-  if (current.planned.length === 0 || other.planned.length === 0) return first.run.planHash === second.run.planHash;
+  const mayBeSameScenario = planIdentityOf(first, second) !== 'different';
+  if (current.planned.length === 0 || other.planned.length === 0) return mayBeSameScenario;
   const kindsOf = ({ load }: Summary): string => load.groups.map(({ group, type }) => `${group} ${type}`).join('\u001f');
   const tolerance = Math.max(1, ...current.planned) / 100;
   // Releases record the same plan at different resolutions, of which the coarsest for a short run is one second.
-  const radius = first.run.planHash === second.run.planHash ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
+  const radius = mayBeSameScenario ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
   return (
     kindsOf(first) === kindsOf(second) &&
     current.planned.every((level, sample) => {

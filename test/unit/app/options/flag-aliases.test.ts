@@ -1,8 +1,9 @@
 // Tests that every key, placeholder and flag with an older name means the same under both names.
 
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { addOlderFlags, OLDER_FLAGS } from '../../../../node/app/options/flag-aliases.ts';
-import { STANDARD_KEYS, standardKey } from '../../../../node/base/yaml/key-aliases.ts';
+import { STANDARD_KEYS, standardKey, withSchemaKeys } from '../../../../node/base/yaml/key-aliases.ts';
 import { renderProblems } from '../../../../node/base/yaml/problems.ts';
 import { commandTable } from '../../../../node/cli/command-table.ts';
 import { parseScoutFile } from '../../../../node/faults/scout/scout-file.ts';
@@ -103,6 +104,11 @@ describe('keys', () => {
     expect(problemsOf(hls('networks: [{ delay: 80ms }]'))).toMatchObject([{ key: 'groups.users.behavior.networks[0].percentage' }]);
   });
 
+  it("get the name that a plug-in's schema declares, even the older one", () => {
+    const schema = z.object({ parts: z.array(z.object({ share: z.number() })).optional() });
+    expect(withSchemaKeys(schema, { parts: [{ percentage: 1 }, { share: 2 }] }, [], [])).toEqual({ parts: [{ share: 1 }, { share: 2 }] });
+  });
+
   it('are not renamed in user-defined maps', () => {
     const userMap = { onOpen: 'a', hello: 'b', percentage: 'c' };
     const map = JSON.stringify(userMap);
@@ -116,6 +122,14 @@ describe('keys', () => {
     const { properties } = JSON.parse(editorSchemaText(endpointTypes, faultTypes));
     expect([properties.steadyOver.deprecated, properties.steadyWindow.deprecated]).toEqual([true, undefined]);
   });
+});
+
+it("the plan hash covers a fault's options, and not its description", () => {
+  const text = sip('', 'faults: { a: { at: 1m, cut: 30% } }');
+  const parsed = valid(text);
+  const faults = parsed.timetable!.faults.map((fault) => ({ ...fault, text: 'reworded' }));
+  expect(makePlan({ ...parsed, timetable: { ...parsed.timetable!, faults } }).hash).toBe(hashOf(text));
+  expect(hashOf(text.replace('30%', '40%'))).not.toBe(hashOf(text));
 });
 
 it('the session placeholder gives the same plan hash under both names, and stays literal when escaped', () => {

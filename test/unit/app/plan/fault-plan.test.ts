@@ -47,7 +47,7 @@ faults:
   node: { at: 2m, lose-node: }
 thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     );
-    expect(timetable).toMatchObject({ scoutsExpected: 2, steadyOverMs: 5000, steady: [{ metric: 'http_req_failed' }] });
+    expect(timetable).toMatchObject({ scoutsExpected: 2, steadyWindowMs: 5000, steady: [{ metric: 'http_req_failed' }] });
     expect(timetable?.faults).toMatchObject([
       { actor: 'scout', where: [{ rack: '7' }], pick: { count: 1 }, recoverMsMax: 10_000, search: { pickMax: { share: 0.5 } } },
       { when: { fault: 'store', waitMs: 20_000 }, where: [{ zone: 'a' }, { zone: 'b' }], pick: { share: 1 }, search: { forMsMax: 60_000 } },

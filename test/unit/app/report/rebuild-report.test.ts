@@ -136,6 +136,14 @@ describe('compare', () => {
     expect(planWarning(first, { ...first, load: { ...first.load, groups } })).toMatch('the plans differ');
   });
 
+  it('does not take a hash of another version for another plan', () => {
+    const load = { ...first.load, curve: { ...first.load.curve, planned: [] } };
+    const withHash = (planHash: string): Summary => ({ ...first, load, run: { ...first.run, planHash } });
+    expect(planWarning(withHash('0f'), withHash('v2-1a'))).toBeNull();
+    expect(planWarning(withHash('v2-0f'), withHash('v2-1a'))).toMatch('the plans differ');
+    expect(renderComparison(withHash('0f'), withHash('v2-1a'), { color: false, columns: 100 }).join()).not.toContain('v2-1a');
+  });
+
   it('compares errors per second if one run was stopped early, and reports that', () => {
     const summaryWith = (durationMs: number, targetTotal: number): Summary => ({
       ...first,

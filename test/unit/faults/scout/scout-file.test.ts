@@ -31,7 +31,7 @@ describe('reading', () => {
     const manual = readFileSync(new URL('../../../../docs/faults/faults.md', import.meta.url), 'utf8');
     const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
     const parsed = readScoutFile(saveFile('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
-    expect(parsed).toMatchObject({ value: { allow: { atOnce: 2, longest: 120_000 } } });
+    expect(parsed).toMatchObject({ value: { allow: { maxConcurrent: 2, maxDuration: 120_000 } } });
     expect(parsed).toEqual(parseScoutFile(text, 'scout.yaml'));
   });
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { type CallHarness, startCallHarness } from '../../../support/media/call-harness.ts';
 
-const media = { firstPacketWithin: '1h' };
+const media = { firstPacketTimeout: '1h' };
 
 function establish(harness: CallHarness): void {
   harness.call().callListener.answered(harness.nowMs(), 0);

@@ -128,7 +128,7 @@ describe('in a call', () => {
 
   it('an unanswered request times out, and its late response has no effect', async () => {
     const harness = await inCall({
-      behavior: { do: [{ wave: 'one' }, { talk: '1m' }, { wave: 'two' }], media: { firstPacketWithin: '1h' } },
+      behavior: { do: [{ wave: 'one' }, { talk: '1m' }, { wave: 'two' }], media: { firstPacketTimeout: '1h' } },
     });
     await harness.advance(40_000);
     harness.call().completeRequest();
@@ -174,7 +174,7 @@ describe('media', () => {
   });
 
   it('may arrive before the answer, but the endpoint joins only after the answer', async () => {
-    const harness = await startCallHarness({ behavior: { joinedWhen: 'media', media: { firstPacketWithin: '1s' } } });
+    const harness = await startCallHarness({ behavior: { joinedWhen: 'media', media: { firstPacketTimeout: '1s' } } });
     await harness.advance(300);
     harness.call().callListener.earlyMedia(harness.nowMs(), 300);
     await harness.advance(50);
@@ -194,7 +194,7 @@ describe('media', () => {
   });
 
   it('that never opens is reported as silent, measured from the answer', async () => {
-    const harness = await startCallHarness({ behavior: { media: { firstPacketWithin: '3s' } } });
+    const harness = await startCallHarness({ behavior: { media: { firstPacketTimeout: '3s' } } });
     await harness.advance(500);
     harness.call().callListener.answered(harness.nowMs(), 500);
     await harness.advance(3000);
@@ -214,7 +214,7 @@ describe('media', () => {
   });
 
   it('that stops is reported as lost, unless no packets are expected', async () => {
-    const harness = await inCall({ behavior: { media: { firstPacketWithin: '1s', silenceMax: '2s' } } });
+    const harness = await inCall({ behavior: { media: { firstPacketTimeout: '1s', idleTimeout: '2s' } } });
     const call = harness.call();
     call.received = 50;
     await harness.advance(1000);

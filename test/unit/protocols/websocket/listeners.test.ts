@@ -127,7 +127,7 @@ function createFixture(behavior: object, login: Credentials | null = null, plan?
   };
 }
 
-const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true };
+const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast: true };
 
 it.each<[string, (fixture: ReturnType<typeof createFixture>) => unknown, number[]]>([
   ['a duplicate does not compensate for another listener', (fixture) => fixture.broadcast([0, 0, 1], 'a.1'), [2, 1]],
@@ -190,10 +190,10 @@ it.each([1_700_000_000_000, null, 'noon'])('rejects %s as a send time, and repor
   expect([fixture.causes, fixture.samples.ws_delivery]).toEqual([['no-time'], undefined]);
 });
 
-it('rejects toAll without id', () => expect(() => createFixture({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
+it('rejects broadcast without id', () => expect(() => createFixture({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
 
 it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the namespace "%s"', async (namespace) => {
-  const fixture = createFixture({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
+  const fixture = createFixture({ protocol: 'socket.io', onOpen: [{ text: `40${namespace}` }, { json: ['join'] }] });
   await fixture.connectListeners();
   fixture.deliver(0, `40${namespace}{"sid":"s"}`);
   fixture.deliver(0, `42${namespace}["chat","44{"]`);
@@ -219,7 +219,7 @@ it('measures a late pong from its own ping', async () => {
 });
 
 it('drops a silent connection, and reconnects with the cookie from its upgrade', async () => {
-  const fixture = createFixture({ silenceMax: '5s', reconnect: { wait: '1s' } });
+  const fixture = createFixture({ idleTimeout: '5s', reconnect: { wait: '1s' } });
   await fixture.connectListeners();
   await fixture.clock.advance(4000);
   fixture.deliver(0, 'still here');
@@ -336,7 +336,7 @@ it('blames the scenario if the ID comes back at another path', async () => {
   expect(fixture.causes).toEqual(['wrong-id-path']);
 });
 
-const inRooms = { ...delivery, toAll: undefined };
+const inRooms = { ...delivery, broadcast: undefined };
 const chat = { rate: 1, json: { id: '${message.id}', at: '${message.sentAtMs}' } };
 
 it.each([

@@ -118,7 +118,7 @@ describe('a WebSocket', () => {
       url: '${captured.roomUrl}',
       subprotocols: ['a', 'b'],
       headers: { origin: SITE },
-      hello: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }],
+      onOpen: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }],
     });
   });
   it('uses a recognized protocol', () => {
@@ -126,7 +126,7 @@ describe('a WebSocket', () => {
     expect(behaviorOf([...join, chat])).toMatchObject({
       url: 'wss://shop.example.com/socket.io/?room=7',
       protocol: 'socket.io',
-      hello: [{ json: ['join', { a: 1 }] }],
+      onOpen: [{ json: ['join', { a: 1 }] }],
       before: [],
     });
   });
@@ -547,7 +547,7 @@ describe('Playwright', () => {
     }));
     const socket = entry({ method: 'GET', url: 'wss://shop.example.com/' }, { _resourceType: 'websocket', _webSocketMessages: messages });
     const { scenario } = read(entry({ method: 'GET' }), socket);
-    expect(scenario.groups[1]?.behavior).toMatchObject({ hello: [{ text: 'hello' }, { text: 'here I am' }] });
+    expect(scenario.groups[1]?.behavior).toMatchObject({ onOpen: [{ text: 'hello' }, { text: 'here I am' }] });
   });
 });
 

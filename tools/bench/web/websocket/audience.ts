@@ -58,7 +58,7 @@ export async function countsOf(server: BenchProcess): Promise<WebcastCounts> {
 /** The behavior of a webcast viewer: stay connected, respond to pings, and measure delivery. */
 export const viewerOf = (url: string): object => ({
   url,
-  delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true },
+  delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', broadcast: true },
   reconnect: { wait: '1s', factor: 2, max: '30s', jitter: 0.5 },
 });
 

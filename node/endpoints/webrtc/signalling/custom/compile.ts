@@ -61,7 +61,8 @@ export function compileCustomSignaling(options: CustomSignalingOptions, group: S
     })),
     trickle: compileSteps(options.trickle, 'trickle'),
     restart: compileSteps(options.restart, 'restart'),
-    goodbye: compileSteps(options.goodbye, 'goodbye'),
+    // The steps keep their released names, which thresholds and baselines refer to.
+    onClose: compileSteps(options.onClose, 'goodbye'),
     keepAlive: keepAlive && { everyMs: keepAlive.every, step: compileStep(keepAlive, 'keep alive', group) },
     failWhen: matcherOf(options.failWhen),
     receives: receiveCountsOf(group.subscription),

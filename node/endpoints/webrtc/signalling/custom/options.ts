@@ -91,7 +91,7 @@ export const customSignalingSchema = z
       .optional()
       .describe('A step that is repeated at the interval `every`.'),
     failWhen: messageConditionSchema.optional().describe('A message that matches this condition disconnects the participant.'),
-    goodbye: stepsSchema.default([]).describe('Steps that run when the participant leaves.'),
+    onClose: stepsSchema.default([]).describe('Steps that run when the participant leaves.'),
   })
   .describe('Custom signaling, described step by step.');
 
@@ -99,7 +99,7 @@ export type CustomSignalingOptions = z.output<typeof customSignalingSchema>;
 
 /** Returns all steps, each with its key path. */
 export function allSteps(options: CustomSignalingOptions): (readonly [key: string, step: CustomStepOptions])[] {
-  const listed = (['steps', 'replies', 'trickle', 'restart', 'goodbye'] as const).flatMap((list) =>
+  const listed = (['steps', 'replies', 'trickle', 'restart', 'onClose'] as const).flatMap((list) =>
     options[list].map((step, index) => [`${list}[${index}]`, step] as const),
   );
   return options.keepAlive === undefined ? listed : [...listed, ['keepAlive', options.keepAlive]];

@@ -59,14 +59,14 @@ export class CustomSession implements SignalingSession {
 
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    // The `goodbye` steps depend on values that the join steps captured.
-    if (this.#bufferedMessages === null) for (const step of this.#script.goodbye) await this.#perform(step);
+    // The `onClose` steps depend on values that the join steps captured.
+    if (this.#bufferedMessages === null) for (const step of this.#script.onClose) await this.#perform(step);
   }
 
   async #perform(step: CustomStep, extraValues: TemplateValues = {}): Promise<void> {
     const { client } = this.#host;
     const { call, message, until, description } = step;
-    if (this.#isLeaving && !this.#script.goodbye.includes(step)) throw new VisitError(null);
+    if (this.#isLeaving && !this.#script.onClose.includes(step)) throw new VisitError(null);
     if (call === null) await this.#connect();
     else this.#url = call.url.render(this.#values) ?? call.url.source;
     const sdp = description === undefined ? {} : { [`sdp.${description}`]: await this.#createDescription(step, extraValues) };
