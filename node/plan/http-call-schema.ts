@@ -6,6 +6,7 @@
 // releases must parse a scenario identically.
 
 import { z } from 'zod';
+import { comparisonFields, hasComparison } from './comparison-schema.ts';
 import {
   durationSchema,
   headerNameSchema,
@@ -20,7 +21,6 @@ import {
 } from './option-schemas.ts';
 
 const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow'] as const;
-const COMPARISONS = ['equals', 'contains', 'matches', 'exists'] as const;
 
 const presentKeys = (input: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in input);
 
@@ -34,14 +34,11 @@ export const checkSchema = z
     bodyContains: z.string().min(1).optional().describe('Substring that the body must contain.'),
     bodyMatches: regexSchema.optional().describe('Pattern that the body must match.'),
     durationBelow: durationSchema.optional().describe('Upper limit for the duration of the request.'),
-    equals: jsonSchema.optional().describe("Expected value. The comparison respects JSON types, so `'5'` does not equal 5."),
-    contains: z.string().optional().describe('Substring that the value must contain.'),
-    matches: regexSchema.optional().describe('Pattern that the value must match.'),
-    exists: z.boolean().optional().describe('With `false`, the value must be absent.'),
+    ...comparisonFields,
   })
   .refine((check) => presentKeys(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
-  .refine((check) => 'header' in check || 'json' in check || presentKeys(check, COMPARISONS).length === 0, {
-    message: 'equals, contains, matches and exists require header or json',
+  .refine((check) => 'header' in check || 'json' in check || !hasComparison(check), {
+    message: 'a comparison such as equals requires header or json',
   });
 
 const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text', 'status'] as const;

@@ -1,24 +1,24 @@
 // The schemas of conditions on messages, which sockets and streams share, and of the `stream` key of an HTTP request.
 
 import { z } from 'zod';
+import { COMPARISON_OPERATORS, type ComparisonOptions, comparisonFields } from './comparison-schema.ts';
 import { captureSchema, checkSchema, type HttpCallOptions } from './http-call-schema.ts';
 import { durationSchema, jsonPathSchema, nameSchema } from './option-schemas.ts';
 
 /** Such a placeholder has a new value at each use, so no message could ever match it. */
 const NEW_EACH_TIME = /(?<!\$)\$\{\s*(?:uuid|random\.(?:string|float))\b/;
-const expectedText = z
-  .string()
-  .refine((text) => !NEW_EACH_TIME.test(text), 'would be a new value that no message has: name it in `values`, or use ${message.id}');
+
+function refuseNewValues(condition: ComparisonOptions, context: z.RefinementCtx): void {
+  const message = 'would be a new value that no message has: name it in `values`, or use ${message.id}';
+  for (const key of ['equals', 'contains', 'startsWith', 'matches'] as const)
+    if (NEW_EACH_TIME.test(JSON.stringify(condition[key] ?? ''))) context.addIssue({ code: 'custom', path: [key], message });
+}
 
 const conditionFields = {
-  json: jsonPathSchema.optional().describe('A value exists at this JSON path.'),
-  equals: z
-    .union([expectedText, z.number(), z.boolean()])
+  json: jsonPathSchema
     .optional()
-    .describe('The value at `json` equals this one. Without `json`, the whole message is compared.'),
-  not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('The value differs from this one.'),
-  contains: expectedText.optional().describe('The message contains this string.'),
-  startsWith: expectedText.optional().describe('The message starts with this string.'),
+    .describe('JSON path of the value to compare, which by default must exist. Without it, the value is the whole message.'),
+  ...comparisonFields,
 };
 
 const hasKeys = (condition: object): boolean => Object.keys(condition).length > 0;
@@ -26,11 +26,13 @@ const hasKeys = (condition: object): boolean => Object.keys(condition).length > 
 /** Selects incoming messages. All given fields must match. */
 export const messageConditionSchema = z
   .strictObject(conditionFields)
-  .refine(hasKeys, { message: 'specify json, equals, not, contains or startsWith' });
+  .refine(hasKeys, { message: `specify at least one of: json, ${COMPARISON_OPERATORS.join(', ')}` })
+  .superRefine(refuseNewValues);
 
 const eventConditionSchema = z
   .strictObject({ ...conditionFields, event: z.string().min(1).optional().describe('Type of a server-sent event.') })
-  .refine(hasKeys, { message: 'specify event, json, equals, not, contains or startsWith' });
+  .refine(hasKeys, { message: `specify at least one of: event, json, ${COMPARISON_OPERATORS.join(', ')}` })
+  .superRefine(refuseNewValues);
 
 export const streamSchema = z.strictObject({
   format: z

@@ -3,25 +3,20 @@
 // tests.
 
 import { z } from 'zod';
-import { regexSchema } from '../../plan/option-schemas.ts';
+import { jsonText } from '../../base/json-path.ts';
+import { compileComparison, TEXT_RULES } from '../../plan/comparison.ts';
+import { COMPARISON_OPERATORS, comparisonFields, hasComparison } from '../../plan/comparison-schema.ts';
 import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
-
-const COMPARISONS = ['equals', 'contains', 'matches', 'above', 'below', 'exists'] as const;
 
 export const conditionSchema = z.union([
   z.string().min(1).describe('True if the text has a value other than empty, false, 0 or null, for example ${captured.next}.'),
   z
     .strictObject({
       value: z.string().min(1).describe('The value to compare, for example ${captured.state}.'),
-      equals: z.union([z.string(), z.number(), z.boolean()]).optional().describe('True if the value equals this one.'),
-      contains: z.string().optional().describe('True if the value contains this string.'),
-      matches: regexSchema.optional().describe('True if the value matches this pattern.'),
-      above: z.number().optional().describe('True if the value is a number above this one.'),
-      below: z.number().optional().describe('True if the value is a number below this one.'),
-      exists: z.boolean().optional().describe('Whether all variables in `value` are defined.'),
+      ...comparisonFields,
     })
-    .refine((condition) => COMPARISONS.some((name) => condition[name] !== undefined), {
-      message: `a condition needs at least one of: ${COMPARISONS.join(', ')}`,
+    .refine(hasComparison, {
+      message: `a condition needs at least one of: ${COMPARISON_OPERATORS.join(', ')}`,
     }),
 ]);
 
@@ -39,26 +34,15 @@ export function compileCondition(options: ConditionOptions): JourneyCondition {
     const template = compileTemplate(options);
     return { description: options, holds: (values, captured) => !FALSY_VALUES.has(template.render(values, captured) ?? '') };
   }
-  const { value, equals, contains, matches, above, below, exists } = options;
+  const { value, ...operands } = options;
   const template = compileTemplate(value);
-  const equalsTemplate = compileTemplate(String(equals ?? contains ?? ''));
-  const containsTemplate = contains === undefined ? equalsTemplate : compileTemplate(contains);
-  const pattern = matches === undefined ? null : new RegExp(matches);
-  const holds = (values: TemplateValues, captured: TemplateValues): boolean => {
-    const actual = template.render(values, captured);
-    if (exists !== undefined && exists !== (actual !== undefined)) return false;
-    if (actual === undefined) return exists === false;
-    if (equals !== undefined && actual !== equalsTemplate.render(values, captured)) return false;
-    if (contains !== undefined && !actual.includes(containsTemplate.render(values, captured) ?? '\u0000')) return false;
-    if (pattern !== null && !pattern.test(actual)) return false;
-    const number = actual.trim() === '' ? Number.NaN : Number(actual);
-    return (above === undefined || number > above) && (below === undefined || number < below);
-  };
-  const { value: _value, ...comparisons } = options;
+  const { holds } = compileComparison(operands, TEXT_RULES);
+  const phrases = Object.entries(operands).map(([operator, operand]) => `${operator} ${jsonText(operand)}`);
   return {
-    description: `${value} ${Object.entries(comparisons)
-      .map((pair) => pair.join(' '))
-      .join(' and ')}`,
-    holds,
+    description: `${value} ${phrases.join(' and ')}`,
+    holds(values, captured) {
+      const actual = template.render(values, captured);
+      return actual === undefined ? operands.exists === false : holds(actual, values, captured);
+    },
   };
 }

@@ -4,9 +4,10 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
+import { type ComparisonRules, compileComparison } from '../../plan/comparison.ts';
 import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
-import { compileJsonTemplate, compileTemplate, type Template } from '../../plan/template.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 
 /** The view of a response that checks and captures use. */
@@ -52,6 +53,8 @@ export interface ResponseCapture {
   readonly isOptional: boolean;
 }
 
+const CHECK_RULES: ComparisonRules<CheckedResponse> = { isTyped: () => true, render: (template, response) => response.render(template) };
+
 type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly description: string };
 
 export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): ResponseCheck {
@@ -78,7 +81,7 @@ function predicateOf(options: CheckOptions): Predicate {
     return { description, needsBody: false, passes: (response) => isStatusIn(response.status, status) };
   }
   if (header !== undefined) {
-    const compare = comparisonOf(options);
+    const compare = compileComparison(options, CHECK_RULES);
     const name = header.toLowerCase();
     return {
       description: `header ${header} ${compare.description}`,
@@ -87,7 +90,7 @@ function predicateOf(options: CheckOptions): Predicate {
     };
   }
   if (json !== undefined) {
-    const compare = comparisonOf(options);
+    const compare = compileComparison(options, CHECK_RULES);
     const path = parseJsonPath(json) as JsonPath;
     return {
       description: `${json} ${compare.description}`,
@@ -95,82 +98,15 @@ function predicateOf(options: CheckOptions): Predicate {
       passes: (response) => compare.holds(getAtJsonPath(response.json(), path), response),
     };
   }
-  if (bodyContains !== undefined) {
-    const expected = compileTemplate(bodyContains);
-    const passes = (response: CheckedResponse): boolean => response.text.includes(response.render(expected) ?? MISSING_VALUE);
-    return { description: `body contains ${bodyContains}`, needsBody: true, passes };
-  }
-  if (bodyMatches !== undefined) {
-    const patternOf = compilePattern(bodyMatches);
-    return {
-      description: `body matches ${bodyMatches}`,
-      needsBody: true,
-      passes: (response) => patternOf(response)?.test(response.text) ?? false,
-    };
+  if (bodyContains !== undefined || bodyMatches !== undefined) {
+    const compare = compileComparison({ contains: bodyContains, matches: bodyMatches }, CHECK_RULES);
+    return { description: `body ${compare.description}`, needsBody: true, passes: (response) => compare.holds(response.text, response) };
   }
   const limitMs = durationBelow ?? 0;
   return {
     description: `duration below ${formatDuration(limitMs)}`,
     needsBody: false,
     passes: (response) => response.durationMs < limitMs,
-  };
-}
-
-interface Comparison {
-  readonly description: string;
-  readonly holds: (value: unknown, response: CheckedResponse) => boolean;
-}
-
-/** Replaces a template that has no value, so that the comparison fails. */
-const MISSING_VALUE = '\u0000';
-
-/** Compiles `equals`, `contains`, `matches` and `exists`. All given comparisons must pass. Without any, the value must exist. */
-function comparisonOf(options: CheckOptions): Comparison {
-  const { equals, contains, matches, exists } = options;
-  const parts: Comparison[] = [];
-  if (equals !== undefined) {
-    const expected = compileJsonTemplate(equals);
-    parts.push({
-      description: `equals ${expected.source}`,
-      holds: (value, response) => JSON.stringify(value) === response.render(expected),
-    });
-  }
-  if (contains !== undefined) {
-    const expected = compileTemplate(contains);
-    const holds = (value: unknown, response: CheckedResponse): boolean =>
-      value !== undefined && jsonText(value).includes(response.render(expected) ?? MISSING_VALUE);
-    parts.push({ description: `contains ${contains}`, holds });
-  }
-  if (matches !== undefined) {
-    const patternOf = compilePattern(matches);
-    const holds = (value: unknown, response: CheckedResponse): boolean =>
-      value !== undefined && (patternOf(response)?.test(jsonText(value)) ?? false);
-    parts.push({ description: `matches ${matches}`, holds });
-  }
-  if (exists === false) parts.push({ description: 'is absent', holds: (value) => value === undefined });
-  else if (exists === true || parts.length === 0) parts.push({ description: 'exists', holds: (value) => value !== undefined });
-  return {
-    description: parts.map((part) => part.description).join(' and '),
-    holds: (value, response) => parts.every((part) => part.holds(value, response)),
-  };
-}
-
-/**
- * The returned function yields null if the rendered pattern is not a valid regular expression. A pattern with an
- * undefined variable does not match.
- */
-function compilePattern(source: string): (response: CheckedResponse) => RegExp | null {
-  const template = compileTemplate(source);
-  if (template.constant !== undefined) {
-    const pattern = new RegExp(template.constant);
-    return () => pattern;
-  }
-  return (response) => {
-    try {
-      return new RegExp(response.render(template) ?? MISSING_VALUE);
-    } catch {
-      return null;
-    }
   };
 }
 

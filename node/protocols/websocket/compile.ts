@@ -26,8 +26,7 @@ const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
 /** Longest pause of a sender, in mean intervals. A Poisson process exceeds it once in a thousand messages. */
 const PAUSE_INTERVALS = { even: 1, poisson: 7 } as const;
 
-const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
-  conditions.some((condition) => Object.values(condition ?? {}).some((expected) => String(expected ?? '').includes('${')));
+const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean => JSON.stringify(conditions).includes('${');
 
 /** An outgoing message. */
 export interface CompiledMessage {
