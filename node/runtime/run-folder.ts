@@ -34,7 +34,7 @@ export const RUN_FILES = {
   /** The summary's inputs other than the windows. `report` rebuilds the summary from both. */
   facts: 'facts.json',
   /** The fault injections so far, for reporting on a run that no node survived to evaluate. */
-  plays: 'plays.json',
+  injections: 'plays.json',
   timeline: 'timeline.json',
   /** Latency bands over time, one row per timeline point, for the console's heat maps. */
   heat: 'heat.json',
@@ -189,7 +189,7 @@ export function openRunFolder(path: string): RunFolder {
     },
     writeSummary: (summary, text) => void tryWrite(() => writeSummaryTo(path, summary, text)),
     writeFacts: (facts) => replace(RUN_FILES.facts, prettyJson(facts)),
-    writeInjections: (injections) => replace(RUN_FILES.plays, prettyJson(injections)),
+    writeInjections: (injections) => replace(RUN_FILES.injections, prettyJson(injections)),
     writeTimeline: (timeline) => replace(RUN_FILES.timeline, JSON.stringify(timeline)),
     writeHeat: (heat) => replace(RUN_FILES.heat, JSON.stringify(heat)),
     flush() {

@@ -130,11 +130,11 @@ describe('the compact summary of a large run', () => {
 
   it('keeps every fault that was not healed, with its command', () => {
     const stuck = { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: ['nft flush ruleset'] } as const;
-    const plays = [
+    const injections = [
       ...generate(20, (index) => injectionOf(`ok-${index}`, 10, 12)),
       ...generate(8, (index) => injectionOf(`bad-${index}`, 30, 40, {}, stuck)),
     ];
-    const shown = text(summaryOf([], { plays }));
+    const shown = text(summaryOf([], { injections }));
     expect(shown.match(/^ {4}bad-\d +00:30/gm)).toHaveLength(8);
     expect(shown.match(/STILL BROKEN.*\n.*nft flush ruleset/g)).toHaveLength(8);
     expect(shown).toContain('… 20 more faults');

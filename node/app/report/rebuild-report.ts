@@ -97,8 +97,8 @@ export const isNotEvaluatedMessage = (endMessage: string): boolean =>
   endMessage === NOT_EVALUATED_MESSAGE || endMessage === RELEASED_NOT_EVALUATED_MESSAGE;
 
 /** Only nodes that took part in a fault have a known name. */
-function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFacts[] {
-  const hosts = new Map(plays.flatMap((injection) => injection.hosts.map((host) => [host.node, host])));
+function partialNodes({ nodes }: Aggregate, injections: readonly Injection[]): NodeFacts[] {
+  const hosts = new Map(injections.flatMap((injection) => injection.hosts.map((host) => [host.node, host])));
   return [...nodes.keys()].sort().map((node) => ({
     node,
     name: hosts.get(node)?.name ?? node.slice(-8),
@@ -113,7 +113,7 @@ function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFa
 
 /** Builds partial metadata for a run that was never evaluated. */
 async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunAggregation): Promise<SummaryFacts> {
-  const plays = readJson<Injection[]>(join(folder, RUN_FILES.plays)) ?? [];
+  const injections = readJson<Injection[]>(join(folder, RUN_FILES.injections)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
   const fullSpan = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
@@ -132,19 +132,19 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     end: 'coordinator-lost',
     endMessage: NOT_EVALUATED_MESSAGE,
     onNodeLoss: manifest?.onNodeLoss ?? { kind: 'reassign' },
-    groups: [...aggregate.groups.keys()].sort().map((group) => ({ group, type: '', livesDue: 0, activePeakPlanned: 0 })),
+    groups: [...aggregate.groups.keys()].sort().map((group) => ({ group, type: '', sessionsDue: 0, activePeakPlanned: 0 })),
     meetingsPlanned: 0,
     meetingsProvisioned: 0,
     plannedCurve: { stepMs: 0, total: [] },
     types,
     thresholds: [],
-    nodes: partialNodes(aggregate, plays),
+    nodes: partialNodes(aggregate, injections),
     missing: [],
     events: [],
     contractBreaks: 0,
     teardownFailures: 0,
     faultsNotReverted: 0,
-    ...(plays.length === 0 ? {} : { plays }),
+    ...(injections.length === 0 ? {} : { injections }),
     startSkewMsP99: null,
     files: [],
   };
@@ -152,8 +152,8 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
 
 /** Updates the metadata of a node that evaluated the run alone, once windows that it lacked have been read. */
 function withRecoveredNodes(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
-  const { madeAloneBy, ...common } = facts;
-  if (madeAloneBy === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
+  const { soleReporter, ...common } = facts;
+  if (soleReporter === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
   const recoveredNodes = facts.nodes.filter(({ node, role }) => role === 'load' && aggregate.nodes.has(node));
   return { ...common, piecedFrom: recoveredNodes.map(({ name }) => name).sort() };
 }

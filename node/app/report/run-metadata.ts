@@ -4,6 +4,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { type FactsJson, factsFromJson } from '../../results/aggregate/facts-json.ts';
 import type { SavedFacts } from '../../results/aggregate/summary-facts.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -29,11 +30,11 @@ export function readJson<T>(path: string): T | null {
 }
 
 function readSavedFacts(factsFolder: string): SavedFacts | null {
-  const saved = readJson<SavedFacts>(join(factsFolder, RUN_FILES.facts));
-  return saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
+  const saved = readJson<FactsJson>(join(factsFolder, RUN_FILES.facts));
+  return saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) && Array.isArray(saved.facts.groups) ? factsFromJson(saved) : null;
 }
 
-const isFromSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
+const isFromSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.soleReporter === undefined;
 
 /** `runId` is the ID in the folder's manifest. */
 export function selectRunMetadata(folder: string, runId: string | undefined): RunMetadata {

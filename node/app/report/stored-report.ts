@@ -40,7 +40,7 @@ const isFacts = isSource(RUN_FILES.facts);
 const COMMON_FILES = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
 const isCommon = isSource(...COMMON_FILES);
 const isSummary = isSource(RUN_FILES.summary);
-const isInjections = isSource(RUN_FILES.plays);
+const isInjections = isSource(RUN_FILES.injections);
 
 /** An undefined `runId` selects the only run in the store. */
 export async function reportFromStore(
@@ -173,7 +173,7 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   // Every node records the fault injections that it learns of, so the largest file is the most complete.
   const injections = files.filter(({ source, isComplete }) => isInjections(source) && isComplete).map(({ path }) => path);
   const [fullest] = injections.sort(largestFirst);
-  if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
+  if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.injections));
 }
 
 function readCoordinator(path: string): string | null {

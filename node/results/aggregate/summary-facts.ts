@@ -16,11 +16,11 @@ export interface GroupFacts {
   readonly group: string;
   readonly type: string;
   /** Endpoint sessions scheduled from T0 to the end of the load (the whole plan for a completed run), after scale commands. */
-  readonly livesDue: number;
+  readonly sessionsDue: number;
   /** The scheduled sessions in shards for which no window was received. */
-  readonly livesUnseen?: number;
+  readonly sessionsUnseen?: number;
   /** The scheduled sessions that were to start on a node while a fault had removed it. */
-  readonly livesLostOnPurpose?: number;
+  readonly sessionsLostOnPurpose?: number;
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
   readonly streams?: StreamPolicies;
@@ -98,13 +98,13 @@ export interface SummaryFacts {
   readonly teardownProblem?: string;
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
-  readonly plays?: readonly Injection[];
+  readonly injections?: readonly Injection[];
   readonly startSkewMsP99: number | null;
   /** Name of the node that made this report without a coordinator. Absent in a report of the whole swarm. */
-  readonly madeAloneBy?: string;
+  readonly soleReporter?: string;
   /** A claim had a different winner than was assumed, and the run was too large to aggregate its windows again. */
   readonly hasMisjudgedClaims?: true;
-  /** Replaces `madeAloneBy` if the report combines the windows of several such nodes, and lists their names. */
+  /** Replaces `soleReporter` if the report combines the windows of several such nodes, and lists their names. */
   readonly piecedFrom?: readonly string[];
   /** Operators' scale commands, in time order. Absent in runs of older versions. */
   readonly orders?: readonly ScaleCommand[];

@@ -237,9 +237,9 @@ function createImpactContext(aggregate: Aggregate, facts: SummaryFacts, t0Ms: nu
  * out, but it still limits the observation and the baseline of the others.
  */
 export function measureInjections(aggregate: Aggregate, facts: SummaryFacts): MeasuredInjection[] {
-  const { t0SwarmMs, endSwarmMs, plays = [] } = facts;
+  const { t0SwarmMs, endSwarmMs, injections = [] } = facts;
   if (t0SwarmMs === null || endSwarmMs === null) return [];
-  const applied = plays.flatMap((play) => {
+  const applied = injections.flatMap((play) => {
     const span = spanOf(play, endSwarmMs);
     return span === null || missOf(play)?.cause === 'no-hits' ? [] : [{ play, span }];
   });

@@ -40,8 +40,8 @@ export interface PlannedNodeLoss extends TimeSpan {
 }
 
 /** Returns the nodes that faults terminated, each with the period in which its load may be missing. */
-export const plannedLossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): PlannedNodeLoss[] =>
-  plays
+export const plannedLossesOf = ({ injections = [] }: Pick<SummaryFacts, 'injections'>): PlannedNodeLoss[] =>
+  injections
     .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
     .flatMap((injection) =>
       injection.hosts.flatMap(({ node, name, appliedSwarmMs: fromMs }) =>
@@ -125,7 +125,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     (host, { forMs }) => host.state === 'unconfirmed' && (mayBeBroken(host) || (forMs > 0 && isScout(host.name))),
   );
   // The loss policy decides about a lost load node, provided that the other nodes prove the fault.
-  const uncounted = (facts.plays ?? [])
+  const uncounted = (facts.injections ?? [])
     .filter(isRequired)
     .flatMap((injection) =>
       injection.hosts
@@ -135,7 +135,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const kills = plays.flatMap((injection) =>
     injection.hosts.flatMap(({ name, killed }) => (killed === undefined ? [] : `${killed} (${injectionName(injection)} on ${name})`)),
   );
-  const earlyEnds = facts.end === 'completed' ? (facts.plays ?? []).filter(isRequired).flatMap(earlyEndsOf) : [];
+  const earlyEnds = facts.end === 'completed' ? (facts.injections ?? []).filter(isRequired).flatMap(earlyEndsOf) : [];
   const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
     'fault-stuck': sentenceFor(stuck, (list) => `${list} could not be healed and may still affect the target`),

@@ -59,12 +59,12 @@ function searchesOf(measured: readonly MeasuredInjection[]): SearchFinding[] {
 
 /** Returns null for a run without faults. */
 export function faultsSummary(
-  { plays = [], t0SwarmMs }: SummaryFacts,
+  { injections = [], t0SwarmMs }: SummaryFacts,
   measured: readonly MeasuredInjection[],
   stepMs: number,
 ): FaultsSummary | null {
-  if (plays.length === 0) return null;
+  if (injections.length === 0) return null;
   const byInjection = new Map(measured.map((entry) => [entry.injection, entry]));
-  const summaries = plays.map((play) => injectionSummary(play, byInjection.get(play), t0SwarmMs ?? 0));
+  const summaries = injections.map((play) => injectionSummary(play, byInjection.get(play), t0SwarmMs ?? 0));
   return { method: IMPACT_METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
 }

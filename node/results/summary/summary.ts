@@ -64,12 +64,12 @@ function peak(aggregate: Aggregate, metric: string, group?: string): number {
   return selected?.kind === 'gauge' ? selected.max : 0;
 }
 
-function groupSummary(aggregate: Aggregate, { group, type, livesDue, activePeakPlanned }: GroupFacts): GroupSummary {
+function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePeakPlanned }: GroupFacts): GroupSummary {
   const counted = aggregate.groups.get(group) ?? { started: 0, finished: 0, failed: 0 };
   return {
     group,
     type,
-    livesDue,
+    livesDue: sessionsDue,
     activePeakPlanned,
     started: counted.started,
     finished: counted.finished,
@@ -201,8 +201,8 @@ function eventsOf(aggregate: Aggregate, facts: SummaryFacts, thresholds: readonl
 }
 
 interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
-  readonly livesUnseen: number;
-  readonly livesLostOnPurpose: number;
+  readonly sessionsUnseen: number;
+  readonly sessionsLostOnPurpose: number;
   /** Includes the load that faults removed deliberately. */
   readonly missingShare: number;
 }
@@ -210,7 +210,7 @@ interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
 function groupVerdictFacts(
   aggregate: Aggregate,
   group: GroupSummary,
-  { livesUnseen, livesLostOnPurpose, missing, outages, missingShare }: GroupGaps,
+  { sessionsUnseen, sessionsLostOnPurpose, missing, outages, missingShare }: GroupGaps,
 ): GroupVerdictFacts {
   const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
   const worst = likelyJoinError(errors);
@@ -219,14 +219,14 @@ function groupVerdictFacts(
   return {
     group: group.group,
     type: group.type,
-    livesDue: group.livesDue,
-    livesStarted: Math.min(group.started, group.livesDue - livesUnseen),
-    livesFinished: group.finished,
-    livesFailed: group.failed,
+    sessionsDue: group.livesDue,
+    sessionsStarted: Math.min(group.started, group.livesDue - sessionsUnseen),
+    sessionsFinished: group.finished,
+    sessionsFailed: group.failed,
     ...(targetErrors < total ? { targetErrors } : {}),
     activePeakPlanned: group.activePeakPlanned,
     missing,
-    lostOnPurposeShare: Math.max(missingShare - (missing?.share ?? 0), livesLostOnPurpose / Math.max(1, group.livesDue)),
+    lostOnPurposeShare: Math.max(missingShare - (missing?.share ?? 0), sessionsLostOnPurpose / Math.max(1, group.livesDue)),
     outages,
     unanswered: errors.find(({ cause }) => cause === UNANSWERED)?.count ?? 0,
     errorSummary: worst === null ? '' : diagnosisText(worst, total),
@@ -283,7 +283,7 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
     end: facts.end,
     endMessage: facts.endMessage,
     ...(facts.stopCondition === undefined ? {} : { stopCondition: facts.stopCondition }),
-    ...(facts.madeAloneBy === undefined ? {} : { madeAloneBy: facts.madeAloneBy }),
+    ...(facts.soleReporter === undefined ? {} : { madeAloneBy: facts.soleReporter }),
   };
 }
 
@@ -391,13 +391,13 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     endCause: facts.endCause,
     abortReason: abortReasonOf(aggregate),
     stopCondition: facts.stopCondition,
-    madeAloneBy: facts.madeAloneBy,
+    soleReporter: facts.soleReporter,
     piecedFrom: facts.piecedFrom,
     thresholds,
     groups: load.groups.map((group, index) =>
       groupVerdictFacts(aggregate, group, {
-        livesUnseen: facts.groups[index]?.livesUnseen ?? 0,
-        livesLostOnPurpose: facts.groups[index]?.livesLostOnPurpose ?? 0,
+        sessionsUnseen: facts.groups[index]?.sessionsUnseen ?? 0,
+        sessionsLostOnPurpose: facts.groups[index]?.sessionsLostOnPurpose ?? 0,
         missing: missing.get(group.group) ?? null,
         missingShare: allMissing.get(group.group)?.share ?? 0,
         outages: outages.get(group.group)?.map((outage) => attributeOutage(outage, faults)) ?? [],

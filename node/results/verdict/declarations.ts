@@ -32,7 +32,7 @@ class GroupLosses {
     this.#declared = run.groups.find((each) => each.group === group.group)!;
     this.#streams = delivery.filter((row) => row.group === group.group);
     this.#allowances = allowances;
-    this.#isDisturbed = run.plays !== undefined || this.#declared.isImpaired === true;
+    this.#isDisturbed = run.injections !== undefined || this.#declared.isImpaired === true;
   }
 
   /** Returns the facts without the sessions and the outage that the scenario allows. */
@@ -41,7 +41,7 @@ class GroupLosses {
     const endedOutages = group.outages.filter(({ toMs }) => toMs !== null);
     return {
       ...group,
-      ...(!this.#isRejected() && { livesFailed: 0 }),
+      ...(!this.#isRejected() && { sessionsFailed: 0 }),
       ...(!this.#isStalled() && { unanswered: 0, outages: endedOutages }),
       failingRequests: this.#failingRequests().map(failingRequestsText),
     };
@@ -95,7 +95,7 @@ class GroupLosses {
     // A k6 script can have thresholds only on k6's own metrics.
     if (this.#declared.type === 'k6' && (this.#isRejected() || this.#isStalled() || this.lostStreams().length > 0))
       suggestions.allowAllFailures('http_req_failed', {});
-    if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.livesFailed, this.#group.livesStarted);
+    if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.sessionsFailed, this.#group.sessionsStarted);
     if (this.#isStalled()) for (const row of this.#sessionStreams()) suggestions.allowSilence(row);
     for (const row of this.lostStreams()) suggestions.allowSilence(row);
   }
@@ -112,7 +112,7 @@ class GroupLosses {
   }
 
   #isRejected(): boolean {
-    const { livesFailed: failed, livesStarted: total } = this.#group;
+    const { sessionsFailed: failed, sessionsStarted: total } = this.#group;
     if (!isRejected(this.#group) || this.#allowances.allowsFailedSessions(this.name, { failed, total })) return false;
     return !this.#sessionStreams().some((row) => row.never + row.stopped >= failed && this.#allowances.allowsLostStreams(row));
   }
@@ -127,8 +127,8 @@ class GroupLosses {
     const rows = this.#sessionStreams();
     // An optional stream that never began has no row.
     if (rows.length === 0 ? Object.keys(streams).length > 0 : rows.every((row) => this.#mayEnd(row))) return false;
-    const { unanswered, livesStarted } = this.#group;
-    const lost = lastOutage(this.#group) === undefined ? { failed: unanswered, total: livesStarted } : TOTAL_LOSS;
+    const { unanswered, sessionsStarted } = this.#group;
+    const lost = lastOutage(this.#group) === undefined ? { failed: unanswered, total: sessionsStarted } : TOTAL_LOSS;
     return !this.#allowances.allowsAsFailureRate(this.name, SESSION_STREAMS, lost);
   }
 

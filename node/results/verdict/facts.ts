@@ -23,11 +23,11 @@ export interface GroupVerdictFacts {
   readonly group: string;
   readonly type?: string;
   /** Endpoint sessions that were due before the end, and those that started. A restart does not make up for a session that never ran. */
-  readonly livesDue: number;
-  readonly livesStarted: number;
-  readonly livesFinished: number;
+  readonly sessionsDue: number;
+  readonly sessionsStarted: number;
+  readonly sessionsFinished: number;
   /** Sessions that failed to join. */
-  readonly livesFailed: number;
+  readonly sessionsFailed: number;
   /** The number of target errors, set if the generator had errors too. Each can account for one failed session. */
   readonly targetErrors?: number;
   readonly activePeakPlanned: number;
@@ -51,7 +51,7 @@ export interface VerdictFacts {
   /** A script aborted the run. The load may have ended before the coordinator learned of it. */
   readonly abortReason?: string | undefined;
   readonly stopCondition?: StopBreach | undefined;
-  readonly madeAloneBy?: string | undefined;
+  readonly soleReporter?: string | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
   readonly groups: readonly GroupVerdictFacts[];

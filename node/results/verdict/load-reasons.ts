@@ -15,8 +15,8 @@ export const shortfallCause = ({ nodesLostUnderLoad, hasNodeDied, taintCause }: 
 
 const toleratedFraction = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
 
-const isShortBy = ({ livesDue, livesStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
-  livesDue - livesStarted > livesDue * (share + lostOnPurposeShare);
+const isShortBy = ({ sessionsDue, sessionsStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
+  sessionsDue - sessionsStarted > sessionsDue * (share + lostOnPurposeShare);
 
 /** Returns the groups with more unstarted sessions than the loss policy and the shortfall limit allow. */
 export function shortGroups(facts: VerdictFacts): readonly GroupVerdictFacts[] {
@@ -35,7 +35,7 @@ export function toleratedShortGroups(facts: VerdictFacts): readonly GroupVerdict
 export const startedText = (groups: readonly GroupVerdictFacts[]): string =>
   describeGroups(
     groups,
-    ({ group, livesDue, livesStarted }) => `${formatPercent(livesStarted / livesDue)} of the planned endpoints of ${group}`,
+    ({ group, sessionsDue, sessionsStarted }) => `${formatPercent(sessionsStarted / sessionsDue)} of the planned endpoints of ${group}`,
   );
 
 /** Returns the groups with missing load, either above the limit or within it. */
@@ -52,8 +52,8 @@ export function missingText(facts: VerdictFacts, isOverLimit: boolean): string {
   return facts.isLoadUnknown ? `it is unknown whether ${load} ran: there are no measurements for that time` : `no node ran ${load}`;
 }
 
-export function originText({ madeAloneBy, piecedFrom }: VerdictFacts): string {
-  if (piecedFrom === undefined) return `only the data that ${madeAloneBy} had`;
+export function originText({ soleReporter, piecedFrom }: VerdictFacts): string {
+  if (piecedFrom === undefined) return `only the data that ${soleReporter} had`;
   return `the windows of ${truncatedList(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
 }
 

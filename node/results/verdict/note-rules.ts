@@ -16,7 +16,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   {
     code: 'one-node',
     description: 'The report was built from the data of single nodes, without a coordinator.',
-    when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,
+    when: (facts) => facts.soleReporter !== undefined || facts.piecedFrom !== undefined,
     level: 'note',
     exit: 'pass',
     message: (facts) => `no report of the whole run was written; this one is built from ${originText(facts)}`,

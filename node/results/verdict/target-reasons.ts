@@ -10,15 +10,15 @@ import { VERDICT_LIMITS } from './limits.ts';
 import { describeGroups } from './rule.ts';
 
 /** Returns whether the target rejected too many of a group's endpoints. */
-export const isRejected = ({ livesStarted, livesFailed, targetErrors = livesFailed }: GroupVerdictFacts): boolean =>
-  Math.min(livesFailed, targetErrors) > livesStarted * VERDICT_LIMITS.failedFractionMax;
+export const isRejected = ({ sessionsStarted, sessionsFailed, targetErrors = sessionsFailed }: GroupVerdictFacts): boolean =>
+  Math.min(sessionsFailed, targetErrors) > sessionsStarted * VERDICT_LIMITS.failedFractionMax;
 
 export const rejectedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] => groups.filter(isRejected);
 
-export function rejectedText({ group, type, livesStarted, livesFailed, errorSummary }: GroupVerdictFacts): string {
+export function rejectedText({ group, type, sessionsStarted, sessionsFailed, errorSummary }: GroupVerdictFacts): string {
   // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
   const outcome = type === 'http' ? 'had no successful request' : 'failed to join or were disconnected';
-  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'user')} ${outcome}: ${errorSummary}`;
+  return `group ${group}: ${formatCount(sessionsFailed)} of ${plural(sessionsStarted, 'user')} ${outcome}: ${errorSummary}`;
 }
 
 export const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
@@ -26,7 +26,7 @@ export const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined =
 /** Returns whether the target was no longer responding to a group when the load ended. */
 export const isStalled = (group: GroupVerdictFacts): boolean =>
   lastOutage(group) !== undefined ||
-  group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredFractionMax;
+  group.unanswered > Math.max(group.activePeakPlanned, group.sessionsStarted) * VERDICT_LIMITS.unansweredFractionMax;
 
 export const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] => groups.filter(isStalled);
 

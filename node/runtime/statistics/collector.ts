@@ -13,6 +13,7 @@ import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../../results/aggregate/aggregate.ts';
 import { abortReasonOf } from '../../results/aggregate/aggregate-query.ts';
+import { factsToJson } from '../../results/aggregate/facts-json.ts';
 import {
   type LabelSelector,
   type LocationLatency,
@@ -128,7 +129,7 @@ export interface EvaluationInput {
   readonly message: string;
   readonly missing: readonly MissingWindows[];
   /** Set by a node whose run ended without a coordinator. Any windows of other nodes that it has not counted are then missing. */
-  readonly madeAloneBy?: string;
+  readonly soleReporter?: string;
   /** The verdict of a coordinator whose report did not arrive. A report that contradicts it is not written. */
   readonly sealedExit?: ExitName;
 }
@@ -397,7 +398,7 @@ export class Collector {
   }
 
   async #write(request: EvaluationRequest): Promise<RunEvaluation> {
-    const { reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs, meetingsLeft, teardownProblem } = request;
+    const { reason, message, missing, soleReporter, sealedExit, notes, lostAtMs, meetingsLeft, teardownProblem } = request;
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
@@ -407,10 +408,10 @@ export class Collector {
     const hasMisjudgedClaims = hasStaleClaims(this.#aggregate, this.#isWinner) && !this.#reaggregate();
     const aggregate = this.#aggregate;
     const endFacts = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: runFileList(runFolder.path) };
-    const gaps = madeAloneBy === undefined ? missing : this.#missingWindowsOfOthers();
+    const gaps = soleReporter === undefined ? missing : this.#missingWindowsOfOthers();
     const facts = {
       ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs }),
-      ...(madeAloneBy !== undefined && { madeAloneBy }),
+      ...(soleReporter !== undefined && { soleReporter }),
       ...(meetingsLeft && { meetingsLeft }),
       ...(teardownProblem && { teardownProblem }),
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
@@ -421,8 +422,8 @@ export class Collector {
     const saved = savedFacts(facts, aggregate);
     runFolder.flush();
     const report = storeSummary(runFolder, summary, renderSummary);
-    runFolder.writeFacts(saved);
-    const analysis = madeAloneBy === undefined && this.#isAnalysisWanted() ? await this.#writeAnalysis(run, facts, summary) : null;
+    runFolder.writeFacts(factsToJson(saved));
+    const analysis = soleReporter === undefined && this.#isAnalysisWanted() ? await this.#writeAnalysis(run, facts, summary) : null;
     const { t0SwarmMs } = facts;
     if (t0SwarmMs !== null) {
       // The timeline of a long run takes seconds, so it is computed only once.

@@ -102,7 +102,7 @@ function groupFacts(
       if (startMs < endMs) sessionsUnseen += 1;
     });
   }
-  return { group: group.name, type: group.type, livesDue: sessionsDue, livesUnseen: sessionsUnseen, activePeakPlanned };
+  return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned };
 }
 
 function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): NodeFacts[] {
@@ -172,7 +172,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { breach } = faultStateOf(state);
   const nodes = nodeFacts(state, init.lostAtMs);
   const { claims } = state.facts;
-  const losses = plannedLossesOf({ plays: injections }).map(({ node, fromMs, toMs }) => {
+  const losses = plannedLossesOf({ injections }).map(({ node, fromMs, toMs }) => {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
     return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
   });
@@ -201,7 +201,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
       ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
       ...(group.streams && { streams: group.streams }),
       ...(group.impairment && { isImpaired: true }),
-      ...(losses.length > 0 && { livesLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
+      ...(losses.length > 0 && { sessionsLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
     })),
     meetingsPlanned: plan.meetingCount,
     meetingsProvisioned: provisionedMeetings(state).facts.size,
@@ -216,7 +216,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     contractBreaks: countContractViolations(aggregate),
     teardownFailures,
     faultsNotReverted: injections.filter(({ hosts }) => hosts.some((host) => host.state === 'stuck')).length,
-    ...(injections.length === 0 ? {} : { plays: injections }),
+    ...(injections.length === 0 ? {} : { injections }),
     startSkewMsP99: startSkewMs(aggregate),
     orders: scales,
     costUsdMax: manifest.costUsdMax ?? null,

@@ -12,6 +12,7 @@ import type { RecentEvaluations } from '../../faults/scheduler/recent-thresholds
 import type { SwarmInterval } from '../../faults/scheduler/recent-windows.ts';
 import { WINDOWS_ABSENT } from '../../results/aggregate/absent-windows.ts';
 import { createAggregate } from '../../results/aggregate/aggregate.ts';
+import { factsToJson } from '../../results/aggregate/facts-json.ts';
 import { STALL_MS_MIN, unresponsiveText } from '../../results/aggregate/incidents.ts';
 import type { SavedFacts } from '../../results/aggregate/summary-facts.ts';
 import { dashboardView } from '../../results/live/dashboard-view.ts';
@@ -331,7 +332,7 @@ export class NodeStatistics {
     const link = this.#link ?? this.#connect(undefined);
     await link.call('closeReplica');
     this.add(await loadStoredWindows());
-    await this.#write(link, { ...input, missing: [], madeAloneBy: nodeName(state, state.config.self) });
+    await this.#write(link, { ...input, missing: [], soleReporter: nodeName(state, state.config.self) });
   }
 
   report(): RunReport | null {
@@ -361,7 +362,7 @@ export class NodeStatistics {
   amend(artifacts: ArtifactsSummary): void {
     if (this.#report === null) return;
     this.#storeReport(withArtifacts(this.#report.summary, artifacts));
-    if (this.#saved !== null) this.#init.runFolder.writeFacts({ ...this.#saved, artifacts });
+    if (this.#saved !== null) this.#init.runFolder.writeFacts(factsToJson({ ...this.#saved, artifacts }));
   }
 
   #storeReport(summary: Summary): void {

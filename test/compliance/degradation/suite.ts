@@ -60,7 +60,7 @@ function summariesOf(
   }
   const planned = groups.map(({ name, index }) => {
     const peak = worker.shards.reduce((sum, { groupIndex, activeMax }) => sum + (groupIndex === index ? activeMax : 0), 0);
-    return { group: name, type: type.type, livesDue: peak, activePeakPlanned: peak };
+    return { group: name, type: type.type, sessionsDue: peak, activePeakPlanned: peak };
   });
   const sample = sampleFacts({ seconds: deltas.length });
   const facts = {
@@ -72,7 +72,7 @@ function summariesOf(
     groups: planned,
     plannedCurve: {
       stepMs: 1000,
-      total: Array(Math.ceil(elapsedMs / 1000)).fill(planned.reduce((sum, { livesDue }) => sum + livesDue, 0)),
+      total: Array(Math.ceil(elapsedMs / 1000)).fill(planned.reduce((sum, { sessionsDue }) => sum + sessionsDue, 0)),
     },
     types: [{ type: type.type, metrics: metricsOfBehavior({ kind: type, options: groups[0]?.behavior }) }],
     nodes: sample.nodes.filter(({ node }) => node === 'node-1'),

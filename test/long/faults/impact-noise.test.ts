@@ -7,7 +7,7 @@ const SEEDS = 200;
 const impactsOf = (trafficAt: (second: number) => TrafficSecond) =>
   Array.from(
     { length: SEEDS },
-    (_, seed) => summaryOf(traffic('east', seed, trafficAt), { plays: [injectionOf('f', 30, 45)] }).faults!.plays[0]!.impact!,
+    (_, seed) => summaryOf(traffic('east', seed, trafficAt), { injections: [injectionOf('f', 30, 45)] }).faults!.plays[0]!.impact!,
   );
 
 it.each(Object.entries(UNAFFECTED_PROFILES))('reports an impact in at most 3%% of unaffected runs: %s', (_name, trafficAt) => {

@@ -168,7 +168,7 @@ export function sampleFacts(changes: Partial<SummaryFacts> & { readonly limitMs?
     end: 'completed',
     endMessage: '',
     onNodeLoss: { kind: 'reassign' },
-    groups: GROUPS.map(({ group, type, peak }) => ({ group, type, livesDue: peak, activePeakPlanned: peak })),
+    groups: GROUPS.map(({ group, type, peak }) => ({ group, type, sessionsDue: peak, activePeakPlanned: peak })),
     meetingsPlanned: 20,
     meetingsProvisioned: 20,
     plannedCurve: {

@@ -35,7 +35,7 @@ export function scriptedRun(script: RunScript, changes: Partial<SummaryFacts> = 
   const facts = sampleFacts({
     seconds: SECONDS,
     revision: CURRENT_REVISION,
-    groups: [{ group: 'users', type: 'http', livesDue: 0, activePeakPlanned: 0 }],
+    groups: [{ group: 'users', type: 'http', sessionsDue: 0, activePeakPlanned: 0 }],
     plannedCurve: { stepMs: 0, total: [] },
     types: [{ type: 'http', metrics: httpMetrics }],
     thresholds: [],

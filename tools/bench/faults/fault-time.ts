@@ -43,7 +43,7 @@ async function measureOffsets(harness: SwarmHarness, hub: LabHost, hosts: readon
     '--quiet',
   ]);
   await seed.ended;
-  const injections = JSON.parse(readFileSync(join(runFolder, RUN_FILES.plays), 'utf8')) as Injection[];
+  const injections = JSON.parse(readFileSync(join(runFolder, RUN_FILES.injections), 'utf8')) as Injection[];
   const offsets = injections.flatMap(({ dueSwarmMs, hosts: parts }) =>
     parts.flatMap(({ appliedSwarmMs }) => (appliedSwarmMs === null || dueSwarmMs === null ? [] : [Math.abs(appliedSwarmMs - dueSwarmMs)])),
   );

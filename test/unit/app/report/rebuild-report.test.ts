@@ -85,7 +85,7 @@ describe('report', () => {
 
   it('limits the planned peak to the part of the plan before an early end', () => {
     const facts = sampleFacts({ seconds: 3, end: 'aborted-by-threshold' });
-    const groups = [{ group: 'viewers', type: 'http', livesDue: 14, activePeakPlanned: 14 }];
+    const groups = [{ group: 'viewers', type: 'http', sessionsDue: 14, activePeakPlanned: 14 }];
     const plannedCurve = { stepMs: 1000, total: [4, 8, 12, 16, 20, 30, 30] };
     const peakOf = (changes: Partial<SummaryFacts>): number =>
       summarize(createAggregate({ isWinner: () => true }), { ...facts, groups, plannedCurve, ...changes }).load.total.activePeakPlanned;

@@ -159,8 +159,8 @@ describe('a stop condition', () => {
 describe('the summary of a stopped run', () => {
   const stopCondition = watch('http_req_failed rate<0.25', from(30, 'failing'))!;
   const windows = traffic('east', 1, (second) => ({ errorRate: second >= 30 ? 1 : 0 })).slice(0, 33);
-  const plays = [injectionOf('outer', 25, 33), injectionOf('inner', 30, 33)];
-  const summary = summaryOf(windows, { end: 'aborted-by-threshold', endSwarmMs: T0_MS + 33_000, stopCondition, plays });
+  const injections = [injectionOf('outer', 25, 33), injectionOf('inner', 30, 33)];
+  const summary = summaryOf(windows, { end: 'aborted-by-threshold', endSwarmMs: T0_MS + 33_000, stopCondition, injections });
   const text = 'the stop condition http_req_failed rate<0.25 stopped the run at 32 s: measured 40.0 % in the last 5 s';
 
   it('names the condition, the time and the value, and has the exit code of a failed threshold', () => {

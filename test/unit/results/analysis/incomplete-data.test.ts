@@ -67,7 +67,7 @@ async function read(folder: string, windowsMax = 100) {
 
 it('rebuilds a run whose coordinator was killed from the data of its nodes', async () => {
   const folder = write([...recordsOfA.slice(0, 9), ...recordsOfB.slice(0, 9)], null);
-  const alone = { ...facts, end: 'coordinator-lost', madeAloneBy: 'a', missing: [{ node: 'b', from: 1, to: null }] } as const;
+  const alone = { ...facts, end: 'coordinator-lost', soleReporter: 'a', missing: [{ node: 'b', from: 1, to: null }] } as const;
   const reportFolder = write(recordsOfA, alone, join(folder, 'nodes/a/report'));
   write(recordsOfB, null, join(folder, 'nodes/b/report'));
   const { summary, words } = await read(folder);

@@ -69,7 +69,7 @@ const scout = windowsOf('db', (second, statistics) => {
 
 describe('damage', () => {
   it.each(Object.entries(UNAFFECTED_PROFILES))('is not detected in noise: %s', (_name, at) => {
-    expect(impactOf(summaryOf(traffic('east', 1, at), { plays: injections }))).toMatchObject({
+    expect(impactOf(summaryOf(traffic('east', 1, at), { injections }))).toMatchObject({
       outcome: 'unfelt',
       recoveryMs: 0,
       damages: [],
@@ -84,12 +84,12 @@ describe('damage', () => {
   ])('in %s is detected with its timing and the affected groups', (kind, effect) => {
     const affected = { felt: ['east'], spared: ['west'] };
     const times = { firstEffectMs: 2000, damageMs: 14_000, recoveryMs: 6000 };
-    const impact = impactOf(summaryOf([...planted(effect), ...unaffected], { plays: injections }));
+    const impact = impactOf(summaryOf([...planted(effect), ...unaffected], { injections }));
     expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: affected, regions: affected });
   });
 
   it.each([{ errorRate: 1 }, { perS: 0 }])('is detected in sparse traffic: %o', (effect) => {
-    const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays: injections }));
+    const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { injections }));
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
   });
 
@@ -97,7 +97,7 @@ describe('damage', () => {
     [1, 'unfelt'],
     [2, 'recovered'],
   ])('of %d s without a response, at a usual 15 per second, is %s', (seconds, outcome) => {
-    expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays: injections })).outcome).toBe(outcome);
+    expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { injections })).outcome).toBe(outcome);
   });
 
   it.each([0, 0.1])('is detected from a single cut request, with a baseline error rate of %d', (errorRate) => {
@@ -107,29 +107,29 @@ describe('damage', () => {
       window: second === 30 ? { ...window, errors: [...window.errors, cut] } : window,
     }));
     const affected = { felt: ['east'], spared: ['west'] };
-    const impact = impactOf(summaryOf([...east, ...unaffected], { plays: [injectionOf('cut', 30, 30)] }));
+    const impact = impactOf(summaryOf([...east, ...unaffected], { injections: [injectionOf('cut', 30, 30)] }));
     expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: affected, regions: affected });
   });
 
   it('is detected in a timeline whose step has doubled', () => {
-    expect(impactOf(summaryOf(planted({ errorRate: 0.5 }), { plays: injections }, 40)).recoveryMs).toBe(6000);
+    expect(impactOf(summaryOf(planted({ errorRate: 0.5 }), { injections }, 40)).recoveryMs).toBe(6000);
   });
 
   it('is attributed to an instantaneous fault even if another starts just after it', () => {
     const summary = summaryOf(planted({ errorRate: 0.5 }, 30, 35), {
-      plays: [injectionOf('cut', 30, 30), injectionOf('store', 30.25, 33)],
+      injections: [injectionOf('cut', 30, 30), injectionOf('store', 30.25, 33)],
     });
     expect(impactOf(summary)).toMatchObject({ outcome: 'recovered', recoveryMs: 5000, overlaps: ['store'] });
   });
 
   it('long after a fault is not attributed to it', () => {
-    expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays: injections })).outcome).toBe('unfelt');
+    expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { injections })).outcome).toBe('unfelt');
   });
 
   it('is attributed to both overlapping faults, to none before or after, and is excluded from later baselines', () => {
     const east = traffic('east', 1, (second) => ((second >= 20 && second < 46) || (second >= 56 && second < 60) ? { latencyMs: 400 } : {}));
     const { faults } = summaryOf(east, {
-      plays: [injectionOf('a', 10, 14), injectionOf('b', 20, 30), injectionOf('c', 35, 40), injectionOf('d', 56, 59)],
+      injections: [injectionOf('a', 10, 14), injectionOf('b', 20, 30), injectionOf('c', 35, 40), injectionOf('d', 56, 59)],
     });
     expect(faults!.plays.map(({ impact }) => [impact!.recoveryMs, ...impact!.overlaps])).toEqual([[0], [16_000, 'c'], [6000, 'b'], [1000]]);
   });
@@ -139,18 +139,18 @@ describe('damage', () => {
     ['no responses arrive', planted({ perS: 0 }, 32, SECONDS)],
     ['no endpoints remain', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorRate: 1 } : { active: 0 }))],
   ])('fails every recovery threshold when %s', (_name, windows) => {
-    const summary = summaryOf(windows, { plays: injections, thresholds });
+    const summary = summaryOf(windows, { injections, thresholds });
     expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: null, why: 'never recovered' }]);
     expect(summary.verdict.exitCode).toBe(99);
   });
 
   it('is unknown when no load followed the healing', () => {
-    const summary = summaryOf(planted({ mos: 2 }), { plays: [injectionOf('store', 30, SECONDS + 1)] });
+    const summary = summaryOf(planted({ mos: 2 }), { injections: [injectionOf('store', 30, SECONDS + 1)] });
     expect(impactOf(summary)).toMatchObject({ outcome: 'unknown', recoveryMs: null, groups: { felt: ['east'] } });
   });
 
   it('is unknown without prior load, and then has no samples for thresholds', () => {
-    const summary = summaryOf(unaffected, { plays: [injectionOf('store', 1, 9)], thresholds });
+    const summary = summaryOf(unaffected, { injections: [injectionOf('store', 1, 9)], thresholds });
     expect([impactOf(summary).outcome, summary.thresholds[0]!.state]).toEqual(['unknown', 'no-samples']);
   });
 });
@@ -158,7 +158,7 @@ describe('damage', () => {
 describe('a run with callers and a scout', () => {
   const windows = [...callers(), ...unaffected, ...scout];
   const limits = { fault_dropped_calls: 'rate<0.5', fault_reconnect: 'max<20s', 'host_cpu{host:db}': 'max<95%' };
-  const facts = { plays: injections, thresholds: [...thresholds, ...Object.entries(limits).map((limit) => thresholdOf(...limit))] };
+  const facts = { injections, thresholds: [...thresholds, ...Object.entries(limits).map((limit) => thresholdOf(...limit))] };
   const summary = summaryOf(windows, facts);
 
   it('counts dropped, rejected and reconnected sessions, and their meetings', () => {
@@ -232,20 +232,20 @@ describe('the verdict', () => {
     ['fault-uncounted', 99, store({ forMs: 0 }, { state: 'unconfirmed', healedSwarmMs: null, isCountLost: true })],
     ['fault-uncounted', 99, store({}, { name: 'east', state: 'unconfirmed', healedSwarmMs: null, isCountLost: true })],
   ])('%s exits with %i', (code, exitCode, injection) => {
-    const summary = summaryOf([], { plays: [injection] });
+    const summary = summaryOf([], { injections: [injection] });
     expect([codesOf(summary)[0], summary.verdict.exitCode]).toEqual([code, exitCode]);
   });
 
   it('passes a search that finds a limit', () => {
     const rounds = [injectionOf('s', 10, 15, { round: 1, ...settled(true) }), injectionOf('s', 30, 40, { round: 2, ...settled(false) })];
     const message = 's: the service recovered from 5 s on 1 host, but not from 10 s on 1 host';
-    expect(summaryOf(unaffected, { plays: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
+    expect(summaryOf(unaffected, { injections: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
   });
 
   it('ranks a stuck fault first, and prints its commands in full', () => {
     const command = `nft delete table inet quilt_${'3f'.repeat(40)}`;
     const stuck = store({}, { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: [command] });
-    const summary = summaryOf(unaffected, { plays: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
+    const summary = summaryOf(unaffected, { injections: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
     expect([summary.verdict.exitCode, ...codesOf(summary)]).toEqual([114, 'fault-stuck', 'internal-fault']);
     const [, first, second] = renderSummary(summary, { color: true, columns: 64 });
     expect(first).toContain('\u001b[31mSTILL BROKEN: store on db');
@@ -255,7 +255,7 @@ describe('the verdict', () => {
   it.each(['completed', 'stopped', 'internal-fault', 'coordinator-lost'] as const)('ranks unconfirmed healing above the end %s', (end) => {
     const command = 'env QUILT_JOURNAL=/srv/journal quilt-swarm heal --here';
     const silent = store({}, { state: 'unconfirmed', healedSwarmMs: null, isCountLost: true, commands: [command] });
-    const summary = summaryOf(unaffected, { plays: [silent], end });
+    const summary = summaryOf(unaffected, { injections: [silent], end });
     expect([summary.verdict.exitCode, codesOf(summary)[0]]).toEqual([114, 'fault-unconfirmed']);
     const text = renderSummary(summary, { color: false, columns: 120 }).join('\n');
     expect(text).toContain('MAY STILL BE BROKEN: store on db');
@@ -267,14 +267,14 @@ describe('the verdict', () => {
     const [host] = store({}).hosts;
     const counted = { ...host!, name: 'west', hits: { unit: 'endpoints', count: 3 } } as const;
     const lost = { ...host!, name: 'east', state: 'unconfirmed', healedSwarmMs: null, isCountLost: true } as const;
-    expect(summaryOf(unaffected, { plays: [store({ hosts: [counted, lost] })] }).verdict.exitCode).toBe(0);
+    expect(summaryOf(unaffected, { injections: [store({ hosts: [counted, lost] })] }).verdict.exitCode).toBe(0);
   });
 
   it('excuses only the unstarted arrivals that were due on the node that a fault killed', () => {
     const injections = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
-    const codesWith = (livesLostOnPurpose: number): string[] => {
-      const groups = [{ group: 'east', type: 'http', livesDue: 100, livesLostOnPurpose, activePeakPlanned: 40 }];
-      return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, plays: injections }));
+    const codesWith = (sessionsLostOnPurpose: number): string[] => {
+      const groups = [{ group: 'east', type: 'http', sessionsDue: 100, sessionsLostOnPurpose, activePeakPlanned: 40 }];
+      return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, injections }));
     };
     // The sample's windows report no starts.
     expect(codesWith(100)).not.toContain('load-short');
@@ -284,13 +284,13 @@ describe('the verdict', () => {
   it('does not count a node that a fault killed against the generator, unless its load is never taken over', () => {
     const facts = {
       nodes: [nodeOf('east', 'lost')],
-      groups: [{ group: 'east', type: 'http', livesDue: 0, activePeakPlanned: 40 }],
+      groups: [{ group: 'east', type: 'http', sessionsDue: 0, activePeakPlanned: 40 }],
       plannedCurve: { stepMs: 1000, total: [], groups: [{ name: 'east', active: new Array(SECONDS).fill(40) }] },
     };
     const nodeLoss = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
     const withGap = planted({ endpoints: 0 }, 10, 22);
     expect(summaryOf(withGap, facts).verdict.verdict).toBe('tainted');
-    expect(codesOf(summaryOf(withGap, { ...facts, plays: nodeLoss }))).toEqual(['lost-on-purpose', 'no-thresholds']);
-    expect(summaryOf(planted({ endpoints: 0 }, 10, SECONDS), { ...facts, plays: nodeLoss }).verdict.verdict).toBe('tainted');
+    expect(codesOf(summaryOf(withGap, { ...facts, injections: nodeLoss }))).toEqual(['lost-on-purpose', 'no-thresholds']);
+    expect(summaryOf(planted({ endpoints: 0 }, 10, SECONDS), { ...facts, injections: nodeLoss }).verdict.verdict).toBe('tainted');
   });
 });

@@ -35,7 +35,7 @@ describe('the hits of a fault', () => {
     ['cannot be counted for a command', [{ unit: null, count: null }], null, 'not counted'],
     ['are unknown if the only host that may have any did not report', [packets(0), undefined], null, 'not counted'],
   ])('%s', (_, hits, count, text) => {
-    const summary = summaryOf(healthy, { plays: [onHosts(hits)] });
+    const summary = summaryOf(healthy, { injections: [onHosts(hits)] });
     expect([playOf(summary).hits?.count, playOf(summary).impact?.outcome, summary.verdict.exitCode]).toEqual([count, 'unfelt', 0]);
     expect(markdownText(summary)).toContain(`| 10 s | ${text} |`);
     expect(summarySchema.parse(summary)).toEqual(summary);
@@ -45,7 +45,7 @@ describe('the hits of a fault', () => {
     ['no-hits', [packets(0), packets(0)], 'it hit 0 packets: check its ports'],
     ['removed', [packets(9), { ...packets(5), isRemoved: true }], 'on db1'],
   ])('make it not applied: %s', (cause, hits, message) => {
-    const summary = summaryOf(healthy, { plays: [onHosts(hits)], thresholds: [thresholdOf('fault_damage', 'max<2s')] });
+    const summary = summaryOf(healthy, { injections: [onHosts(hits)], thresholds: [thresholdOf('fault_damage', 'max<2s')] });
     expect(playOf(summary)).toMatchObject({ miss: { cause }, impact: null });
     expect(summary.verdict.exitCode).toBe(99);
     expect(summary.verdict.reasons[0]).toMatchObject({ code: 'fault-not-applied', message: expect.stringContaining(message) });
@@ -57,7 +57,7 @@ describe('the hits of a fault', () => {
     const injection = onHosts([{ unit: 'processes', count: 1 }]);
     const killed = 'redis-server, process 41 did not shut down in time after SIGTERM and got SIGKILL';
     const hosts = [{ ...injection.hosts[0]!, touched: ['store (redis-server, process 41)'], killed }];
-    const summary = summaryOf(healthy, { plays: [{ ...injection, hosts }] });
+    const summary = summaryOf(healthy, { injections: [{ ...injection, hosts }] });
     expect(summary.verdict.reasons[0]).toMatchObject({ code: 'fault-forced-kill', message: expect.stringContaining(killed) });
     expect(injectionDetails(playOf(summary))).toContainEqual(['hit', ['db0: 1 process, store (redis-server, process 41)']]);
     expect(summarySchema.parse(summary).faults?.plays[0]?.hosts[0]?.killed).toBe(killed);
@@ -69,7 +69,7 @@ describe('the hits of a fault', () => {
   ])('do not hide that it was healed at %i s', (healedS, messages) => {
     const injection = onHosts([packets(9)]);
     const hosts = [{ ...injection.hosts[0]!, healedSwarmMs: T0_MS + healedS * 1000, why: 'the operator requested healing' }];
-    const { verdict } = summaryOf(healthy, { plays: [{ ...injection, hosts }] });
+    const { verdict } = summaryOf(healthy, { injections: [{ ...injection, hosts }] });
     expect(verdict.reasons.filter(({ code }) => code === 'fault-ended-early').map(({ message }) => message)).toEqual(messages);
   });
 
@@ -82,20 +82,20 @@ describe('the hits of a fault', () => {
       }
       return {};
     });
-    const { verdict, hosts } = summaryOf([...healthy, ...scout], { plays: [onHosts([{ unit: 'connections', count: 6 }])] });
+    const { verdict, hosts } = summaryOf([...healthy, ...scout], { injections: [onHosts([{ unit: 'connections', count: 6 }])] });
     expect(verdict.reasons[0]?.message).toMatch(/^the proxy cache could not reach its upstream for 4 of 10 connections;/);
     const accepted = hosts?.[0]?.figures.filter(({ metric }) => metric === 'host_proxy_accepted');
     expect(accepted?.map(({ service }) => service)).toEqual(['api', 'cache']);
   });
 
   it('do not hide that a scout left before the end', () => {
-    const { verdict } = summaryOf(healthy, { plays: [onHosts([packets(1)])], nodes: [nodeOf('east'), nodeOf('db', 'left')] });
+    const { verdict } = summaryOf(healthy, { injections: [onHosts([packets(1)])], nodes: [nodeOf('east'), nodeOf('db', 'left')] });
     const message = 'scouts left before the end, so the metrics of their hosts are incomplete: db';
     expect([verdict.exitCode, verdict.reasons[0]]).toMatchObject([0, { code: 'scouts-lost', message }]);
   });
 
   it('do not fail the run for a manual fault', () => {
-    const { verdict } = summaryOf(healthy, { plays: [onHosts([packets(0)], { isByHand: true })] });
+    const { verdict } = summaryOf(healthy, { injections: [onHosts([packets(0)], { isByHand: true })] });
     expect([verdict.exitCode, verdict.reasons[0]?.code]).toEqual([0, 'fault-missed']);
   });
 
@@ -106,8 +106,8 @@ describe('the hits of a fault', () => {
       if (second >= 30 && second < 40) host.counter('host_log_lines', { log: 'api' }).add(20);
       return {};
     });
-    const plays = [onHosts([{ unit: 'processes', count: 1, process: 'redis' }])];
-    const { cascade } = playOf(summaryOf([...healthy, ...scout], { plays })).impact!;
+    const injections = [onHosts([{ unit: 'processes', count: 1, process: 'redis' }])];
+    const { cascade } = playOf(summaryOf([...healthy, ...scout], { injections })).impact!;
     expect(cascade.map(({ host, service, figure }) => `${host} ${service} ${figure}`)).toEqual([
       'db0 redis fault',
       'db0 api host_log_lines/s',
@@ -117,7 +117,7 @@ describe('the hits of a fault', () => {
 });
 
 describe('the delivery account', () => {
-  const plays = [injectionOf('store', 30, 50)];
+  const injections = [injectionOf('store', 30, 50)];
   function account(statistics: Statistics, stream: string, undelivered: number): void {
     const rate = statistics.rate('ep_delivered', { group: 'east', stream });
     rate.add(true, (20 - undelivered) * 1000);
@@ -135,7 +135,7 @@ describe('the delivery account', () => {
     });
 
   it.each([4, 1])('shows %i of 20 users who hang as damage from when their requests were due', (hanging) => {
-    const impact = playOf(summaryOf(users(hanging, 50), { plays })).impact!;
+    const impact = playOf(summaryOf(users(hanging, 50), { injections })).impact!;
     expect(impact).toMatchObject({ firstEffectMs: 0, damageMs: 21_000, groups: { felt: ['east'] }, regions: { felt: ['east'] } });
     expect(impact.damages).toMatchObject([
       { figure: 'longest wait', worst: 20_000 },
@@ -144,11 +144,11 @@ describe('the delivery account', () => {
   });
 
   it('shows a wait that ends before the request is overdue', () => {
-    expect(playOf(summaryOf(users(1, 34), { plays })).impact).toMatchObject({ firstEffectMs: 0, damageMs: 5000 });
+    expect(playOf(summaryOf(users(1, 34), { injections })).impact).toMatchObject({ firstEffectMs: 0, damageMs: 5000 });
   });
 
   it('adds no signal to a stored run without it', () => {
-    expect(playOf(summaryOf(users(4, 50, false), { plays })).impact?.outcome).toBe('unfelt');
+    expect(playOf(summaryOf(users(4, 50, false), { injections })).impact?.outcome).toBe('unfelt');
   });
 
   it('does not count the think time after a failure as recovery time', () => {
@@ -158,7 +158,7 @@ describe('the delivery account', () => {
       account(statistics, 'response', second >= 30 && second < 65 ? 10 : 0);
       return { load: loadOf('east', 20) };
     });
-    expect(playOf(summaryOf(windows, { plays })).impact).toMatchObject({ outcome: 'recovered', recoveryMs: 0 });
+    expect(playOf(summaryOf(windows, { injections })).impact).toMatchObject({ outcome: 'recovered', recoveryMs: 0 });
   });
 
   it.each([
@@ -170,7 +170,7 @@ describe('the delivery account', () => {
       account(statistics, 'audio-in', second >= 30 && second < 55 ? lost : 0);
       return { load: loadOf('east', 20) };
     });
-    expect(playOf(summaryOf(windows, { plays })).impact).toMatchObject(expected);
+    expect(playOf(summaryOf(windows, { injections })).impact).toMatchObject(expected);
   });
 });
 
@@ -190,21 +190,21 @@ describe('damage that begins after the steady state has first returned', () => {
     ['does not count long after the fault', failing(55), relapseAt(56), 0, { isSteady: true, atMs: 10_000 }],
     ['is not a ramp-down', traffic('east', 1, (second) => (second > 16 ? { endpoints: 10 } : {})), relapseAt(19), 0, { isSteady: true }],
   ])('%s', (_, windows, relapse, exitCode, settled) => {
-    const summary = summaryOf(windows, { plays: [kill(relapse)] });
+    const summary = summaryOf(windows, { injections: [kill(relapse)] });
     expect(playOf(summary).settled).toMatchObject(settled);
     expect(summary.verdict.reasons.some(({ code }) => code === 'steady-not-back')).toBe(exitCode === 99);
     expect(summary.verdict.exitCode).toBe(exitCode);
   });
 
   it('is the limit of a search', () => {
-    const { faults } = summaryOf(failing(18), { plays: [kill(relapseAt(19), { round: 1 })] });
+    const { faults } = summaryOf(failing(18), { injections: [kill(relapseAt(19), { round: 1 })] });
     expect(faults?.searches).toMatchObject([{ survived: null, broke: { round: 1 } }]);
   });
 
   it('has its errors counted to the end of the load and beyond', () => {
     const windows = failing(18);
     const errors = windows.flatMap(({ window }) => window.errors).reduce((sum, { count }) => sum + count, 0);
-    const summary = summaryOf(windows, { plays: [kill(relapseAt(19))], endSwarmMs: T0_MS + 68_500 });
+    const summary = summaryOf(windows, { injections: [kill(relapseAt(19))], endSwarmMs: T0_MS + 68_500 });
     expect(playOf(summary).impact?.errors).toBe(errors);
   });
 });

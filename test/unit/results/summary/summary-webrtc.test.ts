@@ -26,7 +26,7 @@ function windowOf(series: readonly Series[], index = 0): Window {
 function reportOf(deltas: readonly Series[][]) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const window of deltas.map(windowOf)) addWindowToAggregate(aggregate, 'node', window);
-  const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, livesDue: 0, activePeakPlanned: 0 }));
+  const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, sessionsDue: 0, activePeakPlanned: 0 }));
   const summary = summarize(aggregate, sampleFacts({ groups }));
   summaryShape.parse(summary);
   return { aggregate, summary, text: renderSummary(summary, { color: false, columns: 140 }).join('\n') };

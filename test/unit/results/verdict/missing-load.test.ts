@@ -82,7 +82,7 @@ it.each([
   const facts = sampleFacts({
     t0SwarmMs: T0_MS,
     endSwarmMs,
-    groups: [{ group: 'viewers', type: 'http', livesDue: 10, activePeakPlanned: 10 }],
+    groups: [{ group: 'viewers', type: 'http', sessionsDue: 10, activePeakPlanned: 10 }],
     plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
     nodes: [{ ...node, state, lostAtSwarmMs: state === 'lost' ? endSwarmMs + 3000 : null }],
     missing: [],

@@ -9,10 +9,10 @@ import { computeVerdict } from '../../../../node/results/verdict/verdict.ts';
 
 const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({
   group: 'phones',
-  livesDue: 1000,
-  livesStarted: 1000,
-  livesFinished: 1000,
-  livesFailed: 0,
+  sessionsDue: 1000,
+  sessionsStarted: 1000,
+  sessionsFinished: 1000,
+  sessionsFailed: 0,
   activePeakPlanned: 100,
   missing: null,
   unanswered: 0,
@@ -92,42 +92,42 @@ const cases: readonly Case[] = [
   ['a request that failed both of its two times', request(2, 2), 'pass', 'pass'],
   ['a request that succeeded once', request(100, 99), 'pass', 'pass'],
   ['no endpoints planned', { groups: [] }, 'pass', 'pass'],
-  ['restarts after a loss', { ...groups({ livesStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
+  ['restarts after a loss', { ...groups({ sessionsStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
   ['load changed by an operator command', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
-  ['2 % short', groups({ livesStarted: 980 }), 'pass', 'pass'],
-  ['3 % short', groups({ livesStarted: 970 }), 'tainted', 'generatorOverloaded'],
+  ['2 % short', groups({ sessionsStarted: 980 }), 'pass', 'pass'],
+  ['3 % short', groups({ sessionsStarted: 970 }), 'tainted', 'generatorOverloaded'],
   [
     'a loss within tolerance',
-    { ...groups({ livesStarted: 850 }), nodesLost: 1, onNodeLoss: { kind: 'tolerate', percent: 15 } },
+    { ...groups({ sessionsStarted: 850 }), nodesLost: 1, onNodeLoss: { kind: 'tolerate', percent: 15 } },
     'pass',
     'pass',
   ],
   [
     'short beyond tolerance',
-    { ...groups({ livesStarted: 800 }), nodesLost: 2, onNodeLoss: { kind: 'tolerate', percent: 15 } },
+    { ...groups({ sessionsStarted: 800 }), nodesLost: 2, onNodeLoss: { kind: 'tolerate', percent: 15 } },
     'tainted',
     'generatorOverloaded',
   ],
   [
     "one group's surplus does not offset another's shortfall",
-    groups({ livesStarted: 1400 }, { livesStarted: 600 }),
+    groups({ sessionsStarted: 1400 }, { sessionsStarted: 600 }),
     'tainted',
     'generatorOverloaded',
   ],
   ['load missing during reassignment', missing(0.1), 'pass', 'pass'],
   ['load missing for longer', missing(0.11), 'tainted', 'generatorOverloaded'],
-  ['no endpoint joined', groups({ livesFinished: 0, livesFailed: 1000 }), 'fail', 'thresholdFailed'],
-  ['a tenth failed to join', groups({ livesFinished: 900, livesFailed: 100 }), 'pass', 'pass'],
-  ['more than a tenth failed to join', groups({ livesFinished: 899, livesFailed: 101 }), 'fail', 'thresholdFailed'],
+  ['no endpoint joined', groups({ sessionsFinished: 0, sessionsFailed: 1000 }), 'fail', 'thresholdFailed'],
+  ['a tenth failed to join', groups({ sessionsFinished: 900, sessionsFailed: 100 }), 'pass', 'pass'],
+  ['more than a tenth failed to join', groups({ sessionsFinished: 899, sessionsFailed: 101 }), 'fail', 'thresholdFailed'],
   [
     'join failures caused by the generator',
-    { ...groups({ livesFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
+    { ...groups({ sessionsFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
     'tainted',
     'generatorOverloaded',
   ],
   [
     'many join failures on both sides',
-    { ...groups({ livesFailed: 600, targetErrors: 300 }), generatorErrors: 300 },
+    { ...groups({ sessionsFailed: 600, targetErrors: 300 }), generatorErrors: 300 },
     'fail',
     'thresholdFailed',
   ],
@@ -218,21 +218,21 @@ describe('the verdict', () => {
 
   it('reports the number of endpoints that failed to join, not of those that joined', () => {
     const errorSummary = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
-    expect(computeVerdict({ ...CLEAN, ...groups({ livesFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
+    expect(computeVerdict({ ...CLEAN, ...groups({ sessionsFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
       `group phones: 250 of 1,000 users failed to join or were disconnected: ${errorSummary}`,
     );
   });
 
   it('does not mention joining for HTTP endpoints', () => {
     expect(
-      computeVerdict({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message,
+      computeVerdict({ ...CLEAN, ...groups({ type: 'http', sessionsFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message,
     ).toBe('group phones: 250 of 1,000 users had no successful request: status 422');
   });
 
   it('reports the load missing after a tolerated loss once', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
     const messagesOf = (changes: Partial<GroupVerdictFacts>): string[] =>
-      computeVerdict({ ...CLEAN, onNodeLoss, ...groups({ livesStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
+      computeVerdict({ ...CLEAN, onNodeLoss, ...groups({ sessionsStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
     expect(messagesOf({})).toEqual(['only 85.0 % of the planned endpoints of phones were started, which the loss policy tolerates']);
     expect(messagesOf({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
   });
