@@ -27,9 +27,9 @@ const COUNTERPARTS: readonly Counterpart[] = [
     programs: ['swift-proxy-server', 'swift-account-server', 'swift-container-server', 'swift-object-server', 'memcached'],
     debianPackage: 'swift-proxy swift-account swift-container swift-object memcached',
   },
-  { programs: ['mediamtx'], condaPackage: 'mediamtx' },
+  { programs: ['mediamtx'], condaPackage: 'mediamtx=1.17' },
   { programs: ['etcd'], condaPackage: 'etcd' },
-  { programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'], condaPackage: 'kubernetes-server' },
+  { programs: ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'], condaPackage: 'kubernetes-server=1.34' },
   { programs: ['moto_server'], condaPackage: 'moto' },
   MEDIASOUP,
 ];

@@ -1,11 +1,11 @@
 // Runs the cloud compliance suite for Amazon EC2 against moto. If QUILT_TEST_AWS_REGION is set, it uses the endpoint and
 // credentials in the environment instead: LocalStack, or real AWS, which costs money.
 
-import { beforeAll, describe } from 'vitest';
+import { afterAll, beforeAll, describe } from 'vitest';
 import { cloudType } from '../../../bootstrap/clouds/aws/index.ts';
 import { type CloudHarness, cloudCompliance } from '../../compliance/cloud.ts';
 import { hasAwsSdk } from '../../support/clouds/ec2-harness.ts';
-import { startMoto } from '../../support/peers/moto.ts';
+import { MOTO_REGION, type Moto, startMoto } from '../../support/peers/moto.ts';
 import { needFor, needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
@@ -14,14 +14,14 @@ const server = region === undefined ? needs('moto_server') : needFor('');
 const serverName = region === undefined ? 'moto' : 'the endpoint of the environment';
 describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverName}`), () => {
   const TIMEOUT_MS = 110_000;
-  let variables: NodeJS.ProcessEnv = region === undefined ? {} : process.env;
+  let moto: Moto | undefined;
   beforeAll(async () => {
-    if (region !== undefined) return undefined;
-    const moto = await startMoto();
-    variables = moto.environment;
-    return moto.stop;
-  });
+    if (region === undefined) moto = await startMoto();
+  }, TIMEOUT_MS);
+  afterAll(() => moto?.stop());
   cloudCompliance(cloudType, async (): Promise<CloudHarness> => {
+    moto?.forgetClientTokens();
+    const variables = region === undefined ? moto!.environment : process.env;
     const opened = await cloudType.create({
       environment: (name) => variables[name],
       wallNowMs: () => 0,
@@ -30,7 +30,7 @@ describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverNa
     });
     if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
     const cloud = opened.value;
-    const regionName = region ?? 'us-east-1';
+    const regionName = region ?? MOTO_REGION;
     const liveInstances = async () => {
       const listed = await cloud.list({ region: regionName, runId: null });
       if (!listed.ok) throw new Error(JSON.stringify(listed.problems));

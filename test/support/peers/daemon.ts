@@ -40,7 +40,7 @@ export function startDaemon(command: string, args: readonly string[], cwd?: stri
 }
 
 /** Polls until `isReady`. Rejects with the program's output if it exits or times out. */
-export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise<boolean>, withinMs = 10_000): Promise<void> {
+export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise<boolean>, withinMs = 25_000): Promise<void> {
   let isEnded = false;
   void daemon.ended.then(() => {
     isEnded = true;
