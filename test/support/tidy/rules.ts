@@ -1,5 +1,5 @@
-// The rules that test/tidy.test.ts applies to each file: layers, restricted globals, size, header comment, private
-// words, and syntax that Node's type stripping rejects. Rules return violations as data, so that tests can check them
+// The rules that test/tidy.test.ts applies to each file: layers, restricted globals, header comment and private
+// words. What Biome or tsc can check is left to them. Rules return violations as data, so that tests can check them
 // against deliberately bad sources.
 
 import { posix } from 'node:path';
@@ -63,21 +63,11 @@ export const bans: readonly Ban[] = [
   { name: 'performance.now', pattern: /\bperformance\s*\.\s*(now|timeOrigin)\b/g, allowedIn: stopwatchAllowed },
   { name: 'process.hrtime', pattern: /\bprocess\s*\.\s*(hrtime|uptime)\b/g, allowedIn: stopwatchAllowed },
   { name: 'Math.random', pattern: /\bMath\s*\.\s*random\b/g, allowedIn: nowhere },
-  {
-    name: 'process.env',
-    pattern: /\bprocess\s*\.\s*env\b/g,
-    allowedIn: /^(node\/(adapters\/environment|base\/programs\/program|base\/fast-paths\/fast-path|main)\.ts$|test\/)/,
-  },
   { name: 'process.exit', pattern: /\bprocess\s*\.\s*(exit|abort|reallyExit)\b/g, allowedIn: exitAllowed },
   {
     name: 'destructured process',
     pattern: /\{[^{}]*\b(env|exit|abort|hrtime|uptime)\b[^{}]*\}\s*=\s*(globalThis\s*\.\s*)?process\b(?!\s*\.)/g,
     allowedIn: nowhere,
-  },
-  {
-    name: 'console',
-    pattern: /(?<![\w$.])console\s*[.[]/g,
-    allowedIn: /^(tools\/(bench\/|bench(-helpers)?\.ts$|sim\.ts$)|node\/endpoints\/script\/console\.ts$)/,
   },
   {
     name: 'timers',
@@ -91,21 +81,8 @@ export const bans: readonly Ban[] = [
 const pureBan =
   /(?<![\w$.])(Promise|(?:async|await|process|fetch)\b|queueMicrotask|structuredClone\s*\(\s*process|crypto\s*\.)(?![\w$]*\s*\??:)/g;
 
-/** Forms that Node's type stripping cannot erase. */
-const unstrippable: ReadonlyArray<{ name: string; pattern: RegExp }> = [
-  { name: 'enum', pattern: /^\s*(?:export\s+|declare\s+|const\s+)*enum\s+[A-Za-z_$][\w$]*\s*\{/gm },
-  {
-    name: 'namespace',
-    pattern: /^\s*(?:export\s+|declare\s+)*(?:namespace|module)\s+(?!(?:as|in|of|instanceof|satisfies)\b)[A-Za-z_$][\w$.]*\s*\{/gm,
-  },
-  { name: 'parameter property', pattern: /\bconstructor\s*\([^)]*(?<!:\s*)\b(?:private|public|protected|readonly)\s+[A-Za-z_$]/g },
-  { name: 'import =', pattern: /(?<![\w$.])import\s+[A-Za-z_$][\w$]*\s*=/g },
-];
-
 /** Matches an unconditional `...{`. Conditional spreads such as `...(x && { a })` have parentheses. */
 const freshSpread = /\.\.\.\{/g;
-/** A longer file has more than one job. */
-const linesMax = 600;
 const linesWarning = 400;
 const needsOpeningComment = /^(node|bootstrap|scenarios|tools)\/.*\.(tsx?|mjs)$/;
 const isTypeScript = /\.tsx?$/;
@@ -140,7 +117,6 @@ function checkImports(findings: Findings, imports: readonly Import[]): void {
       continue;
     }
     const target = posix.normalize(posix.join(posix.dirname(path), specifier));
-    if (!/\.(tsx?|json|mjs|css)$/.test(specifier)) findings.add('extensions', `write the extension: ${specifier}`, line);
     if (path.startsWith('test/')) continue;
     const violation = target.startsWith('test/') ? 'only tests may import from test/' : importViolation(path, target);
     if (violation !== undefined) findings.add('layers', violation, line);
@@ -155,9 +131,6 @@ function checkNames(findings: Findings, masked: string): void {
   if (isPure(path)) findings.addMatches('pure', masked, pureBan, (found) => `pure code may not use ${found}`);
   // TypeScript does not check a spread literal for excess properties, so a misspelled optional key would pass.
   findings.addMatches('spread', masked, freshSpread, () => 'an object literal is spread: write its keys in the outer object');
-  for (const { name, pattern } of unstrippable) {
-    findings.addMatches('strippable', masked, pattern, () => `${name}: Node strips types and does not compile`);
-  }
 }
 
 const lineCountOf = (text: string): number => text.split('\n').length - (text.endsWith('\n') ? 1 : 0);
@@ -175,9 +148,6 @@ export function longFiles(files: readonly SourceFile[]): string[] {
 function checkText(findings: Findings): void {
   const { path, text } = findings.file;
   const lines = text.split('\n');
-  const lineCount = lineCountOf(text);
-  if (isCode.test(path) && lineCount > linesMax)
-    findings.add('size', `${lineCount} lines; ${linesMax} is the limit: split the file by responsibility`, linesMax);
   if (needsOpeningComment.test(path)) {
     const opening = text.replace(/^#!.*\n/, '').trimStart();
     const comment = /^(?:\/\/.*\n?)+|^\/\*[\s\S]*?\*\//.exec(opening)?.[0] ?? '';
@@ -198,11 +168,10 @@ function checkText(findings: Findings): void {
   });
 }
 
-/** Rejects focused tests and skips without a reason. */
+/** Rejects the ways to disable a test that Biome's noSkippedTests misses. */
 function checkTests(findings: Findings, masked: string): void {
   if (!findings.file.path.startsWith('test/')) return;
-  const pattern =
-    /(?<![\w$.])(?:it|test|describe|suite)(?:\s*\.\s*\w+)*\s*\.\s*(?:only|skip|todo|fails)\b|(?<![\w$.])x(?:it|describe)\s*\(/g;
+  const pattern = /(?<![\w$.])(?:it|test|describe|suite)(?:\.\w+)*\.(?:skip\.\w+|todo|fails)\b/g;
   findings.addMatches('focus', masked, pattern, (found) => found);
 }
 

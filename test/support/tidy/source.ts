@@ -7,8 +7,6 @@ export interface Import {
   specifier: string;
   /** 1-based line of the specifier. */
   line: number;
-  isTypeOnly: boolean;
-  isDynamic: boolean;
   /** The names between the braces, with aliases as `imported as local`. Empty for default, namespace and dynamic imports. */
   names: string[];
 }
@@ -109,16 +107,16 @@ export function lineAt(text: string, offset: number): number {
   return line;
 }
 
-const importForms: ReadonlyArray<{ pattern: RegExp; isDynamic: boolean }> = [
-  { pattern: /(?<![\w$.])(?:import|export)\b([^;'"`()=]*?)\bfrom\s*(?=['"])/g, isDynamic: false },
-  { pattern: /(?<![\w$.])import\s*(?=['"])/g, isDynamic: false },
-  { pattern: /(?<![\w$.])import\s*\(\s*(?=['"`])/g, isDynamic: true },
+const importForms: readonly RegExp[] = [
+  /(?<![\w$.])(?:import|export)\b([^;'"`()=]*?)\bfrom\s*(?=['"])/g,
+  /(?<![\w$.])import\s*(?=['"])/g,
+  /(?<![\w$.])import\s*\(\s*(?=['"`])/g,
 ];
 
 /** Every import and re-export with a literal specifier, in the order of their offsets. */
 export function importsOf(text: string, masked: string): Import[] {
   const found: Array<Import & { offset: number }> = [];
-  for (const { pattern, isDynamic } of importForms) {
+  for (const pattern of importForms) {
     for (const match of masked.matchAll(pattern)) {
       const offset = match.index + match[0].length;
       const clause = (match[1] ?? '').trim();
@@ -127,8 +125,6 @@ export function importsOf(text: string, masked: string): Import[] {
       found.push({
         specifier: text.slice(offset + 1, text.indexOf(text[offset] as string, offset + 1)),
         line: lineAt(text, offset),
-        isTypeOnly: /^type\s+[{*\w]/.test(clause) && !/^type\s*,/.test(clause),
-        isDynamic,
         names: names.filter((name) => name !== ''),
         offset,
       });
