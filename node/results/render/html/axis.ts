@@ -33,7 +33,7 @@ function multiples(step: number, min: number, max: number): number[] {
   return Array.from({ length }, (_, index) => Number(((first + index) * step).toPrecision(12)));
 }
 
-function roundStep(span: number): number {
+export function roundStep(span: number): number {
   const power = 10 ** Math.floor(Math.log10(span / STEPS_MAX));
   return power * ([1, 2, 5].find((factor) => factor * power * STEPS_MAX >= span) ?? 10);
 }

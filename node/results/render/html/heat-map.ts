@@ -3,6 +3,7 @@
 
 import { plural } from '../../../stats/units.ts';
 import type { HeatColumns } from '../../summary/timeline-report.ts';
+import { SAMPLE_LAG_MS } from '../view/point-time.ts';
 import { scaleOf, unitAxis } from './axis.ts';
 import { chartFrame, legendKey, toSvgX, toSvgY } from './chart-frame.ts';
 import { type Html, html } from './html.ts';
@@ -24,8 +25,8 @@ function cellsOf({ timeline: { atMs, stepMs }, endMs }: ReportContext, groups: r
   const widthMs = Math.max(1, Math.ceil(endMs / stepMs / COLUMNS_MAX)) * stepMs;
   const points = atMs.map((startMs, index) => ({ startMs, index })).filter(({ startMs }) => startMs + stepMs > 0);
   return [...Map.groupBy(points, ({ startMs }) => Math.floor(startMs / widthMs)).values()].flatMap((column) => {
-    const fromMs = column[0]?.startMs ?? 0;
-    const toMs = (column.at(-1)?.startMs ?? 0) + stepMs;
+    const fromMs = (column[0]?.startMs ?? 0) + SAMPLE_LAG_MS;
+    const toMs = (column.at(-1)?.startMs ?? 0) + stepMs + SAMPLE_LAG_MS;
     const sums = new Map<number, number>();
     for (const [first = 0, ...counts] of column.flatMap(({ index }) => groups.map(({ rows }) => rows[index] ?? []))) {
       for (const [offset, count] of counts.entries()) sums.set(first + offset, (sums.get(first + offset) ?? 0) + count);

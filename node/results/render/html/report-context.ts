@@ -7,6 +7,7 @@ import { formatOffset } from '../../../stats/units.ts';
 import { bandsOf } from '../../aggregate/notes.ts';
 import type { Analysis, MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
+import { type PointKind, pointOffsetMs } from '../view/point-time.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, type ChartLine, type ChartValues, chart } from './chart.ts';
 import type { ChartBackground, ChartBand } from './chart-frame.ts';
@@ -19,7 +20,7 @@ export interface ReportContext extends Analysis {
   /** The overall series of each metric, without those by tag. */
   readonly metrics: readonly MetricSummary[];
   /** Converts a timeline column to a chart line. */
-  readonly line: (name: string, column: ChartValues) => ChartLine;
+  readonly line: (name: string, column: ChartValues, kind?: PointKind) => ChartLine;
 }
 
 /** Maximum number of charts of one kind. A chart takes up to 80 kB, and the page must stay under 15 MB. */
@@ -60,17 +61,22 @@ export function reportContextOf(analysis: Analysis): ReportContext {
   const endMs = Math.max(analysis.summary.run.durationMs, atMs.at(-1) ?? 0);
   const points = atMs.flatMap((startMs, index) => {
     if (startMs + stepMs <= 0) return [];
-    const point = { x: startMs + stepMs / 2, index };
+    const point = { startMs, index };
     const isAfterGap = startMs - (atMs[index - 1] ?? startMs) > stepMs * 1.5;
-    return isAfterGap ? [{ x: startMs, index: null }, point] : [point];
+    return isAfterGap ? [{ startMs: startMs - stepMs / 2, index: null }, point] : [point];
   });
-  const x = points.map((point) => point.x);
+  const timesOf = (kind: PointKind): number[] => points.map(({ startMs }) => startMs + pointOffsetMs(stepMs, kind));
+  const times = { samples: timesOf('samples'), level: timesOf('level') };
   return {
     ...analysis,
     endMs,
     time: { x: timeAxis(endMs), ...backgroundOf(analysis, endMs) },
     metrics: analysis.summary.categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0),
-    line: (name, column) => ({ name, x, y: points.map(({ index }) => (index === null ? null : (column[index] ?? null))) }),
+    line: (name, column, kind = 'samples') => ({
+      name,
+      x: times[kind],
+      y: points.map(({ index }) => (index === null ? null : (column[index] ?? null))),
+    }),
   };
 }
 

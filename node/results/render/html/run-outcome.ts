@@ -66,10 +66,11 @@ function loadLines(view: ReportContext, groups: ReportContext['timeline']['group
   const planned = view.line(
     isPlanKnown ? 'planned' : 'assigned to nodes',
     sumColumns(groups.map(({ planned, owned }) => planned ?? owned)),
+    'level',
   );
   // The line ends with the load. Joining it to the zero after the end would draw a ramp-down that was never planned.
   const y = planned.y.map((value, index) => ((planned.x[index] ?? 0) < view.summary.run.durationMs ? value : null));
-  return [view.line('active', sumColumns(groups.map(({ active }) => active))), { ...planned, y, style: 'dashed', color: 5 }];
+  return [view.line('active', sumColumns(groups.map(({ active }) => active)), 'level'), { ...planned, y, style: 'dashed', color: 5 }];
 }
 
 export function loadSection(view: ReportContext): HtmlContent {

@@ -41,6 +41,7 @@ export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
   return [
     {
       title: 'Virtual users',
+      pointKind: 'level',
       format: displayCount,
       lines: [
         { label: 'assigned', tone: 'series-3', read: sum('owned') },

@@ -1,5 +1,7 @@
 // The definition of a chart: its title and its lines, which read their data at draw time.
 
+import type { PointKind } from '../../../../results/render/view/point-time.ts';
+
 export interface ChartSeries {
   readonly label: string;
   /** Name of the color's CSS variable, without the leading dashes. */
@@ -13,6 +15,7 @@ export interface ChartSpec {
   readonly title: string;
   readonly lines: readonly ChartSeries[];
   readonly format: (value: number) => string;
+  readonly pointKind?: PointKind;
   readonly range?: readonly [number, number];
   /** A threshold, drawn as a horizontal line. */
   readonly limit?: number;

@@ -4,6 +4,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
+import { pointOffsetMs } from '../../../../results/render/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
 import { chartWindow, currentAnnotations, history } from '../state/model.ts';
@@ -11,8 +12,9 @@ import { displayOffset, displayText, truncateText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
 import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
-import { type ChartSeries, type ChartSpec, valueScale } from './chart-spec.ts';
+import { type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns } from './downsample-columns.ts';
+import { valueTicks } from './ticks.ts';
 
 const HEIGHT = 168;
 /** The pointer selects annotations within this distance. */
@@ -31,7 +33,13 @@ function axes(format: ChartSpec['format']): uPlot.Axis[] {
   };
   return [
     { ...common, incrs: TIME_STEPS_MS, size: 26, space: 64, values: (_plot, splits) => splits.map((ms) => displayOffset(ms)) },
-    { ...common, size: GUTTER, space: 32, gap: 6, values: (_plot, splits) => splits.map((value) => (value === null ? '' : format(value))) },
+    {
+      ...common,
+      size: GUTTER,
+      gap: 6,
+      splits: (_plot, _axis, bottom, top) => valueTicks(top, format).filter((value) => value >= bottom),
+      values: (_plot, splits) => splits.map((value) => (value === null ? '' : format(value))),
+    },
   ];
 }
 
@@ -90,17 +98,18 @@ function optionsOf(
 }
 
 /** Returns the points of the visible range in uPlot's format. */
-function dataOf(lines: readonly ChartSeries[], points: number): uPlot.AlignedData {
+function dataOf({ lines, pointKind }: ChartSpec, points: number): uPlot.AlignedData {
   const { fromMs, toMs } = chartWindow.range;
-  const from = Math.max(0, history.indexAt(fromMs));
+  const offsetMs = pointOffsetMs(history.stepMs, pointKind);
+  const from = Math.max(0, history.indexAt(fromMs - offsetMs));
   const { x, columns } = downsampleColumns(
     history.times,
     lines.map(({ read }) => read()),
     from,
-    history.indexAt(toMs) + 1,
+    history.indexAt(toMs - offsetMs) + 1,
     points,
   );
-  return [x, ...columns];
+  return [x.map((startMs) => startMs + offsetMs), ...columns];
 }
 
 /** Returns the time and, for the chart under the pointer, the annotations at that time. */
@@ -153,7 +162,7 @@ export function Chart(spec: ChartSpec) {
       draw(width) {
         if (width !== drawnWidth) plot.setSize({ width, height: HEIGHT });
         drawnWidth = width;
-        plot.setData(dataOf(latestSpec.current.lines, chartWindow.isDragging ? width / 2 : width * 2));
+        plot.setData(dataOf(latestSpec.current, chartWindow.isDragging ? width / 2 : width * 2));
         showValues(plot);
       },
       onThemeChange: () => plot.redraw(false, true),
@@ -206,20 +215,21 @@ export function Chart(spec: ChartSpec) {
 const TABLE_ROWS = 24;
 
 /** The visible range as a table, rendered only when expanded. */
-function ChartTable({ title, lines, format }: ChartSpec) {
+function ChartTable(spec: ChartSpec) {
   const [isOpen, setOpen] = useState(false);
   return (
     <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        Table<span class="hidden"> of {displayText(title)}</span>
+        Table<span class="hidden"> of {displayText(spec.title)}</span>
       </summary>
-      {isOpen && <Rows title={title} lines={lines} format={format} />}
+      {isOpen && <Rows {...spec} />}
     </details>
   );
 }
 
-function Rows({ title, lines, format }: ChartSpec) {
-  const [times, ...columns] = dataOf(lines, TABLE_ROWS);
+function Rows(spec: ChartSpec) {
+  const { title, lines, format } = spec;
+  const [times, ...columns] = dataOf(spec, TABLE_ROWS);
   return (
     <div class="scroll">
       <table>

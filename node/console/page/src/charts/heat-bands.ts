@@ -14,6 +14,8 @@ export interface HeatGrid {
 export interface HeatSource {
   readonly times: Float64Array;
   readonly stepMs: number;
+  /** How much later than `times` the samples lie. */
+  readonly lagMs?: number;
   readonly counts: Float32Array;
   readonly bands: number;
 }
@@ -22,14 +24,18 @@ export interface HeatSource {
 const BANDS_MIN = 6;
 const INTENSITY_MIN = 0.08;
 
-export function computeHeatGrid({ times, stepMs, counts, bands }: HeatSource, fromMs: number, toMs: number, columnsMax: number): HeatGrid {
+export function computeHeatGrid(source: HeatSource, fromMs: number, toMs: number, columnsMax: number): HeatGrid {
+  const { times, stepMs, lagMs = 0, counts, bands } = source;
+  // Steps do not start at multiples of their length, so the columns are aligned with the first step.
+  const firstMs = times[0] ?? 0;
+  const originMs = firstMs + lagMs;
   const spanMs = Math.max(1, toMs - fromMs);
   const columnMs = stepMs * Math.max(1, Math.ceil(spanMs / stepMs / Math.max(1, columnsMax)));
-  const firstColumn = Math.floor(fromMs / columnMs);
-  const columnCount = Math.max(1, Math.ceil(toMs / columnMs) - firstColumn);
+  const firstColumn = Math.floor((fromMs - originMs) / columnMs);
+  const columnCount = Math.max(1, Math.ceil((toMs - originMs) / columnMs) - firstColumn);
   const sums = new Float32Array(columnCount * bands);
-  for (let index = lowerBound(times, fromMs - columnMs); index < times.length; index++) {
-    const column = Math.floor((times[index] as number) / columnMs) - firstColumn;
+  for (let index = lowerBound(times, fromMs - lagMs - columnMs); index < times.length; index++) {
+    const column = Math.floor(((times[index] as number) - firstMs) / columnMs) - firstColumn;
     if (column >= columnCount) break;
     if (column < 0) continue;
     for (let band = 0; band < bands; band++) {
@@ -37,7 +43,7 @@ export function computeHeatGrid({ times, stepMs, counts, bands }: HeatSource, fr
     }
   }
   const columns = Array.from({ length: columnCount }, (_, column) => ({
-    left: ((firstColumn + column) * columnMs - fromMs) / spanMs,
+    left: (originMs + (firstColumn + column) * columnMs - fromMs) / spanMs,
     width: columnMs / spanMs,
   }));
   const [bandFirst, bandCount] = bandsUsed(sums, bands);

@@ -2,6 +2,7 @@
 // drawn on a canvas aligned with the charts, shows the counts under the pointer, and has a data table.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { SAMPLE_LAG_MS } from '../../../../results/render/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { chartWindow, history } from '../state/model.ts';
@@ -23,7 +24,8 @@ function heatGridOf(metric: string, group: string, columns: number): { grid: Hea
   if (heat === null) return null;
   const { fromMs, toMs } = chartWindow.range;
   const { counts, bands, boundsMs } = heat;
-  return { grid: computeHeatGrid({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
+  const source = { times: history.times, stepMs: history.stepMs, lagMs: SAMPLE_LAG_MS, counts, bands };
+  return { grid: computeHeatGrid(source, fromMs, toMs, columns), boundsMs };
 }
 
 function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: number): void {
@@ -154,12 +156,13 @@ function readoutAt(metric: string, group: string, x: number, width: number): str
   const { fromMs, toMs } = chartWindow.range;
   const widthRatio = (x - GUTTER) / Math.max(1, width - GUTTER - PADDING_RIGHT);
   const heat = history.heat(metric, group);
-  const index = history.indexAt(fromMs + widthRatio * (toMs - fromMs));
+  const atMs = fromMs + widthRatio * (toMs - fromMs);
+  const index = history.indexAt(atMs - SAMPLE_LAG_MS);
   if (heat === null || widthRatio < 0 || widthRatio > 1 || index < 0) return '';
   const counts = heat.counts.subarray(index * heat.bands, (index + 1) * heat.bands);
   const total = counts.reduce((sum, count) => sum + count, 0);
   const top = counts.reduce((best, count, band) => (count > (counts[best] ?? 0) ? band : best), 0);
-  return `${displayOffset(history.times[index])} · ${displayCount(total)} samples, most ${bandLabel(heat.boundsMs, top, displayMs)}`;
+  return `${displayOffset(atMs)} · ${displayCount(total)} samples, most ${bandLabel(heat.boundsMs, top, displayMs)}`;
 }
 
 function HeatTable({ metric, group, title }: { metric: string; group: string; title: string }) {

@@ -1,5 +1,6 @@
 // A small static SVG chart of planned load, optionally with the delivered load, and a data table.
 
+import { timeTicks, valueTicks } from '../charts/ticks.ts';
 import { displayCount, displayOffset } from '../state/text.ts';
 
 const WIDTH = 640;
@@ -18,6 +19,10 @@ interface SmallCurveProps {
 }
 
 const TABLE_ROWS = 20;
+/** A time label that is centered closer than this to the right edge would be cut off. */
+const LABEL_HALF_WIDTH = 28;
+
+const displayUsers = (count: number): string => displayCount(Math.round(count));
 
 export function SmallCurve({ label, stepMs, main, other = [], mainName, otherName = '' }: SmallCurveProps) {
   const top = Math.max(1, ...main, ...other) * 1.05;
@@ -35,25 +40,22 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
         role="img"
         aria-label={`${label}: up to ${displayCount(Math.max(0, ...main))} in ${displayOffset(lastIndex * stepMs)}`}
       >
-        {[0, 0.5, 1].map((fraction) => (
-          <g key={fraction}>
-            <line class="curve-grid" x1={LEFT} x2={WIDTH - 8} y1={y(fraction * (top / 1.05))} y2={y(fraction * (top / 1.05))} />
-            <text class="curve-text" x={LEFT - 8} y={y(fraction * (top / 1.05)) + 4} text-anchor="end">
-              {displayCount(Math.round(fraction * (top / 1.05)))}
+        {valueTicks(top, displayUsers).map((count) => (
+          <g key={count}>
+            <line class="curve-grid" x1={LEFT} x2={WIDTH - 8} y1={y(count)} y2={y(count)} />
+            <text class="curve-text" x={LEFT - 8} y={y(count) + 4} text-anchor="end">
+              {displayUsers(count)}
             </text>
           </g>
         ))}
-        {[0, 0.25, 0.5, 0.75, 1].map((fraction) => (
-          <text
-            class="curve-text"
-            key={fraction}
-            x={x(fraction * lastIndex)}
-            y={HEIGHT - 6}
-            text-anchor={fraction === 0 ? 'start' : fraction === 1 ? 'end' : 'middle'}
-          >
-            {displayOffset(fraction * lastIndex * stepMs)}
-          </text>
-        ))}
+        {timeTicks(lastIndex * stepMs).map((ms) => {
+          const tickX = ms === 0 ? LEFT : x(ms / stepMs);
+          return (
+            <text class="curve-text" key={ms} x={tickX} y={HEIGHT - 6} text-anchor={tickX > WIDTH - LABEL_HALF_WIDTH ? 'end' : 'middle'}>
+              {displayOffset(ms)}
+            </text>
+          );
+        })}
         {main.length > 0 && <path class="curve-fill" d={`${path(main)}L${x(lastIndex).toFixed(1)} ${baselineY}L${LEFT} ${baselineY}Z`} />}
         <path class="curve-main" d={path(main)} />
         {other.length > 0 && <path class="curve-other" d={path(other)} />}

@@ -2,6 +2,7 @@
 // charts, which then read the history, time window and annotations from this module. The page shows one tab at a time,
 // so only one run is charted.
 
+import { pointOffsetMs } from '../../../../results/render/view/point-time.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { RunTimeline, TimelineMessage } from '../../../protocol.ts';
 import { annotationsOf, type RunAnnotation, type ThresholdSnapshot } from './annotations.ts';
@@ -33,8 +34,8 @@ export function chartRun(run: ChartedRun): void {
 /** Merges a timeline message into a run. */
 export function applyTimeline({ history: points, window }: ChartedRun, message: TimelineMessage): void {
   points.apply(message);
-  const { times } = points;
-  window.setDataRange(times[0] ?? 0, times[times.length - 1] ?? 0);
+  const { times, stepMs } = points;
+  window.setDataRange(times[0] ?? 0, (times.at(-1) ?? 0) + pointOffsetMs(stepMs));
 }
 
 /** Returns the final state of the thresholds. */
