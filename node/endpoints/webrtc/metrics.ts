@@ -36,6 +36,7 @@ export const visitMetrics: readonly MetricDeclaration[] = [
     tags: ['name'],
   },
   withTransportTag({ name: 'webrtc_join_failed', kind: 'rate', unit: 'percent', help: 'rate of join attempts that failed' }),
+  { name: 'webrtc_unconnected', kind: 'counter', unit: 'count', help: 'failed joins that could use any transport and connected over none' },
   withTransportTag({ name: 'webrtc_dropped', kind: 'rate', unit: 'percent', help: 'rate of joined participants that were disconnected' }),
   { name: 'webrtc_connections', kind: 'counter', unit: 'count', help: 'peer connections started' },
   {
@@ -77,6 +78,7 @@ export const createVisitSeries = (recorder: Recorder, fallback: string | null) =
     joinFailed: tagged.rate('webrtc_join_failed'),
     dropped: tagged.rate('webrtc_dropped'),
   })).of,
+  countUnconnected: (): void => recorder.counter('webrtc_unconnected').add(1),
   connections: recorder.counter('webrtc_connections'),
   fallback: fallback === null ? null : recorder.counter('webrtc_fallback', { reason: fallback }),
   speakerSwitch: recorder.trend('webrtc_speaker_switch'),

@@ -77,6 +77,7 @@ export class Visit implements SignalingHost {
   readonly #transport: IceTransport | undefined;
   /** The transport under which the visit's outcome is counted. */
   #transportTag: IceTransport | undefined;
+  #hasConnected = false;
   #hasJoined = false;
   #hasMedia = false;
   /** When the server first promised media. */
@@ -107,7 +108,10 @@ export class Visit implements SignalingHost {
   run(): Promise<VisitEnd> {
     const { joinTimeout } = this.#group.options;
     this.client.at(this.#init.dueMs + joinTimeout, () => {
-      if (!this.#hasJoined) throw visitTargetError('join-timeout', `${this.#describeMissing()} within ${joinTimeout} ms`);
+      if (this.#hasJoined) return;
+      const failure = this.#pendingIceFailure();
+      if (failure !== null) throw new VisitError(failure);
+      throw visitTargetError('join-timeout', `${this.#describeMissing()} within ${joinTimeout} ms`);
     });
     void this.client.attempt(() => this.#session.join());
     return this.#ended.promise;
@@ -210,6 +214,7 @@ export class Visit implements SignalingHost {
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
       ...(onCandidate && { onCandidate }),
       onConnected: (transport) => {
+        this.#hasConnected = true;
         if (!this.#hasJoined) this.#transportTag = transport;
         peerOptions.onConnected?.();
         if (peerOptions.publishers !== undefined) this.#onMilestone('connection');
@@ -298,6 +303,11 @@ export class Visit implements SignalingHost {
     });
   }
 
+  #pendingIceFailure(): VisitFailure | null {
+    const [failure] = this.#peers.flatMap(({ pendingFailure }) => pendingFailure ?? []);
+    return failure === undefined ? null : { side: failure.side, cause: failure.cause, example: failure.detail };
+  }
+
   #describeMissing(): string {
     const { oldestPendingRequest } = this.client;
     return oldestPendingRequest === undefined ? `no ${this.#group.joinedWhen}` : `no response to ${oldestPendingRequest}`;
@@ -314,8 +324,10 @@ export class Visit implements SignalingHost {
       example: `${missing} for ${Math.round(nowMs - sinceMs)} ms, then the participant left`,
     });
     const { dueMs } = this.#init;
-    if (!this.#hasJoined)
-      return nowMs - dueMs >= OVERDUE_MS || !this.#group.hasAnyJoined ? overdue('not-joined', this.#describeMissing(), dueMs) : null;
+    if (!this.#hasJoined) {
+      if (nowMs - dueMs < OVERDUE_MS && this.#group.hasAnyJoined) return null;
+      return this.#pendingIceFailure() ?? overdue('not-joined', this.#describeMissing(), dueMs);
+    }
     // If only one kind is optional, the delivery account still misses the other.
     const mayLackMedia = (['audio-in', 'video-in'] as const).some((stream) => this.#init.expectations.allowsSilence(stream, false));
     if (!this.#hasMedia && !mayLackMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
@@ -386,7 +398,10 @@ export class Visit implements SignalingHost {
     this.#closePeers();
     if (failure !== null) this.#report(failure);
     if (this.#hasJoined) series.dropped.add(failure !== null);
-    else if (failure !== null) series.joinFailed.add(true);
+    else if (failure !== null) {
+      series.joinFailed.add(true);
+      if (this.#transport === undefined && !this.#hasConnected) this.#group.series.countUnconnected();
+    }
     this.#ended.resolve({ hadJoined: this.#hasJoined, failure });
   }
 }

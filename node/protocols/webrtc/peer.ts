@@ -213,6 +213,10 @@ export class PeerConnection implements Peer, LinkListener {
     this.#components.onClosed(this);
   }
 
+  get pendingFailure(): LinkFailure | null {
+    return this.#link?.pendingFailure ?? null;
+  }
+
   get #series(): PeerSeries {
     return this.#components.seriesOf(this.#transport);
   }

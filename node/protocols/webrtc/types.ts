@@ -121,6 +121,8 @@ export interface PeerTransport {
 /** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
 export interface Peer {
   readonly party: LocalParty;
+  /** The error that has kept ICE from connecting so far. `onFailed` reports it only after the timeout. */
+  readonly pendingFailure: LinkFailure | null;
   /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
   offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
   applyAnswer(sdp: string): void;

@@ -154,7 +154,7 @@ export const webrtcSummarySchema = z
       isAlike: flag('Whether the difference is within the tolerance.'),
     }),
     transports: rows('Quality by ICE transport. Absent unless `ice.transport` was set or a connection used another transport than UDP.', {
-      transport: text('udp, tcp, turn-udp, turn-tcp or turn-tls.'),
+      transport: text('udp, tcp, turn-udp, turn-tcp or turn-tls, or none for unrestricted participants that never connected.'),
       joined: count('Joins that succeeded.'),
       failed: count('Joins that failed.'),
       dropped: count('Joined participants that were disconnected.'),

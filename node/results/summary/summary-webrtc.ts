@@ -43,11 +43,20 @@ function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<s
   return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
 }
 
-/** Lists the transports with the most joins first. Series without the tag are those of connections over UDP. */
+/**
+ * Lists the transports with the most joins first. Series without the tag are those of connections over UDP, except for
+ * the failed joins that never had a connection, which get the row `none`.
+ */
 function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefined>): WebrtcSummary['transports'] {
   const series = [...aggregate.series.values()].filter(({ metric, tags }) => metric.startsWith('webrtc_') && groups.has(tags.group));
   if (series.every(({ tags }) => tags[ICE_TRANSPORT_TAG] === undefined)) return undefined;
-  const rows = [...Map.groupBy(series, ({ tags }) => tags[ICE_TRANSPORT_TAG] ?? 'udp')].map(([transport, own]) => {
+  const byTransport = Map.groupBy(series, ({ metric, tags }) =>
+    metric === 'webrtc_unconnected' ? 'none' : (tags[ICE_TRANSPORT_TAG] ?? 'udp'),
+  );
+  const unconnected = mergeSeriesTotals(aggregate, byTransport.get('none') ?? []);
+  const unconnectedCount = unconnected?.kind === 'counter' ? unconnected.sum : 0;
+  const movedFailures: Readonly<Record<string, number>> = { udp: -unconnectedCount, none: unconnectedCount };
+  const rows = [...byTransport].map(([transport, own]) => {
     const select = (name: string) =>
       mergeSeriesTotals(
         aggregate,
@@ -69,7 +78,7 @@ function transportsOf(aggregate: Aggregate, groups: ReadonlySet<string | undefin
     return {
       transport,
       joined: joins.total - joins.pass,
-      failed: joins.pass,
+      failed: Math.max(0, joins.pass + (movedFailures[transport] ?? 0)),
       dropped: countsOf('dropped').pass,
       joinP95Ms: percentileOf('join', 95),
       lostRatio: ratioOf('lost'),

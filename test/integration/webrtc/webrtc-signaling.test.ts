@@ -7,12 +7,15 @@ import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { DisconnectReason } from '@livekit/protocol';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { sdpAttributeValues, sdpFragmentOf } from '../../../node/endpoints/webrtc/http-fields.ts';
+import { TcpBase } from '../../../node/protocols/webrtc/link/tcp-base.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
+import { freePort } from '../../support/peers/ports.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
+import { passiveCandidate } from '../../support/webrtc/tcp-bridge.ts';
 import { behaviorFromManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 import { openServerPeers } from '../../support/webrtc/webrtc-server.ts';
 
@@ -152,6 +155,24 @@ describe('a participant', () => {
     await participants.waitForSamples('join');
     await participants.leave();
     expect([participants.joined(), participants.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
+    expect(participants.sum('unconnected')).toBe(0);
+  });
+
+  it.each([
+    [{}, 1],
+    [{ transport: 'tcp' }, 0],
+  ])('with ice %j names a refused TCP port if it leaves before the timeout', async (ice, unconnected) => {
+    const onTcpError = vi.spyOn(TcpBase.prototype, 'onError');
+    onTestFinished(() => onTcpError.mockRestore());
+    const peer = serverPeers().open(SILENT);
+    const closed = passiveCandidate('127.0.0.1', await freePort());
+    const answerTo = async (offer: string) =>
+      (await peer.answer(offer.replace(/a=candidate:.*\r\n/g, '')))?.replace(/candidate:.*/g, closed);
+    const { url } = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, await answerTo(body)]));
+    const participants = await startParticipants({ whep: { url }, ice });
+    await until('the port has refused the connection', () => onTcpError.mock.calls.length > 0);
+    await participants.leave();
+    expect([participants.causes(), participants.sum('unconnected')]).toEqual([['ice-connect-refused'], unconnected]);
   });
 
   it('counts as joined when its teardown gets a late error response, and closes its media without waiting', async () => {

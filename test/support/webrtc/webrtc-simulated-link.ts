@@ -87,6 +87,7 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
         const fingerprints = [{ algorithm: 'sha-256', value: 'AA:BB' }];
         return {
           local: { ufrag: name, password: name, fingerprints, setup: offered === null ? 'actpass' : 'active', isLite: false },
+          pendingFailure: null,
           roundTripMs: 2 * DELAY_MS,
           setRemote() {},
           addCandidate: (line) => void reported.candidates.push(line),

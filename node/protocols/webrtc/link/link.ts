@@ -99,6 +99,11 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     return this.#selectedAgent?.roundTripMs ?? null;
   }
 
+  get pendingFailure(): LinkFailure | null {
+    const hasError = this.#ice.lastRejection !== null || this.#failureOfOnlyTransport() !== null;
+    return this.#selectedAgent === null && hasError ? this.#noPathFailure() : null;
+  }
+
   setRemote(remote: LinkParameters): void {
     const currentCredentials = this.#ice.remote;
     if (remote.hasChannels === true && !this.#isClosed) this.#security.enableChannels?.();
@@ -109,7 +114,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     if (currentCredentials !== null) this.restart();
     if (remote.isLite) this.#ice.isControlling = true;
     this.#ice.start(remote);
-    this.#deadline = this.#after(this.#init.timeoutMs, () => this.#failWithNoPath());
+    this.#deadline = this.#after(this.#init.timeoutMs, () => this.#fail(this.#noPathFailure()));
   }
 
   addCandidate(line: string | null): void {
@@ -117,7 +122,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     if (this.#isClosed) return;
     if (line !== null) void gate.candidate(line).then((candidate) => candidate && this.#paths.add(candidate));
     else if (this.#init.offered === null && !this.#init.isRelayOnly && gate.hasRefused)
-      this.#after(REJECTED_CANDIDATES_WAIT_MS, () => this.#paths.all.length === 0 && this.#failWithNoPath());
+      this.#after(REJECTED_CANDIDATES_WAIT_MS, () => this.#paths.all.length === 0 && this.#fail(this.#noPathFailure()));
   }
 
   restart(): void {
@@ -292,10 +297,13 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#deadline = null;
   }
 
-  #failWithNoPath(): void {
+  #failureOfOnlyTransport(): LinkFailure | null {
+    return this.#paths.all.every(({ isTcp }) => isTcp) ? this.#tcpFailure : null;
+  }
+
+  #noPathFailure(): LinkFailure {
     const tried = this.#paths.all.map(({ remote }) => remote);
-    const broken = this.#paths.all.every(({ isTcp }) => isTcp) ? this.#tcpFailure : null;
-    this.#fail(this.#components.gate.noPathFailure(tried, this.#ice.lastRejection, broken, this.#init.timeoutMs));
+    return this.#components.gate.noPathFailure(tried, this.#ice.lastRejection, this.#failureOfOnlyTransport(), this.#init.timeoutMs);
   }
 
   #fail(failure: LinkFailure): void {

@@ -106,6 +106,8 @@ export interface WebrtcLink {
   readonly local: LinkParameters;
   /** From the last successful check, or null before the first. */
   readonly roundTripMs: number | null;
+  /** While the link is still trying to find its first path, the error that has prevented one so far. Silence is no error. */
+  readonly pendingFailure: LinkFailure | null;
   /**
    * Applies the answer or a later description. Changed credentials restart ICE, with new local credentials unless
    * `restart` has already created them.

@@ -136,3 +136,15 @@ it.each([
   const { reasons } = reportOf([statistics.snapshot().series]).summary.verdict;
   expect(reasons.filter(({ code }) => code === 'transport-lost')).toMatchObject(messages.map((message) => ({ level: 'fail', message })));
 });
+
+it('does not count participants without a connection under udp', () => {
+  const statistics = createStatistics();
+  statistics.rate('webrtc_join_failed', { group: 'webrtc', ice_transport: 'tcp' }).add(false, 95);
+  statistics.rate('webrtc_join_failed', { group: 'webrtc' }).add(true, 4);
+  statistics.counter('webrtc_unconnected', { group: 'webrtc' }).add(3);
+  expect(reportOf([statistics.snapshot().series]).summary.webrtc?.transports).toMatchObject([
+    { transport: 'tcp', joined: 95, failed: 0 },
+    { transport: 'none', joined: 0, failed: 3 },
+    { transport: 'udp', joined: 0, failed: 1 },
+  ]);
+});
