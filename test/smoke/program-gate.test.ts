@@ -73,7 +73,7 @@ it('with --bare, also fails a test that is not skipped when its program is missi
 /** Files that may name a folder of system programs, and why. */
 const EXEMPT = [
   'test/support/program-gate.ts',
-  // These need Debian's own Python, and run only with `npm run test:swift` and `npm run test:openstack`.
+  // These need Debian's own Python, and run only with `npm run test:all` and `npm run test:openstack`.
   'test/support/clouds/swift-server.ts',
   'test/compliance/cloud-openstack-real.test.ts',
 ];

@@ -263,7 +263,7 @@ export const doctorChecks: readonly DoctorCheck[] = [
     isForTests: true,
     cost: 'the long tests against a Kubernetes control plane are skipped',
     // --install leaves it out, because it is several hundred megabytes large.
-    remedy: 'run micromamba create -p FOLDER -c conda-forge kubernetes-server etcd, and add FOLDER/bin to PATH',
+    remedy: 'run npm run test:setup in the repository',
     probe: () =>
       findExecutable('etcd') === undefined ? { isOk: false, detail: 'no etcd in PATH' } : probeProgram('kube-apiserver', '--version'),
   },

@@ -78,13 +78,22 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, runtime);
   else if ('remove' in action) unlinkSync(currentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);
-  else if ('lift' in action) for (const pid of pidsWithLimit(action.lift)) await runOrThrow(fileLimitCommand(pid, action.toSoft), runtime);
+  else if ('lift' in action) await liftFileLimit(action.lift, action.toSoft, runtime);
   else if ('disrupt' in action) await disruptContainers(action.disrupt, runtime);
   else if ('restore' in action) await restoreContainers(action.restore, runtime);
   else if ('awaitPods' in action) await awaitReplacements(action.awaitPods, runtime);
   else if ('hog' in action || 'removePods' in action) throw new Error('this action cannot be used to undo a change');
   else if (action.signal === 'SIGCONT') await resumeAll(action.to, ancestorsOf(action.to).filter(isProcessStopped), runtime);
   else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
+}
+
+/** A worker that exits in the meantime needs no healing, and must not keep the others from it. */
+async function liftFileLimit(limit: FileLimit, toSoft: number, runtime: HostRuntime): Promise<void> {
+  for (const limited of pidsWithLimit(limit).map(processOf)) {
+    await runOrThrow(fileLimitCommand(limited.pid, toSoft), runtime).catch((error) => {
+      if (isProcessRunning(limited)) throw error;
+    });
+  }
 }
 
 /** May throw the reason why the check does not pass. */

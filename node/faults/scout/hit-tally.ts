@@ -49,6 +49,11 @@ export class HitTally {
     this.#changes.push({ change, hogPid, base, count, isCurrent: true });
   }
 
+  /** Forgets a change that could not be made. */
+  remove(change: HostChange): void {
+    this.#changes = this.#changes.filter((counted) => counted.change !== change);
+  }
+
   /** Updates the counts. Returns the first change that something else has removed, or null. */
   async read(runtime: ServiceRuntime): Promise<HostChange | null> {
     let removed: HostChange | null = null;

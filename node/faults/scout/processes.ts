@@ -109,6 +109,16 @@ export function isProcessResumed(found: FoundProcess): boolean {
 export const softFileLimitOf = (pid: number): number =>
   Number(/^Max open files\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/limits`))?.[1]);
 
+/** Returns none if the process has exited. Throws if we lack permission to list them. */
+export function openDescriptorsOf(pid: number): number[] {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).map(Number);
+  } catch (error) {
+    if (!isProcessRunning(processOf(pid))) return [];
+    throw error;
+  }
+}
+
 /** Returns false if the process has exited. Throws if we lack permission to signal it. */
 export function trySignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
   try {

@@ -155,18 +155,18 @@ export class Watchdog {
       if (fromMs >= this.#leaseUntilMs) this.end(WITHDRAWALS.leaseExpired);
       signal.throwIfAborted();
       journal.setBegun(tag, true);
+      const madeChanges: HostChange[] = [];
       for (const { change, steps } of prepared) {
-        if (change.on !== undefined && !isProcessRunning(change.on)) continue;
+        if (hasTargetExited(change)) continue;
         begunChanges.push(change);
         this.#tally.add(change, steps[0]?.pid);
-        for (const step of steps) {
-          await step.start();
-          signal.throwIfAborted();
-        }
+        if (await this.#make(change, steps)) madeChanges.push(change);
+        else this.#tally.remove(change);
+        signal.throwIfAborted();
       }
-      if (begunChanges.length === 0) throw new Error('all target processes have already exited');
+      if (madeChanges.length === 0) throw new Error('all target processes have already exited');
       wasMade = true;
-      send({ is: 'made', atMs: clock.nowMs(), touched: begunChanges.map((change) => this.#describe(change)) });
+      send({ is: 'made', atMs: clock.nowMs(), touched: madeChanges.map((change) => this.#describe(change)) });
       await this.#hold(fromMs + forMs);
       await this.#takeLastReading();
       if (isLast) this.end(null);
@@ -177,6 +177,20 @@ export class Watchdog {
     const { signaled, workloads = [] } = this.#signalLog.state;
     if (wasMade || signaled.length + workloads.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
     return undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
+  }
+
+  /** Returns false if a step failed because its process has just exited, as the short-lived workers of a database do. */
+  async #make(change: HostChange, steps: readonly PreparedAction[]): Promise<boolean> {
+    for (const step of steps) {
+      this.#abortController.signal.throwIfAborted();
+      try {
+        await step.start();
+      } catch (error) {
+        if (hasTargetExited(change)) return false;
+        throw error;
+      }
+    }
+    return true;
   }
 
   /** Names the processes that were signaled, which may differ from those that the scout saw. */
@@ -235,4 +249,8 @@ export class Watchdog {
     cancel();
     if (isExempt) maybeSetOomScore(score);
   }
+}
+
+function hasTargetExited({ on }: HostChange): boolean {
+  return on !== undefined && !isProcessRunning(on);
 }

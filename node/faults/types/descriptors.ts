@@ -2,7 +2,6 @@
 // the first free descriptor number rather than to zero, where poll(2) would fail in a way that no real shortage causes.
 // Child processes started during the fault inherit the limit and are also healed.
 
-import { readdirSync } from 'node:fs';
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
@@ -11,7 +10,7 @@ import { fileLimitCommand } from '../scout/actions.ts';
 import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { describeProcesses } from '../scout/process-selection.ts';
-import { softFileLimitOf } from '../scout/processes.ts';
+import { openDescriptorsOf, softFileLimitOf } from '../scout/processes.ts';
 
 const options = withShortForm(
   'process',
@@ -24,7 +23,7 @@ const options = withShortForm(
 
 /** Returns the limit below which `leave` descriptor numbers are free. */
 function limitWithFreeDescriptors(pid: number, leave: number): number {
-  const openDescriptors = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
+  const openDescriptors = new Set(openDescriptorsOf(pid));
   let limit = 0;
   for (let free = 0; openDescriptors.has(limit) || free < leave; limit++) if (!openDescriptors.has(limit)) free += 1;
   return limit;
@@ -47,8 +46,9 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
     const { definition, all } = target.value;
     const sinceTicks = Number(all.at(-1)?.startTicks);
     const changes = all.flatMap((targetProcess) => {
-      const originalLimit = softFileLimitOf(targetProcess.pid);
       const limit = { of: targetProcess, kin: definition, sinceTicks, soft: limitWithFreeDescriptors(targetProcess.pid, leave) };
+      // This is NaN for a worker that has exited in the meantime, which leaves it out.
+      const originalLimit = softFileLimitOf(targetProcess.pid);
       if (!(limit.soft < originalLimit)) return [];
       return {
         what: `the limit of open files of ${process} (${describeProcesses([targetProcess])})`,

@@ -5,10 +5,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { isWritable } from '../../../node/faults/scout/cgroups.ts';
-import { findProcesses, readTextOrEmpty, softFileLimitOf, trySignal } from '../../../node/faults/scout/processes.ts';
+import { findProcesses, openDescriptorsOf, readTextOrEmpty, softFileLimitOf, trySignal } from '../../../node/faults/scout/processes.ts';
 import { cpuSecondsOf } from '../../../tools/bench-helpers.ts';
 import { faultOf, inject, scoutFileOf } from '../../support/faults/fault-harness.ts';
 import { needFor } from '../../support/prerequisites.ts';
@@ -18,6 +19,12 @@ const unit = `quilt-test-${process.pid}.service`;
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
 const [cpu = '', memory = ''] = ['cpu', 'memory'].map((controller) => join('/sys/fs/cgroup', isUnified ? '' : controller, unit));
 const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'cgroups cannot be created here');
+
+/** If the file prlimit.PID exists, that process exits just before its limit is set. */
+const RACING_PRLIMIT = `#!/bin/sh
+pid=\${1#--pid=}
+if [ -e "$0.$pid" ]; then kill $pid; while [ -e /proc/$pid ]; do sleep 0.02; done; fi
+exec ${findExecutable('prlimit')} "$@"`;
 
 describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   let folder: string;
@@ -36,6 +43,7 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
     const swap = join(memory, isUnified ? 'memory.swap.max' : 'memory.swappiness');
     if (existsSync(swap)) writeFileSync(swap, '0');
     writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\necho $2 >> "$0.log"', { mode: 0o755 });
+    writeFileSync(join(folder, 'prlimit'), RACING_PRLIMIT, { mode: 0o755 });
     vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
     executor = openHostFaultExecutor(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
   });
@@ -66,6 +74,19 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
       hits: { unit: 'bytes', count: expect.toSatisfy((bytes) => bytes > 1e6), process: 'mixer' },
     });
     expect(members()).toEqual([shell.pid]);
+  });
+
+  it('workers may exit while the descriptor limit is lowered and restored', async () => {
+    const [early, late] = [spawn('sleep', ['200']).pid!, spawn('sleep', ['200']).pid!];
+    for (const pid of [early, late]) writeFileSync(join(cpu, 'cgroup.procs'), String(pid));
+    const before = softFileLimitOf(shell.pid!);
+    writeFileSync(join(folder, `prlimit.${early}`), '');
+    const injection = inject(executor, faultOf('descriptors', 'mixer'));
+    expect(await injection.first).toMatchObject({ is: 'applied' });
+    expect([early, late].map(openDescriptorsOf)).toEqual([[], expect.arrayContaining([0, 1, 2])]);
+    writeFileSync(join(folder, `prlimit.${late}`), '');
+    expect(await injection.heal()).toMatchObject({ is: 'healed', hits: { count: 2 } });
+    expect(members().map(softFileLimitOf)).toEqual([before]);
   });
 
   it('a child that inherited the descriptor limit is healed too', async () => {
