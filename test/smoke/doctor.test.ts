@@ -6,7 +6,8 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { doctorChecks } from '../../node/app/doctor/checks.ts';
 import { needsRoot } from '../support/prerequisites.ts';
 
 const entryPath = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
@@ -71,4 +72,11 @@ describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
     expect(sipp?.cost).toContain('SIPp');
     expect(output).toContain('could not install sip-tester');
   });
+});
+
+it('finds a system program that is not in the PATH of an ordinary user', async () => {
+  writeMock(scratchPath, 'nft', 'echo nftables v9.9');
+  vi.stubEnv('QUILT_SYSTEM_PATH', scratchPath);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await doctorChecks.find(({ name }) => name === 'nft')?.probe()).toEqual({ isOk: true, detail: 'nftables v9.9' });
 });

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
-import { environmentVariable } from '../../adapters/environment.ts';
+import { environmentVariable, systemPath } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
@@ -56,10 +56,12 @@ const PROBE_MS_MAX = 30_000;
 const GIB_BYTES = 1024 ** 3;
 /** With a clock earlier than this release, every ticket would appear not yet valid. */
 const RELEASE_WALL_MS = Date.UTC(2026, 0, 1);
+/** Debian keeps nft and servers off the PATH of ordinary users. Scouts and tests find them nevertheless. */
+const ADMIN_PATH = '/usr/local/sbin:/usr/sbin:/sbin';
 
 /** Returns the full path of a program in PATH, or undefined. */
-export function findExecutable(name: string): string | undefined {
-  for (const folder of (environmentVariable('PATH') ?? '').split(delimiter)) {
+export function findExecutable(name: string, searchPath = environmentVariable('PATH') ?? ''): string | undefined {
+  for (const folder of searchPath.split(delimiter)) {
     const path = join(folder, name);
     try {
       accessSync(path, constants.X_OK);
@@ -77,7 +79,7 @@ export const chromiumProgram = (): string =>
 
 /** Checks that a program exists and prints a version. The exit code is ignored, because SIPp exits with 99 after `-v`. */
 function probeProgram(name: string, versionFlag: string): ProbeResult {
-  const path = findExecutable(name);
+  const path = findExecutable(name) ?? findExecutable(name, systemPath(ADMIN_PATH));
   if (path === undefined) return { isOk: false, detail: 'not found in PATH' };
   const result = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: PROBE_MS_MAX, stdio: ['ignore', 'pipe', 'pipe'] });
   const line = `${result.stdout}\n${result.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
