@@ -16,12 +16,14 @@ export const QUICK = {
     'test/integration/swarm/mesh.test.ts',
     'test/integration/web/{http-features,http-framing,http-outcomes,websocket-steps}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',
-    'test/smoke/{docs,reference}.test.ts',
+    'test/smoke/{docs,notices,reference}.test.ts',
   ],
   exclude: [
-    'test/property/{delivery,importers,sdp,sip}.test.ts',
-    'test/sim/{absence,alarms,departure,large-swarms}.test.ts',
-    'test/unit/bootstrap/clouds/gce/large-launch.test.ts',
+    'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip}.test.ts',
+    'test/sim/{absence,alarms,departure,early-end,large-swarms,seed-range,setup}.test.ts',
+    'test/unit/bootstrap/clouds/gce/{gce,large-launch}.test.ts',
+    'test/unit/console/page/pure-modules.test.ts',
+    'test/unit/scenario/import/har.test.ts',
     'test/unit/runtime/{node-artifacts,statistics/statistics,worker/claim-load}.test.ts',
   ],
 };
@@ -32,6 +34,9 @@ export const ALONE = [
   'test/integration/console/console-browser.test.ts',
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
+  'test/long/faults/network-queues.test.ts',
+  'test/long/web/{browser-degradation,recipes,script}.test.ts',
+  'test/long/webrtc/webrtc-chromium.test.ts',
 ];
 
 /** Files that take minutes or mostly wait. They start first, so that no group ends with one of them on an idle machine. */
@@ -45,4 +50,7 @@ export const FIRST = [
   'test/integration/results/{*-run,declarations}.test.ts',
   'test/smoke/package.test.ts',
   'test/long/cloud/{three-providers,kubernetes}.test.ts',
+  'test/long/k6/k6-{failures,equivalence}.test.ts',
+  'test/long/faults/{outage-demo,enrolled-runs}.test.ts',
+  'test/long/web/differential.test.ts',
 ];

@@ -44,7 +44,16 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      { name: 'cpu', include: CPU_BOUND, maxWorkers: 2, isolate: false },
+      // Node loads these files itself. Vite's transforms and import wrappers, which vi.mock needs, cost much CPU time.
+      {
+        name: 'cpu',
+        include: CPU_BOUND,
+        maxWorkers: 2,
+        isolate: false,
+        testTimeout: 120_000,
+        execArgv: ['--import', new URL('support/resolve-own-package.ts', import.meta.url).href],
+        experimental: { viteModuleRunner: false, nodeLoader: false },
+      },
       { name: 'real', include: ['test/**/*.test.ts'], exclude: [...CPU_BOUND, ...LONG, ...ALONE], maxWorkers: 4 },
       { name: 'long', include: LONG, exclude: ALONE, maxWorkers: 3 },
       { name: 'alone', include: ALONE, maxWorkers: 1 },

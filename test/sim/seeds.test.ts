@@ -1,15 +1,10 @@
-// Runs the whole-cluster simulator in CI: a fixed range of seeds, every seed that ever failed (seeds.txt), and a check
-// that a seed always gives the same run. `npm run sim` runs thousands of seeds.
+// Runs the whole-cluster simulator on every seed that ever failed (seeds.txt), and checks that a seed always gives the same run.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { drawPlainSpec, drawSpec } from '../../tools/sim/generate/draw-spec.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import { describeFailure } from '../../tools/sim/summary.ts';
-
-const FIRST_SEED = 100_000;
-const SEED_COUNT = 60;
-const SEEDS_PER_TEST = 10;
 
 const regressionSeeds = readFileSync(new URL('seeds.txt', import.meta.url), 'utf8')
   .split('\n')
@@ -23,11 +18,6 @@ function outcomeOf(seed: number): string {
 }
 
 describe('seeds', () => {
-  const groups = Array.from({ length: SEED_COUNT / SEEDS_PER_TEST }, (_, group) => FIRST_SEED + group * SEEDS_PER_TEST);
-  it.each(groups)(`%i and the next ${SEEDS_PER_TEST - 1} are clean`, (first) => {
-    for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) expect(outcomeOf(seed)).toBe('clean');
-  });
-
   it.each(regressionSeeds)('$seed is clean again ($cause)', ({ seed }) => {
     expect(seed).toBeGreaterThan(0);
     expect(outcomeOf(seed)).toBe('clean');

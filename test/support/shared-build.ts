@@ -14,7 +14,7 @@ export const buildPathsOf = (folder: string) => ({
   resultFile: join(folder, 'said.json'),
 });
 /** Timeout for hooks that wait for the build, which takes seconds on an idle machine. */
-export const BUILD_MS_MAX = 90_000;
+export const BUILD_MS_MAX = 240_000;
 
 export interface SharedBuild {
   readonly status: number | null;
