@@ -1,9 +1,10 @@
 // Redirects `console.log` and its siblings while a script is loaded. Thousands of users may log in every iteration, so
 // lines are limited and masked. The first ones also travel with the metrics, so that the summary shows them wherever the
-// nodes are.
+// nodes are. Direct writes to standard output and standard error are only masked.
 
 import { format } from 'node:util';
 import type { GroupContext } from '../../api/endpoint.ts';
+import { redactWrites } from '../../base/redacted-stream.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';
@@ -43,6 +44,7 @@ function createWriter({ clock, recorder, redactor, trace, log }: GroupContext<un
 /** The console is global, so the first group of the process writes the lines of all. */
 const writers: LineWriter[] = [];
 let originals: Partial<Console> = {};
+const streamRestorers: (() => void)[] = [];
 
 /** Returns the function that ends the redirection. */
 export function captureConsole(context: GroupContext<unknown>): () => void {
@@ -50,9 +52,13 @@ export function captureConsole(context: GroupContext<unknown>): () => void {
   if (writers.push(writer) === 1) {
     originals = Object.fromEntries(METHODS.map((method) => [method, console[method]]));
     for (const method of METHODS) console[method] = (...values: unknown[]) => writers[0]?.(...values);
+    const { redactor } = context;
+    if (redactor) streamRestorers.push(redactWrites(process.stdout, redactor.text), redactWrites(process.stderr, redactor.text));
   }
   return () => {
     if (writers.includes(writer)) writers.splice(writers.indexOf(writer), 1);
-    if (writers.length === 0) Object.assign(console, originals);
+    if (writers.length > 0) return;
+    Object.assign(console, originals);
+    for (const restore of streamRestorers.splice(0)) restore();
   };
 }
