@@ -6,11 +6,11 @@ import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { redactStrings } from '../../base/redactor.ts';
-import { secretValuesOf } from '../../base/secrets.ts';
+import { occursByChance, secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
 import { evaluateBudgets } from '../../results/compare/evaluate.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../results/compare/runs.ts';
-import { comparableRun } from '../../results/compare/secrets.ts';
+import { budgetWithoutSecrets, comparableRun, spelledOutSecrets } from '../../results/compare/secrets.ts';
 import type { EvaluatedRun } from '../../results/render/html/compare-page.ts';
 import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
 import { planWarning, requestPairs } from '../../results/render/view/run-pairs.ts';
@@ -61,11 +61,12 @@ export async function evaluateRuns(
   const evaluated: EvaluatedRun[] = [];
   for (const recorded of others) {
     const other = comparableRun(recorded, secrets);
-    const redactedLimits = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
+    const renamed = redactStrings(limits.budgets, createRunRedactor(recorded.summary, secrets));
+    const budgets = renamed.map((each) => budgetWithoutSecrets(each, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
     const windowData = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
-    const budget = isGate ? evaluateBudgets({ ...redactedLimits, first, second, pairs, types, ...windowData }) : ok(null);
+    const budget = isGate ? evaluateBudgets({ ...limits, budgets, first, second, pairs, types, ...windowData }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
     evaluated.push({
@@ -79,7 +80,7 @@ export async function evaluateRuns(
 }
 
 /** Validates the baseline and budgets before the run, so that a mistake does not waste one. A run that fails anyway keeps its exit code. */
-export async function openRunGate(scenario: string, flags: RunGateFlags): Promise<Result<RunGate>> {
+export async function openRunGate(scenario: string, flags: RunGateFlags, scenarioSecrets: readonly string[]): Promise<Result<RunGate>> {
   const { baseline } = flags;
   if (baseline === undefined)
     return fail({ code: 'QUILT_BUDGET', message: 'a budget needs a run to compare with', hint: 'add --baseline NAME' });
@@ -87,11 +88,17 @@ export async function openRunGate(scenario: string, flags: RunGateFlags): Promis
   if (!limits.ok) return limits;
   const first = await withBaselineStore(flags, scenario, (baselines) => readBaseline(baselines, baseline));
   if (!first.ok) return first;
-  const trialEvaluation = await evaluateRuns(comparableRun(first.value, []), [first.value], limits.value);
+  const knownSecrets = [...secretValuesOf(flags.variable), ...scenarioSecrets.filter((secret) => !occursByChance(secret))];
+  const secretsWith = (...others: ComparedRun[]): string[] => [
+    ...knownSecrets,
+    ...spelledOutSecrets([first.value, ...others], limits.value.budgets),
+  ];
+  const trialSecrets = secretsWith();
+  const trialEvaluation = await evaluateRuns(comparableRun(first.value, trialSecrets), [first.value], limits.value, trialSecrets);
   if (!trialEvaluation.ok) return trialEvaluation;
   return ok(async (exit, folder) => {
     const second = await readRun(folder, flags);
-    const secrets = secretValuesOf(flags.variable);
+    const secrets = second.ok ? secretsWith(second.value) : trialSecrets;
     const base = comparableRun(first.value, secrets);
     const evaluated = second.ok ? await evaluateRuns(base, [{ ...second.value, label: 'this run' }], limits.value, secrets) : second;
     if (!evaluated.ok) {

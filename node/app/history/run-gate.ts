@@ -5,9 +5,13 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { hasBudget, type RunGate, type RunGateFlags } from './gate-flags.ts';
 
 /** `scenario` is the scenario's path, or undefined for a seed without one. */
-export async function runGateOf(scenario: string | undefined, flags: RunGateFlags): Promise<Result<RunGate>> {
+export async function runGateOf(
+  scenario: string | undefined,
+  flags: RunGateFlags,
+  secrets: readonly string[] = [],
+): Promise<Result<RunGate>> {
   if (flags.baseline === undefined && !hasBudget(flags) && !flags.failInconclusive) return ok(async (exit) => exit);
   if (scenario === undefined)
     return fail({ code: 'QUILT_BASELINE', message: 'this seed has no run to compare with a baseline', hint: 'add --scenario FILE' });
-  return (await import('./gate.ts')).openRunGate(scenario, flags);
+  return (await import('./gate.ts')).openRunGate(scenario, flags, secrets);
 }

@@ -37,7 +37,7 @@ export function maskArguments(words: readonly string[], secrets: KnownSecrets): 
       : group,
   );
   return masked.map((word, index) =>
-    (isAddress(word) || masked[index - 1] === '--tag' || word.startsWith('--tag=') ? byValue : bySyntax).name(word),
+    (isAddress(word) || /^--(tag|budget)$/.test(masked[index - 1] ?? '') || /^--(tag|budget)=/.test(word) ? byValue : bySyntax).name(word),
   );
 }
 

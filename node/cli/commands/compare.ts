@@ -20,7 +20,7 @@ import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
-import { comparableRun } from '../../results/compare/secrets.ts';
+import { comparableRun, runWithoutSecrets, spelledOutSecrets } from '../../results/compare/secrets.ts';
 import { junitComparison } from '../../results/outputs/junit.ts';
 import { markdownComparison } from '../../results/outputs/markdown.ts';
 import { openSummaryFile } from '../../results/outputs/summary-file.ts';
@@ -87,8 +87,9 @@ async function readRuns(runArguments: readonly string[], flags: Flags): Promise<
   return combineResults(runs);
 }
 
-/** Includes the summaries exactly as they were recorded. */
-function jsonOf(runs: readonly ComparedRun[], others: readonly EvaluatedRun[]): string {
+/** Includes the summaries as they were recorded, except for secrets. */
+function jsonOf(recorded: readonly ComparedRun[], others: readonly EvaluatedRun[], secrets: readonly string[]): string {
+  const runs = recorded.map((each) => runWithoutSecrets(each, secrets));
   const [second, ...more] = others.map(({ budget, comparison }, index) => ({
     second: runs[index + 1]!.summary,
     ...(budget === null ? {} : { budget: { exitCode: EXIT[budget.exit], ...budget } }),
@@ -110,12 +111,13 @@ async function compare(cmd: Command): Promise<void> {
   const files = pathProblems.length > 0 ? fail(...pathProblems) : combineResults(flags.out.map((text) => openFile(text, hasBudget(flags))));
   const problems = [runs, limits, files].flatMap((read) => (read.ok ? [] : read.problems));
   if (!runs.ok || !limits.ok || !files.ok) return finishWithProblems(problems);
-  const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
+  const storedSecrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
+  const secrets = [...storedSecrets, ...spelledOutSecrets(runs.value, limits.value.budgets)];
   const first = comparableRun(runs.value[0]!, secrets);
   const evaluated = await evaluateRuns(first, runs.value.slice(1), limits.value, secrets);
   if (!evaluated.ok) return finishWithProblems(evaluated.problems);
   const others = evaluated.value;
-  if (flags.json) out(jsonOf(runs.value, others));
+  if (flags.json) out(jsonOf(runs.value, others, secrets));
   else {
     const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
     for (const { summary, budget, comparison } of others)

@@ -8,7 +8,7 @@ import { reportHtmlOf } from '../../app/report/report-html.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { type ComparedRun, compareRuns, type RunComparisonResult } from '../../results/compare/runs.ts';
-import { comparableRun } from '../../results/compare/secrets.ts';
+import { comparableRun, spelledOutSecrets } from '../../results/compare/secrets.ts';
 import { named } from '../../results/schemas/builders.ts';
 import { runComparisonSchema, runPairParamsSchema } from '../schemas/comparison.ts';
 import { runIdParamsSchema } from '../schemas/folder.ts';
@@ -52,6 +52,7 @@ async function compareStoredRuns(catapult: CatapultService, ids: readonly [strin
     runs.push({ ...(read.ok ? read.value : { summary: summary.value, profile: null }), label: id });
     if (folder.ok) secrets.push(...secretsOf(folder.value));
   }
+  secrets.push(...spelledOutSecrets(runs));
   return ok(compareRuns(comparableRun(runs[0]!, secrets), comparableRun(runs[1]!, secrets)));
 }
 

@@ -4,7 +4,7 @@ import { secretValuesOf } from '../../../../node/base/secrets.ts';
 import { createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { parseBudget } from '../../../../node/results/compare/budget.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
-import { runWithoutSecrets } from '../../../../node/results/compare/secrets.ts';
+import { budgetWithoutSecrets, runWithoutSecrets, spelledOutSecrets } from '../../../../node/results/compare/secrets.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
@@ -40,4 +40,32 @@ it('evaluates a request against its budgets after its secret has changed', async
   const evaluated = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], limits, ['second']);
   const exceeded = evaluated.ok && evaluated.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
   expect(exceeded).toEqual(['GET /cart/... p(50)', 'GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
+});
+
+function budgetsOf(selector: string) {
+  const budget = parseBudget(`http_req_duration{${selector}}: p(95)<+10%`);
+  return budget.ok ? [budget.value] : [];
+}
+
+it.each([
+  ['a budget', 'GET /rooms/...', 'GET /rooms/MARKER-1'],
+  ['an old baseline', 'GET /rooms/MARKER-1', 'GET /rooms/...'],
+  ['both', 'GET /rooms/MARKER-1', 'GET /rooms/MARKER-2'],
+])('matches and hides a secret that is spelled out by %s', async (_, baselineName, budgetName) => {
+  const [baseline, run] = [runOf([baselineName, 'GET /rooms/list']), runOf(['GET /rooms/...', 'GET /rooms/list'], 150)];
+  const budgets = budgetsOf(`name:${budgetName}`);
+  const secrets = spelledOutSecrets([baseline, run], budgets);
+  const limits = { budgets, worseMax: null, failsInconclusive: false };
+  const evaluated = await evaluateRuns(runWithoutSecrets(baseline, secrets), [run], limits, secrets);
+  expect(evaluated).toMatchObject({ value: [{ budget: { results: [{ state: 'fail', first: 100, second: 150 }] } }] });
+  expect(JSON.stringify(evaluated)).not.toContain('MARKER');
+});
+
+it('does not take a request that has vanished for a secret', () => {
+  const runs = [runOf(['GET /rooms/...', 'GET /rooms/list']), runOf(['GET /rooms/...'])];
+  expect(spelledOutSecrets(runs, budgetsOf('name:GET /rooms/list'))).toEqual([]);
+});
+
+it('hides a secret in any tag of a budget', () => {
+  expect(budgetsOf('tenant:MARKER-1').map((budget) => budgetWithoutSecrets(budget, ['MARKER-1']))).toEqual(budgetsOf('tenant:...'));
 });
