@@ -59,6 +59,7 @@ export class ValueCorrelator {
   readonly literal: (text: string) => string;
   /** The recorded values of the secret variables, by name. */
   readonly secrets = new Map<string, string | number>();
+  readonly #hasTemplates: boolean;
   readonly #declared: Readonly<Record<string, string>>;
   readonly #origins = new Map<string, Origin[]>();
   readonly #sent = new Set<string>();
@@ -73,6 +74,7 @@ export class ValueCorrelator {
    */
   constructor(variables?: Readonly<Record<string, string>>, wanted?: ReadonlySet<string>) {
     this.#wanted = wanted;
+    this.#hasTemplates = variables !== undefined;
     this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
     this.#declared = variables ?? {};
   }
@@ -106,11 +108,11 @@ export class ValueCorrelator {
     if (text === '') return '';
     const captured = this.captured(text, location, filter);
     if (captured !== undefined) return captured;
-    // A variable cannot contain a template reference.
-    if (!isSecret(text, location) || text.includes('${')) return this.literal(text);
+    const value = this.#constantOf(text);
+    if (!isSecret(text, location) || value === null) return this.literal(text);
     return this.#variable(
       location.in === 'path' ? 'token' : location.name,
-      filter === JSON_FILTER ? Number(text) : text,
+      filter === JSON_FILTER ? Number(text) : value,
       filter === JSON_FILTER ? '' : filter,
     );
   }
@@ -131,8 +133,8 @@ export class ValueCorrelator {
       // The user name of a URL stays, because a variable would encode the colon.
       const userLength = text[end] === '@' ? text.slice(start, end).indexOf(':') + 1 : 0;
       const [first, last] = [start + quote + userLength, end - quote];
-      const value = text.slice(first, last);
-      if (first < from || value === '' || /\$\{|^\{(captured|vars)\./.test(value) || text[first - 1] === '$') continue;
+      const value = this.#constantOf(text.slice(first, last));
+      if (first < from || !value || /^\{(captured|vars)\./.test(value) || text[first - 1] === '$') continue;
       const name = text[end] === '@' ? 'password' : /([\w.-]+)\W*$/.exec(text.slice(Math.max(0, first - 80), first))?.[1];
       output += this.literal(text.slice(from, first)) + this.#variable(name !== undefined && isSecretName(name) ? name : 'token', value);
       from = last;
@@ -160,6 +162,12 @@ export class ValueCorrelator {
       from = match.index + match[0].length;
     }
     return output + this.withoutCredentials(text.slice(from));
+  }
+
+  /** Returns the value that a text stands for, or null if it has a reference, which a variable cannot contain. */
+  #constantOf(text: string): string | null {
+    if (!this.#hasTemplates) return text;
+    return /(?<!\$)\$\{/.test(text) ? null : text.replaceAll('$${', () => '${');
   }
 
   #variable(name: string, value: string | number, filter = ''): string {

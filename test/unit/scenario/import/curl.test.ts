@@ -279,3 +279,15 @@ it.each([
 ])('rejects %s', (text, message) => {
   expect(importScenario({ name: 'x', text })).toMatchObject({ ok: false, problems: [{ code: 'QUILT_IMPORT', file: 'x', message }] });
 });
+
+it.each([
+  "-u 'ann:a${MARKER}b'",
+  "-H 'X-Api-Key: a${MARKER}b'",
+  "-d 'password=a${MARKER}b'",
+  `--json '{"password":"a\${MARKER}b"}'`,
+  "-H 'Content-Type: text/xml' -d '<password>a${MARKER}b</password>'",
+])('takes a secret that looks like a reference out of the scenario: %s', (flags) => {
+  const { text, scenario } = imported(`curl http://h/ ${flags}`);
+  expect(text).not.toContain('MARKER');
+  expect(Object.values(scenario.variables)).toEqual(['a${MARKER}b']);
+});
