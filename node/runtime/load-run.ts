@@ -6,6 +6,7 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
+import { unmaskedTargets } from '../plan/allowed-targets.ts';
 import { makePlan, stripeCounts, withoutRows, withStripes } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
@@ -164,5 +165,14 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   // Loaded lazily like the parser, which a node that is waiting for its run does not need.
   const { maskScenario } = await import('../scenario/mask-scenario.ts');
   const maskedText = maskScenario(scenarioText, scenario.secrets.values);
-  return ok({ manifest, bundle, folder, maskedText, scenario: withoutRows(scenario), plan: withStripes(scenario, plan, stripes), types });
+  const targets = unmaskedTargets(manifest.targets, scenario);
+  return ok({
+    manifest: { ...manifest, targets },
+    bundle,
+    folder,
+    maskedText,
+    scenario: withoutRows(scenario),
+    plan: withStripes(scenario, plan, stripes),
+    types,
+  });
 }

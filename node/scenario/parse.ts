@@ -78,7 +78,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root), resolved, files);
   const stateOf = (variables: ResolvedVariables): ParseState => {
-    const scope = [mappingOf(root), loaded.tables, options.endpointTypes] as const;
+    const scope = [mappingOf(root), loaded.quotable, options.endpointTypes] as const;
     const substituted = substituteTree(root, variables, withDynamicNames(namesAt(...scope), ...scope));
     const findings = [...variables.findings, ...loaded.findings];
     return {

@@ -15,6 +15,7 @@ import {
   LOOKUP_KEY,
   occursByChance,
 } from '../base/secrets.ts';
+import { targetsOf } from '../plan/allowed-targets.ts';
 import type { DataTable, ScenarioSecrets, ValidScenario } from '../plan/scenario-types.ts';
 import { namesIn } from '../plan/substitute.ts';
 import { paramsIn } from '../protocols/clients/params.ts';
@@ -271,5 +272,9 @@ export function withSecrets(
     ),
   }));
   const changed = Object.entries(shown).filter(([key, value]) => !isDeepStrictEqual(value, redacted[key as keyof typeof shown]));
-  return { ...scenario, ...redacted, secrets: { ...found, tagValues: [...tagValues], unredacted: Object.fromEntries(changed) } };
+  // Host names are converted to lowercase, and so is a secret within one.
+  const hosts = targetsOf(scenario).join(' ');
+  const inHosts = found.values.map((value) => value.toLowerCase()).filter((value) => hosts.includes(value));
+  const values = [...new Set([...found.values, ...inHosts])];
+  return { ...scenario, ...redacted, secrets: { ...found, values, tagValues: [...tagValues], unredacted: Object.fromEntries(changed) } };
 }

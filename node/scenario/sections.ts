@@ -8,14 +8,17 @@ import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-pr
 import type { DataTable } from '../plan/scenario-types.ts';
 import { substituteKnown } from '../plan/substitute.ts';
 import { referencedColumns } from './data/column-spelling.ts';
+import { quotableColumns } from './data/header-evidence.ts';
 import { readTable } from './data/read-table.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
 import { dataSchema, isName, targetSchema } from './schema.ts';
-import { columnMarks } from './secrets.ts';
+import { columnMarks, findSecrets } from './secrets.ts';
 import { isMapping, type Mapping, mappingOf } from './validate/schema.ts';
 import type { ResolvedVariables } from './variables.ts';
 
 export interface LoadedTables {
+  /** The tables with only the columns that a hint may name. These include all that the scenario refers to. */
+  readonly quotable: ReadonlyMap<string, DataTable>;
   readonly tables: ReadonlyMap<string, DataTable>;
   readonly names: readonly string[];
   readonly findings: readonly ScenarioFinding[];
@@ -23,9 +26,15 @@ export interface LoadedTables {
   readonly notes: readonly Problem[];
 }
 
+function isUsedAsCredential(root: Mapping, table: string, column: string): boolean {
+  const { references } = findSecrets(root, {}, new Map([[table, { columns: [column] }]]));
+  return Object.values(references).some((names) => names.includes(`data.${column}`));
+}
+
 export function loadTables(root: Mapping, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
   const section = root.data;
   const tables = new Map<string, DataTable>();
+  const quotable = new Map<string, DataTable>();
   const findings: ScenarioFinding[] = checkIsMapping(section, ['data']);
   const notes: Problem[] = [];
   const declared = isMapping(section) ? section : {};
@@ -48,18 +57,21 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
       findings.push({ path: [...path, 'order'], part: 'key', code: 'QUILT_DATA', message: 'requires per: iteration' });
     const file = String(substituteKnown(parsed.data.file, resolved.known));
     const marks = columnMarks(value);
-    const isSecret = (column: string): boolean => marks.get(column) ?? isSecretName(column);
+    const isSecret = (column: string): boolean => marks.get(column) ?? (isSecretName(column) || isUsedAsCredential(root, name, column));
     const groups = Object.values(mappingOf(root.groups)).filter((group) => mappingOf(group).data === name);
     const usedNames = [...referencedColumns([groups, root.values]), ...marks.keys()];
     const read = readTable({ ...parsed.data, name, file, isSecret, usedNames }, files);
     if (read.ok) {
-      const { columns } = read.value.table;
+      const columns = quotableColumns(read.value.table.columns, usedNames);
       for (const column of marks.keys()) {
         if (columns.includes(column)) continue;
         const message = `${file} has no column ${column}`;
-        findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint: suggestion(column, columns) });
+        const hint = columns.length === 0 ? 'the first line must name the columns' : suggestion(column, columns);
+        findings.push({ path: [...path, 'secret'], part: 'value', code: 'QUILT_DATA', message, hint });
       }
-      tables.set(name, { ...read.value.table, ...(per === 'iteration' && { perIteration: order ?? 'sequential' }) });
+      const table: DataTable = { ...read.value.table, ...(per === 'iteration' && { perIteration: order ?? 'sequential' }) };
+      tables.set(name, table);
+      quotable.set(name, { ...table, columns });
       notes.push(...read.value.notes.map((note) => ({ ...note, file })));
       continue;
     }
@@ -69,7 +81,7 @@ export function loadTables(root: Mapping, resolved: ResolvedVariables, files: Sc
       findings.push({ path: [...path, 'file'], part: 'value', code, message: text, ...(hint === undefined ? {} : { hint }) });
     }
   }
-  return { tables, names: Object.keys(declared), findings, notes };
+  return { tables, quotable, names: Object.keys(declared), findings, notes };
 }
 
 /** Checks that each target is a string with a host and a port. `targets` holds the values after substitution. */

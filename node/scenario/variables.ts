@@ -227,6 +227,8 @@ function hintForReference(name: string, path: readonly PropertyKey[], local: rea
     (ITERATION_NAMES.includes(name) || (name.startsWith('data.') && namesOf('data.').length === 0))
   )
     return '`before` runs before the first iteration, so it has no iteration number, and a data row only from a table with per: endpoint';
+  if (path[0] === 'groups' && name.startsWith('data.') && namesOf('data.').length === 0)
+    return 'the group needs a table (data:) whose first line names this column';
   if (name.startsWith('captured.')) {
     const closest = nearest(name.slice('captured.'.length), namesOf('captured.'));
     return closest === null ? 'no earlier request or message captures it' : `did you mean \${captured.${closest}}?`;

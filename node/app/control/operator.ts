@@ -11,7 +11,7 @@ import { type Identity, loadIdentity, makeIdentity, saveIdentity } from '../../a
 import type { Result } from '../../base/errors.ts';
 import { signCommand } from '../../core/codec/command-signing.ts';
 import type { Manifest, OperatorCommand, SignedCommand } from '../../core/messages.ts';
-import { targetsOf } from '../../plan/allowed-targets.ts';
+import { maskedTargetsOf } from '../../plan/allowed-targets.ts';
 import { stripeCounts } from '../../plan/plan.ts';
 import type { NodeLossPolicy, Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
@@ -82,7 +82,7 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
     bundleHash,
     planHash: plan.hash,
     stripes: stripeCounts(plan),
-    targets: targetsOf(scenario),
+    targets: maskedTargetsOf(scenario),
     onNodeLoss,
     onCoordinatorLoss,
     wallMsMax,

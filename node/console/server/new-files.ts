@@ -11,6 +11,7 @@ import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { parseYaml } from '../../base/yaml/aliases.ts';
+import { quotableColumns } from '../../scenario/data/header-evidence.ts';
 import { readTable } from '../../scenario/data/read-table.ts';
 import { importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress, quickScenario } from '../../scenario/quick.ts';
@@ -172,8 +173,11 @@ export function createNewFiles(root: string, { resolveInside }: Pick<ScenarioFol
     if (!parsed.ok) return withFileName(name, parsed.problems);
     const written = writeUnderFreeName(root, name, bytes);
     if (!written.ok) return written;
-    const columns = parsed.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
-    const usageNote = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
+    const columns = quotableColumns(parsed.value.table.columns, [])
+      .map((column) => `\${data.${column}}`)
+      .join(', ');
+    const columnsNote = columns === '' ? 'Its first line must name the columns.' : `Its columns are ${columns}.`;
+    const usageNote = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. ${columnsNote}`;
     return ok({
       path: null,
       files: [written.value],

@@ -2,7 +2,7 @@
 // system that exports a file decides between EMAIL, Email and email, and may change its mind.
 
 const PLACEHOLDER = /\$\{[^}]*\}/g;
-const COLUMN_REFERENCE = /(?<![\p{L}\p{N}_.])data\.([\p{L}\p{N}_-]+)/gu;
+const COLUMN_REFERENCE = /(?<![\p{L}\p{N}_.])data\.([\p{L}\p{M}\p{N}_-]+)/gu;
 
 /** Returns the column of every `${data.COLUMN}` in a part of a scenario. */
 export function referencedColumns(tree: unknown): string[] {

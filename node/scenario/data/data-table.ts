@@ -3,10 +3,11 @@
 // have meant something else, a note explains how the file was read. Errors refer to the line in the file.
 
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { isSecretName } from '../../base/secrets.ts';
+import { isSecretName, MASK } from '../../base/secrets.ts';
 import type { DataRows, DataTable } from '../../plan/scenario-types.ts';
 import { respellColumns } from './column-spelling.ts';
 import type { TextGrid } from './csv.ts';
+import { isCertainHeader } from './header-evidence.ts';
 import { findSuspiciousCells } from './suspicious-cells.ts';
 import { withoutFrame } from './table-frame.ts';
 
@@ -45,6 +46,11 @@ export interface ParsedTable {
   readonly notes: readonly Omit<Problem, 'file'>[];
 }
 
+interface BuiltTable extends ParsedTable {
+  /** Returns whether a text from this line of the file may be part of a secret. */
+  readonly mayBeSecret: (text: string, line: number) => boolean;
+}
+
 interface Column {
   /** Column index in the grid. */
   readonly gridIndex: number;
@@ -65,7 +71,7 @@ function toColumnName(title: string): string {
 export function buildDataTable(
   { name, file, unique, isSecret = isSecretName, usedNames = [] }: DataTableInit,
   rawGrid: TextGrid,
-): Result<ParsedTable> {
+): Result<BuiltTable> {
   if (rawGrid.height > GRID_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const grid = withoutFrame(rawGrid);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
@@ -89,7 +95,7 @@ export function buildDataTable(
     const message =
       invalidColumn.title === ''
         ? `column ${invalidColumn.gridIndex + 1} has no name`
-        : `'${invalidColumn.title}' is a duplicate or not a valid column name`;
+        : `column ${invalidColumn.gridIndex + 1} has a duplicate or invalid name`;
     return problem(message, 'the first line must name the columns: user,password', headerLine);
   }
   const rows = rowsBelow(grid, header, columns);
@@ -102,12 +108,19 @@ export function buildDataTable(
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.rowIndexes.length > DATA_ROWS_MAX) return fail({ ...TOO_MANY_ROWS, file });
   const table = { name, file, unique, columns: respellColumns([...names], usedNames), rows: new GridRows(grid, rows.rowIndexes, columns) };
-  const cellWarnings = findSuspiciousCells(table.columns, isSecret, {
+  const hasHeader = isCertainHeader(table.columns, usedNames);
+  const labels = hasHeader ? table.columns : columns.map(({ gridIndex }) => `column ${gridIndex + 1}`);
+  const isHidden = (label: string): boolean => !hasHeader || isSecret(label);
+  const mayBeSecret = (text: string, line: number): boolean => {
+    const cells = table.rows.at(rows.rowIndexes.findLastIndex((row) => grid.lineOf(row) <= line)) ?? [];
+    return !hasHeader || labels.some((label, index) => cells[index]?.includes(text) && isSecret(label));
+  };
+  const cellWarnings = findSuspiciousCells(labels, isHidden, {
     height: rows.rowIndexes.length,
     cell: (row, column, bytesMax) => grid.cell(rows.rowIndexes[row]!, columns[column]!.gridIndex, bytesMax),
     lineOf: (row) => grid.lineOf(rows.rowIndexes[row]!),
   });
-  return ok({ table, notes: [...notesOf(grid, header, columns), ...cellWarnings] });
+  return ok({ table, mayBeSecret, notes: [...notesOf(grid, header, columns, mayBeSecret), ...cellWarnings] });
 }
 
 const filledCount = (grid: TextGrid, row: number): number => grid.filledColumnsOf(row).length;
@@ -209,7 +222,8 @@ function isUnitRow(grid: TextGrid, row: number, columns: Columns): boolean {
   return !areUnits(below) && (areUnits(cells) || (cells[0] === '' && below[0] !== '' && !cells.some((text) => /\d/.test(text))));
 }
 
-function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable['notes'] {
+function notesOf(grid: TextGrid, header: number, columns: Columns, mayBeSecret: BuiltTable['mayBeSecret']): ParsedTable['notes'] {
+  const quoted = (text: string, row: number): string => `'${mayBeSecret(text, grid.lineOf(row)) ? MASK : text}'`;
   const notes: { code: `QUILT_${string}`; line: number; column: number; message: string }[] = [];
   const line = grid.lineOf(header);
   const code = 'QUILT_DATA_READ';
@@ -219,7 +233,7 @@ function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable[
       code,
       line,
       column: 1,
-      message: `this row is used as the header; the row above ('${grid.cell(row, grid.filledColumnsOf(row)[0]!, SHOWN_BYTES)}') is treated as a title`,
+      message: `this row is used as the header; the row above (${quoted(grid.cell(row, grid.filledColumnsOf(row)[0]!, SHOWN_BYTES), row)}) is treated as a title`,
     });
     break;
   }
@@ -229,10 +243,19 @@ function notesOf(grid: TextGrid, header: number, columns: Columns): ParsedTable[
   const below = columns.map(({ gridIndex }) => grid.cell(last, gridIndex, SHOWN_BYTES)).filter((cell) => cell !== '');
   // A footnote is the only cell in its row.
   const isFootnote = below.length === 1 && columns.length > 1 && filledCount(grid, last - 1) > 1;
-  if (last > header + 1 && (isFootnote || TOTAL.test(below[0] ?? '')))
-    notes.push({ code, line: grid.lineOf(last), column: 1, message: `'${below[0]}' is read as a data row` });
-  for (const { title, name } of columns)
-    if (title !== name) notes.push({ code, line, column: 1, message: `'${title}' is available as \${data.${name}}` });
+  const [label = ''] = below;
+  const totalWord = TOTAL.exec(label)?.[0];
+  if (last > header + 1 && (isFootnote || totalWord !== undefined)) {
+    const subject = label === totalWord ? `'${label}'` : quoted(label, last);
+    notes.push({ code, line: grid.lineOf(last), column: 1, message: `${subject} is read as a data row` });
+  }
+  for (const { title, name, gridIndex } of columns) {
+    if (title === name) continue;
+    const message = mayBeSecret(title, line)
+      ? `this row is used as the header, with _ for the spaces and symbols in the name of column ${gridIndex + 1}`
+      : `'${title}' is available as \${data.${name}}`;
+    notes.push({ code, line, column: 1, message });
+  }
   return notes;
 }
 

@@ -1,9 +1,10 @@
 // Reads a file listed under `data:`, which can be an .xlsx workbook or delimited text in any encoding.
 
 import type { ByteSource } from '../../base/byte-source.ts';
-import { detectBinaryFormat, toUtf8 } from '../../base/decode-text.ts';
+import { type DecodedText, detectBinaryFormat, toUtf8 } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { withoutPretenuring } from '../../base/gc-trigger.ts';
+import { MASK } from '../../base/secrets.ts';
 import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { readCsv, sniffCsv, type TextGrid } from './csv.ts';
 import { buildDataTable, type DataTableInit, GRID_ROWS_MAX, type ParsedTable } from './data-table.ts';
@@ -16,7 +17,7 @@ export interface TableFile extends DataTableInit {
 }
 
 type Notes = ParsedTable['notes'];
-type GridResult = Result<{ readonly grid: TextGrid; readonly notes: Notes }>;
+type GridResult = Result<{ readonly grid: TextGrid; readonly notes: Notes; readonly guess?: DecodedText['guess'] }>;
 
 export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read' | 'open'>): Result<ParsedTable> {
   const bytes = (files.open ?? files.read)(file.file);
@@ -25,7 +26,11 @@ export function readTable(file: TableFile, files: Pick<ScenarioFiles, 'read' | '
     detectBinaryFormat(bytes.value)?.includes('.xlsx') === true ? readSheetGrid(bytes.value, file.sheet) : readCsvGrid(bytes.value, file);
   if (!parsed.ok) return parsed;
   const built = buildDataTable(file, parsed.value.grid);
-  return built.ok ? ok({ table: built.value.table, notes: [...parsed.value.notes, ...built.value.notes] }) : built;
+  if (!built.ok) return built;
+  const { table, notes, mayBeSecret } = built.value;
+  const { guess } = parsed.value;
+  const encodingNotes = guess ? [encodingGuessNote(mayBeSecret(guess.sample, guess.line) ? { ...guess, sample: MASK } : guess)] : [];
+  return ok({ table, notes: [...encodingNotes, ...parsed.value.notes, ...notes] });
 }
 
 function readSheetGrid(bytes: ByteSource, sheetName: string | undefined): GridResult {
@@ -55,7 +60,7 @@ function readCsvGrid(bytes: ByteSource, { delimiter, encoding }: TableFile): Gri
   const { from, separator, isJson } = sniffCsv(utf8);
   if (isJson) return fail({ code: 'QUILT_DATA', line: 1, message: 'is JSON, not a table', hint: 'save it as CSV or .xlsx' });
   const grid = readCsv(utf8, delimiter ?? separator, { from, rowsMax: GRID_ROWS_MAX + 1 });
-  return grid.ok ? ok({ grid: grid.value, notes: guess === null ? [] : [encodingGuessNote(guess)] }) : grid;
+  return grid.ok ? ok({ grid: grid.value, notes: [], guess }) : grid;
 }
 
 /** A note with a sample, so that the user can check the detected encoding. */

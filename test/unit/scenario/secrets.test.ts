@@ -9,6 +9,7 @@ import { readScenarioFile } from '../../../node/app/plan/read-scenario.ts';
 import { secretsOf } from '../../../node/app/report/reproduction.ts';
 import { ok, type Result } from '../../../node/base/errors.ts';
 import { createRedactor } from '../../../node/base/redactor.ts';
+import { maskedTargetsOf, unmaskedTargets } from '../../../node/plan/allowed-targets.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import { loadNamedEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
@@ -27,7 +28,7 @@ function unwrap<T>(result: Result<T>): T {
 function parse(rest: object, requests: object[], variables = {}, table = '') {
   const load = { endpoints: 1, shape: [{ step: '100%', for: '1s' }] };
   const groups = { g: { type: 'http', load, behavior: { baseUrl: 'http://127.0.0.1:8080', requests } } };
-  const files = { ...NO_FILES, read: () => ok(Buffer.from(table)) };
+  const files = { ...NO_FILES, read: () => ok(Buffer.from(table, 'latin1')) };
   return parseScenario(JSON.stringify({ name: 's', groups, ...rest }), 's.yaml', { variables, endpointTypes, files });
 }
 
@@ -122,6 +123,34 @@ it('quotes no secret in a problem or a note', () => {
   expect(JSON.stringify(failed)).not.toMatch(/MARKER|12ab34/);
   const { notes } = unwrap(parse({ data: { t: { file: 't.csv' } } }, [{ url: '/' }], {}, "user,password\nann,'1MARKER\n"));
   expect(notes).toMatchObject([{ message: 'password: the apostrophe in ... is part of the value' }]);
+});
+
+it.each([
+  ['an unknown column', 'ann,MARKER\nbob,x', '${data.user}', 'whose first line names this column'],
+  ['a similar column', 'user1,password1\nbob,x', '${data.user}${data.password}', 'is not defined here'],
+  ['an unknown variable', 'ann,MARKER\nbob,x', '${vars.unknown}', 'known here'],
+  ['a repeated cell', 'MARKER,MARKER\nbob,x', '', 'column 2 has a duplicate'],
+  ['a cell with symbols', 'ann,MARKER!\nbob,x', '', 'in the name of column 2'],
+  ['a suspicious cell', "ann,MARKER\nbob,'1MARKER", '', 'column 2: the apostrophe'],
+  ['a last row with one cell', 'user,password\nann,x\n,MARKER', '', 'is read as a data row'],
+  ['a guessed encoding', 'user,password\nann,MARKERgrün', '', 'is not UTF-8'],
+  ['a column that is used as a credential', "user,code\nann,'1MARKER", '?token=${data.code}', 'code: the apostrophe'],
+])('quotes no password of a table in the message about %s', (_, table, path, message) => {
+  const load = { endpoints: 1, shape: [{ step: '100%', for: '1s' }] };
+  const groups = { g: { type: 'http', data: 't', load, behavior: { requests: [{ url: `http://127.0.0.1:8080/${path}` }] } } };
+  const parsed = parse({ data: { t: { file: 't.csv' } }, groups }, [], {}, table);
+  const shown = JSON.stringify(parsed.ok ? parsed.value.notes : parsed.problems);
+  expect(shown).toContain(message);
+  expect(shown).not.toMatch(/MARKER|password1/);
+});
+
+it('masks a secret within a host name for the manifest, and in the lowercase form that errors have', () => {
+  const rest = { variables: { token: 'Marker-4711' }, targets: { api: 'http://${vars.token}.test' } };
+  const scenario = unwrap(parse(rest, [{ url: '/' }]));
+  expect(maskedTargetsOf(scenario)).toEqual(['127.0.0.1:8080', '....test:80']);
+  expect(unmaskedTargets(maskedTargetsOf(scenario), scenario)).toEqual(['127.0.0.1:8080', 'marker-4711.test:80']);
+  expect(unmaskedTargets(['127.0.0.1:8080'], scenario)).toEqual(['127.0.0.1:8080']);
+  expect(createRedactor(scenario.secrets.values).text('ENOTFOUND marker-4711.test')).toBe('ENOTFOUND ....test');
 });
 
 it('rejects a mark for a column that does not exist', () => {

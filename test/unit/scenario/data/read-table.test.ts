@@ -194,7 +194,7 @@ it('column names are converted to valid reference names', () => {
 it.each([
   ['', 1, 'is empty'],
   ['a\n', 1, 'no rows'],
-  ['a,a\n1,2\n', 1, "'a' is a duplicate"],
+  ['a,a\n1,2\n', 1, 'column 2 has a duplicate'],
   ['a,,c\n1,2,3\n', 1, 'column 2 has no name'],
   ['a\n1\n2,3\n4\n', 3, 'has 2 fields, but the header has 1'],
   ['a,b\n1,2\n3\n', 3, 'has 1 field, but the header has 2'],

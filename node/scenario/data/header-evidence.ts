@@ -1,0 +1,18 @@
+// Decides whether messages may quote the first row of a table. In a file without a header line, that row is a user's data,
+// and nothing tells which of its cells is the password.
+
+import { isSecretName, looseName } from '../../base/secrets.ts';
+import { nearest } from '../../base/suggest.ts';
+
+const USUAL_COLUMN = /^(?:(?:user|first|last|full|display)?(?:name|id)|user|login|account|e?mail|phone|number|password|pin|token|url)$/;
+
+/** A row is a header for certain if it has a name that the scenario uses, or one that tables usually have. */
+export const isCertainHeader = (columns: readonly string[], usedNames: readonly string[]): boolean =>
+  columns.some((column) => usedNames.includes(column) || USUAL_COLUMN.test(looseName(column)));
+
+/** Of an uncertain header, only likely misspellings are quoted. That excludes secret names, because `password1` may be a password. */
+export function quotableColumns(columns: readonly string[], usedNames: readonly string[]): readonly string[] {
+  if (isCertainHeader(columns, usedNames)) return columns;
+  const ordinaryNames = usedNames.filter((name) => !isSecretName(name));
+  return columns.filter((column) => nearest(column, ordinaryNames) !== null);
+}
