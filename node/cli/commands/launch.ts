@@ -114,7 +114,7 @@ export async function launch(
   if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
-  const gate = await runGateOf(file, flags);
+  const gate = await runGateOf(file, flags, prepared.value.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const roles = await missingRoles(clouds.value, requests, flags);
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);

@@ -84,7 +84,7 @@ const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 async function runScenario(file: string, rawFlags: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, rawFlags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  const gate = await runGateOf(file, rawFlags);
+  const gate = await runGateOf(file, rawFlags, prepared.value.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const drive: LocalRun['drive'] = async (init) => gate.value(await driveRun(init, openNodeConsole), init.folder);
   return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, rawFlags);

@@ -53,7 +53,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
-  const gate = await runGateOf(flags.scenario, flags);
+  const gate = await runGateOf(flags.scenario, flags, planned?.scenario.secrets.values);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const pathProblems = outFileProblems(flags);
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);

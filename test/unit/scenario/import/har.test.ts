@@ -328,13 +328,13 @@ it('passwords and keys become variables', () => {
     { url: `${SITE}/login`, post: { user: 'ann', password: 'pass word', pin: 4711 } },
     { url: `${SITE}/a`, headers: { 'x-api-key': 'abc' }, post: 'new_password=p%24{x}' },
   ]);
-  expect(scenario.variables).toEqual({ password: 'pass word', pin: '4711', x_api_key: 'abc' });
+  expect(scenario.variables).toEqual({ password: 'pass word', pin: '4711', x_api_key: 'abc', new_password: 'p${x}' });
   expect(options.requests.map(({ json, form }) => json ?? form)).toEqual([
     { user: 'ann', password: 'pass word', pin: 4711 },
     { new_password: 'p$${x}' },
   ]);
   expect(text).toContain('password: { secret: true }\n  pin: { secret: true, type: number }');
-  expect(text).not.toMatch(/pass word|4711|abc/);
+  expect(text).not.toMatch(/pass word|4711|abc|\{x\}/);
 });
 
 it('an idempotency key is omitted with a note', () => {
