@@ -19,11 +19,11 @@ export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<P
     notes: _notes,
     files: _files,
     groups,
-    timetable,
+    faultSchedule,
     ...settings
   } = { ...redacted, ...secrets.unredacted };
-  const faults = timetable?.faults.map(({ text: _text, ...fault }) => fault);
-  const scenario = { ...settings, groups: groups.map(hashedGroup), faultSchedule: timetable && { ...timetable, faults } };
+  const faults = faultSchedule?.faults.map(({ text: _text, ...fault }) => fault);
+  const scenario = { ...settings, groups: groups.map(hashedGroup), faultSchedule: faultSchedule && { ...faultSchedule, faults } };
   const hash = createHash('sha256');
   writeCanonicalJson({ scenario, plan }, (chunk) => hash.update(chunk));
   return `v${PLAN_HASH_VERSION}-${hash.digest('hex')}`;

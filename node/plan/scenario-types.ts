@@ -215,7 +215,7 @@ export interface ValidScenario {
   /** Absent without a warm-up, so that the plan hash of such a scenario does not depend on this field. */
   readonly warmUpMs?: number;
   /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
-  readonly timetable?: FaultSchedule;
+  readonly faultSchedule?: FaultSchedule;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
   readonly setupMsMax: number;

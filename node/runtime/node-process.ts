@@ -324,7 +324,7 @@ class RunningNode {
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
     const { scenario, plan } = loaded.value;
-    this.#faultScheduler.begin({ schedule: scenario.timetable, seed: scenario.seed, durationMs: plan.durationMs });
+    this.#faultScheduler.begin({ schedule: scenario.faultSchedule, seed: scenario.seed, durationMs: plan.durationMs });
     this.#push({ type: 'plan-loaded', plan });
   }
 

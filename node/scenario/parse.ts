@@ -205,7 +205,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     groups: withoutUnusedTcpLinks(run.groups, faults),
     thresholds,
     ...(warmUpMs ? { warmUpMs } : {}),
-    ...(faultSchedule ? { timetable: faultSchedule } : {}),
+    ...(faultSchedule ? { faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,
     setupMsMax: setupMsMax ?? 0,

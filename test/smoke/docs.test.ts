@@ -178,13 +178,13 @@ describe('scenarios in the pages', () => {
       files,
       derived: derivedFor(page),
     });
-    if (!parsed.ok || parsed.value.timetable === undefined) throw new Error('the example has no valid faults');
+    if (!parsed.ok || parsed.value.faultSchedule === undefined) throw new Error('the example has no valid faults');
     const [nearest] = yamlBlocks
       .filter((block) => block.page === page && /^allow:/m.test(block.text))
       .toSorted((a, b) => Math.abs(a.line - line) - Math.abs(b.line - line));
     const scoutFile = parseScoutFile(nearest?.text ?? 'labels: {}', page, [...faultTypes.keys()]);
     if (!scoutFile.ok) throw new Error(renderProblems(scoutFile.problems));
-    const { plan } = await planFaults(parsed.value.timetable, [{ path: page, file: scoutFile.value }], { text, file: page });
+    const { plan } = await planFaults(parsed.value.faultSchedule, [{ path: page, file: scoutFile.value }], { text, file: page });
     const verdicts = plan.faults.filter(({ actor }) => actor === 'scout').map(({ name, hosts }) => [name, hosts]);
     expect(verdicts).toEqual(verdicts.map(([name]) => [name, [{ file: page, refusal: null, doubt: null }]]));
   });

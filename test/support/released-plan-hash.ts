@@ -34,12 +34,21 @@ export function releasedPlanHash(valid: ValidScenario): string {
     expectedUse: undefined,
     clientFaults: undefined,
   }));
-  const timetable = scenario.timetable && {
-    ...faultPlanJson(scenario.timetable),
-    faults: faultPlanJson(scenario.timetable).faults.map((fault) => ({ ...fault, text: hashedFaultText(fault.text) })),
+  const timetable = scenario.faultSchedule && {
+    ...faultPlanJson(scenario.faultSchedule),
+    faults: faultPlanJson(scenario.faultSchedule).faults.map((fault) => ({ ...fault, text: hashedFaultText(fault.text) })),
   };
   const hooks = { setup: withOlderKeys(scenario.setup), teardown: withOlderKeys(scenario.teardown) };
-  const hashed = { ...scenario, ...hooks, groups, timetable, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
+  const hashed = {
+    ...scenario,
+    ...hooks,
+    groups,
+    timetable,
+    faultSchedule: undefined,
+    files: [],
+    notes: undefined,
+    meetings: hashedMeetings(scenario.meetings),
+  };
   const hash = createHash('sha256');
   writeCanonicalJson({ scenario: hashed, plan }, (chunk) => hash.update(chunk));
   return hash.digest('hex');

@@ -78,7 +78,7 @@ function problemsOf({ from, upTo, holdS, isWhole }: SearchConfig, { thresholds }
   return problems;
 }
 
-function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: CapacityCriteria): string[] {
+function notesOf({ thresholds, faultSchedule, meetings, groups }: ValidScenario, criteria: CapacityCriteria): string[] {
   const notes = thresholds
     .filter((each) => !criteria.thresholds.includes(each))
     .map(({ selectorText, expressionText, nodeLabels }) => {
@@ -86,8 +86,8 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
       return `Not evaluated, because it applies to ${subject}: ${selectorText} ${expressionText}.`;
     });
   if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is ignored: a failed threshold lowers the load instead.');
-  if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
-  if (timetable?.stop !== undefined) notes.push('stopConditions is ignored: a failed threshold lowers the load instead.');
+  if ((faultSchedule?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
+  if (faultSchedule?.stop !== undefined) notes.push('stopConditions is ignored: a failed threshold lowers the load instead.');
   if (meetings !== null) notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger.`);
   if (new Set(groups.map(({ load }) => load.unit)).size > 1)
     notes.push('Groups with a rate are not counted as users; they grow in proportion.');

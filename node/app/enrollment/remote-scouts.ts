@@ -43,8 +43,8 @@ const POLL_MS = 50;
 
 const NO_REMOTE_SCOUTS: RemoteScouts = { invite: async () => ok(null), close: async () => {} };
 
-export function needsScouts({ timetable, thresholds }: Pick<ValidScenario, 'timetable' | 'thresholds'>): boolean {
-  const { scoutsExpected = 0, faults = [], steady = [], stop } = timetable ?? {};
+export function needsScouts({ faultSchedule, thresholds }: Pick<ValidScenario, 'faultSchedule' | 'thresholds'>): boolean {
+  const { scoutsExpected = 0, faults = [], steady = [], stop } = faultSchedule ?? {};
   const conditions = [...thresholds, ...steady, ...(stop?.thresholds ?? [])];
   return scoutsExpected > 0 || faults.some(({ actor }) => actor === 'scout') || conditions.some(({ metric }) => isHostMetric(metric));
 }
@@ -66,7 +66,7 @@ export async function openRemoteScoutsBesideTicket(
 ): Promise<Result<RemoteScouts>> {
   const hosts = hostsFor(flags, scenario);
   const lacking = (labels: readonly HostLabels[]): Problem[] =>
-    missingHostProblems(scenario?.timetable, labels, Number.POSITIVE_INFINITY, file);
+    missingHostProblems(scenario?.faultSchedule, labels, Number.POSITIVE_INFINITY, file);
   return hosts.ok ? openRemoteScouts(hosts.value, { hosts: flags.hosts, lacking, isOpen: true }) : hosts;
 }
 

@@ -61,16 +61,16 @@ function readLocalHosts(paths: readonly string[], proxies: ProxyFlag | undefined
 
 /** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
 export function missingHostProblems(
-  timetable: FaultSchedule | undefined,
+  faultSchedule: FaultSchedule | undefined,
   hosts: readonly HostLabels[],
   nodes: number,
   file: string,
 ): Problem[] {
-  if (timetable === undefined) return [];
+  if (faultSchedule === undefined) return [];
   const missingHostProblem = (key: string, message: string, hint = ADD_SCOUTS_HINT): Problem[] => [
     { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
   ];
-  const problems = timetable.faults.flatMap((fault) => {
+  const problems = faultSchedule.faults.flatMap((fault) => {
     const { name, actor, where, pick } = fault;
     if (actor === 'coordinator' && nodes < 2)
       return missingHostProblem(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
@@ -81,19 +81,22 @@ export function missingHostProblems(
     const message = `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`;
     return missingHostProblem(`faults.${name}`, message, fault.type === 'proxy' ? PROXY_HINT : ADD_SCOUTS_HINT);
   });
-  const hostCondition = timetable.stop?.thresholds.find(({ metric }) => HOST_METRICS.some(({ name }) => name === metric));
+  const hostCondition = faultSchedule.stop?.thresholds.find(({ metric }) => HOST_METRICS.some(({ name }) => name === metric));
   if (hostCondition !== undefined && hosts.length === 0)
     problems.push(...missingHostProblem('stopConditions', `${hostCondition.metric} needs a scout, but this run has none`));
-  if (timetable.scoutsExpected > hosts.length)
+  if (faultSchedule.scoutsExpected > hosts.length)
     problems.push(
-      ...missingHostProblem('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`),
+      ...missingHostProblem(
+        'scouts',
+        `the load waits for ${plural(faultSchedule.scoutsExpected, 'scout')}, but this run has ${hosts.length}`,
+      ),
     );
   return problems;
 }
 
 /** Returns the hosts of the scout files, if the fault schedule can run on them. With enrolled hosts, the caller checks for missing scouts. */
 export async function resolveLocalScouts(
-  { scenario: { timetable }, text }: PreparedRun,
+  { scenario: { faultSchedule }, text }: PreparedRun,
   { scout, proxy, nodes }: { readonly scout: readonly string[]; readonly proxy?: ProxyFlag; readonly nodes: number },
   file: string,
   hasEnrolledHosts = false,
@@ -102,14 +105,14 @@ export async function resolveLocalScouts(
   if (!hosts.ok) return hosts;
   const fromFiles = hosts.value.filter(({ path }) => path !== PROXY_FLAG);
   for (const input of fromFiles.flatMap((host) => [host.path, ...filesOf(host.file), ...pluginPathsOf(host)])) noteInput(input);
-  if (timetable === undefined) return hosts;
+  if (faultSchedule === undefined) return hosts;
   const { problems: planProblems } = await planFaults(
-    timetable,
+    faultSchedule,
     hosts.value.map((host) => ({ ...host, isHere: 'yes' })),
     { text, file },
   );
   const missing = missingHostProblems(
-    timetable,
+    faultSchedule,
     hosts.value.map((host) => hostLabelsOf(host.file)),
     nodes,
     file,

@@ -98,11 +98,11 @@ function printerFor({ groups, meetings, setup, teardown }: ValidScenario, { json
   return (event) => out(render(event).join('\n'));
 }
 
-function introNotes({ name, thresholds, timetable }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {
+function introNotes({ name, thresholds, faultSchedule }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {
   return [
     `Running one endpoint of each group of ${name} once. Load profiles and think times are skipped.`,
     ...(thresholds.length > 0 && !isAddress(file) ? ['The thresholds of this scenario are not evaluated with --once.'] : []),
-    ...((timetable?.faults.length ?? 0) > 0 ? ['The faults of this scenario are not injected with --once.'] : []),
+    ...((faultSchedule?.faults.length ?? 0) > 0 ? ['The faults of this scenario are not injected with --once.'] : []),
     ...(showSecrets === true ? [] : ['Credentials are masked as ***. Use --show-secrets to print them.']),
   ];
 }

@@ -94,7 +94,7 @@ export async function driveRun(
       costUsdMax: flags.maxCost,
     });
     // Send the faults before the manifest, so that any node with the manifest has all of them.
-    for (const fault of scenario.timetable?.faults ?? []) sendCommand({ order: 'fault', runId, fault: permitCommandOf(fault) });
+    for (const fault of scenario.faultSchedule?.faults ?? []) sendCommand({ order: 'fault', runId, fault: permitCommandOf(fault) });
     sendCommand({ order: 'manifest', manifest });
   }
   const color = wantsColor(flags.color);

@@ -58,11 +58,11 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const hosts = await readHosts(flags.scout);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const { scenario, text } = read.value;
-  const { timetable } = scenario;
-  const located = timetable === undefined ? [] : hosts.value.map((host) => withLocation(host, targetsOf(scenario), timetable));
-  const faults = timetable && (await planFaults(timetable, located, { text, file }));
+  const { faultSchedule } = scenario;
+  const located = faultSchedule === undefined ? [] : hosts.value.map((host) => withLocation(host, targetsOf(scenario), faultSchedule));
+  const faults = faultSchedule && (await planFaults(faultSchedule, located, { text, file }));
   const initialPlan = { scenario, plan: makePlan(scenario) };
-  const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.timetable);
+  const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.faultSchedule);
   const usesCloud = flags.on.length + flags.mix.length > 0;
   if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = usesCloud

@@ -95,8 +95,8 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   const { file, prepared } = local;
   const refusedProblem = isAddress(file) ? await checkTargetListening(prepared) : null;
   if (refusedProblem !== null) return finishWithProblems([refusedProblem]);
-  const flags: Flags = { ...rawFlags, nodes: rawFlags.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
-  const { timetable } = prepared.scenario;
+  const flags: Flags = { ...rawFlags, nodes: rawFlags.nodes ?? nodesFor(prepared.plan, prepared.scenario.faultSchedule) };
+  const { faultSchedule } = prepared.scenario;
   const hasLocalScouts = flags.scout.length > 0 || flags.proxy !== undefined;
   const enrolled = hostsFor({ hosts: flags.hosts ?? (hasLocalScouts ? [] : undefined) }, prepared.scenario);
   if (!enrolled.ok) return finishWithProblems(enrolled.problems);
@@ -105,7 +105,7 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   const remote = await openRemoteScouts(enrolled.value, {
     hosts: flags.hosts,
     lacking: (labels) =>
-      missingHostProblems(timetable, [...hosts.value.map((host) => hostLabelsOf(host.file)), ...labels], flags.nodes, file),
+      missingHostProblems(faultSchedule, [...hosts.value.map((host) => hostLabelsOf(host.file)), ...labels], flags.nodes, file),
   });
   if (!remote.ok) return finishWithProblems(remote.problems);
   const checked = { ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value, remote: remote.value };
@@ -114,7 +114,7 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
 
 /** If so, the nodes must be able to elect a new coordinator. */
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
-  scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
+  scenario.faultSchedule?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
 async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, drive }: CheckedRun): Promise<void> {
   const artifacts = await openVerifiedStore(flags);

@@ -40,7 +40,7 @@ async function validate(files: readonly string[], flags: Flags, command: Command
       continue;
     }
     const { scenario, text } = loaded.value;
-    const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.ok ? hosts.value : [], { text, file }));
+    const faults = scenario.faultSchedule && (await planFaults(scenario.faultSchedule, hosts.ok ? hosts.value : [], { text, file }));
     problems.push(...(faults?.problems ?? []));
     if (flags.json) continue;
     if (faults !== undefined) for (const line of renderFaultPlan(faults.plan)) err(line);

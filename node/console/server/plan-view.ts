@@ -36,7 +36,9 @@ export async function buildPlanView({ scenario, declared, nodes, machines, comma
   const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(unsharded, { nodes }) : onInstances.placed;
   const { plan } = placed ?? unsharded;
   const { stepMs, total } = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES);
-  const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${scheduledFaultText(fault)}; on ${whereText(fault)}`);
+  const faults = (scenario.faultSchedule?.faults ?? []).map(
+    (fault) => `${fault.name}, ${scheduledFaultText(fault)}; on ${whereText(fault)}`,
+  );
   return {
     ok: true,
     command,
@@ -58,7 +60,7 @@ export async function buildPlanView({ scenario, declared, nodes, machines, comma
       const groupShards = plan.shards.filter(({ groupIndex }) => groupIndex === index);
       return { name, type, peak: peakOf(groupShards), cores: coresOf(groupShards) };
     }),
-    nodesDefault: nodesFor(unsharded.plan, scenario.timetable),
+    nodesDefault: nodesFor(unsharded.plan, scenario.faultSchedule),
     nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
       name: node,
       shards,
@@ -68,7 +70,7 @@ export async function buildPlanView({ scenario, declared, nodes, machines, comma
     })),
     thresholds: scenario.thresholds.map(({ selectorText, expressionText }) => `${selectorText} ${expressionText}`),
     ...(faults.length === 0 ? {} : { faults }),
-    ...(scenario.timetable?.stop === undefined ? {} : { stopConditions: stopConditionTexts(scenario.timetable.stop) }),
+    ...(scenario.faultSchedule?.stop === undefined ? {} : { stopConditions: stopConditionTexts(scenario.faultSchedule.stop) }),
     targets: targetsOf(scenario),
     unplaceable: (placed?.unplaceable ?? []).map(({ reason }) => reason),
     machines: onInstances?.machines ?? null,

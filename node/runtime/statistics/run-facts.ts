@@ -208,7 +208,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
-    ...(scenario.timetable?.stop && { stopConditions: scenario.timetable.stop.thresholds }),
+    ...(scenario.faultSchedule?.stop && { stopConditions: scenario.faultSchedule.stop.thresholds }),
     ...(scenario.warmUpMs === undefined ? {} : { warmUpMs: scenario.warmUpMs }),
     nodes,
     missing: init.missing,

@@ -137,7 +137,7 @@ export class StatisticsHost {
         return;
       }
       case 'run': {
-        const { timetable: faultSchedule } = message.run.scenario;
+        const { faultSchedule } = message.run.scenario;
         this.#run = message.run;
         this.#recent = faultSchedule === undefined ? null : createRecentThresholds(faultSchedule, monitoredRunOf(this.state, message.run));
         return this.collector.aggregateWaiting();

@@ -117,11 +117,11 @@ export async function setUpWorker(
 }
 
 /** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */
-const selectorsOf = ({ thresholds, timetable }: ValidScenario): MetricSelector[] => [
+const selectorsOf = ({ thresholds, faultSchedule }: ValidScenario): MetricSelector[] => [
   ...thresholds,
-  ...(timetable?.steady ?? []),
-  ...(timetable?.stop?.thresholds ?? []),
-  ...(timetable?.faults ?? []).flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : [])),
+  ...(faultSchedule?.steady ?? []),
+  ...(faultSchedule?.stop?.thresholds ?? []),
+  ...(faultSchedule?.faults ?? []).flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : [])),
 ];
 
 /** Gives the parser access to the bundle's files. Programs and paths were checked at submission, and are checked again when used. */

@@ -165,8 +165,8 @@ it.each([
   ['http_req_failed', false],
 ])('uses the enrolled hosts for a condition on %s: %s', (metric, expected) => {
   const conditions = [{ metric } as Threshold];
-  const timetable = { faults: [], steady: conditions, steadyWindowMs: 5000, scoutsExpected: 0 };
-  expect([needsScouts({ thresholds: conditions }), needsScouts({ thresholds: [], timetable })]).toEqual([expected, expected]);
+  const faultSchedule = { faults: [], steady: conditions, steadyWindowMs: 5000, scoutsExpected: 0 };
+  expect([needsScouts({ thresholds: conditions }), needsScouts({ thresholds: [], faultSchedule })]).toEqual([expected, expected]);
 });
 
 it.each([

@@ -24,11 +24,11 @@ it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak']
   async (name) => {
     const search = await prepare(name);
     if (!search.ok) throw new Error(JSON.stringify(search.problems));
-    const { groups, thresholds, timetable } = search.value.run.scenario;
+    const { groups, thresholds, faultSchedule } = search.value.run.scenario;
     const counted = groups.filter(({ load }) => load.unit === search.value.unit);
     for (const atMs of [3000, 60_000]) expect(sum(counted.map(({ load }) => levelAt(load.segments, atMs)))).toBeCloseTo(20);
     expect(thresholds.filter(({ abortOnFail }) => abortOnFail)).toEqual([]);
-    expect(timetable?.faults ?? []).toEqual([]);
+    expect(faultSchedule?.faults ?? []).toEqual([]);
     const size = await generatorSize(search.value, { steps, split: null }, 2000, ['aws:us-east-1']);
     expect(sum(size?.types.map(({ cores }) => cores) ?? [])).toBeCloseTo(10);
     expect(size?.machines[0]?.on).toMatch(/^--on aws:us-east-1:/);

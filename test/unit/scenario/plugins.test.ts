@@ -79,7 +79,7 @@ describe('an endpoint plug-in', () => {
 
 describe('a fault plug-in', () => {
   it('is signed as its name and its options, without its path or code', () =>
-    expect(parse(faultText('{ folder: /srv }')).scenario?.timetable?.faults).toMatchObject([
+    expect(parse(faultText('{ folder: /srv }')).scenario?.faultSchedule?.faults).toMatchObject([
       { type: 'maintenance', options: { folder: '/srv' }, text: '/srv is in maintenance mode', actor: 'scout' },
     ]));
 

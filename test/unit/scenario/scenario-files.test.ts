@@ -59,7 +59,7 @@ describe('shipped scenarios', () => {
     const text = readFileSync(`${folder}${file}`, 'utf8');
     const parsed = parseScenario(text, file, { endpointTypes, faultTypes, files });
     const hosts = await readHosts(readdirSync(`${folder}scouts`).map((name) => `${folder}scouts/${name}`));
-    const planned = parsed.ok && hosts.ok && (await planFaults(parsed.value.timetable!, hosts.value, { text, file }));
+    const planned = parsed.ok && hosts.ok && (await planFaults(parsed.value.faultSchedule!, hosts.value, { text, file }));
     expect(planned).toMatchObject({ problems: [] });
   });
   it('demo takes about half a minute, smoke ten seconds', () => {

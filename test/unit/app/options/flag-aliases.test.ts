@@ -127,8 +127,8 @@ describe('keys', () => {
 it("the plan hash covers a fault's options, and not its description", () => {
   const text = sip('', 'faults: { a: { at: 1m, cut: 30% } }');
   const parsed = valid(text);
-  const faults = parsed.timetable!.faults.map((fault) => ({ ...fault, text: 'reworded' }));
-  expect(makePlan({ ...parsed, timetable: { ...parsed.timetable!, faults } }).hash).toBe(hashOf(text));
+  const faults = parsed.faultSchedule!.faults.map((fault) => ({ ...fault, text: 'reworded' }));
+  expect(makePlan({ ...parsed, faultSchedule: { ...parsed.faultSchedule!, faults } }).hash).toBe(hashOf(text));
   expect(hashOf(text.replace('30%', '40%'))).not.toBe(hashOf(text));
 });
 

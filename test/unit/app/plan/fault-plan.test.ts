@@ -34,11 +34,11 @@ function unwrap<T>(result: Result<T>): T {
 
 describe('the fault schedule', () => {
   it('is omitted, and so does not affect the plan hash, when no faults are configured', () => {
-    expect(unwrap(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('timetable');
+    expect(unwrap(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('faultSchedule');
   });
 
   it('contains the times, hosts, searches and unmodified options', () => {
-    const { timetable } = unwrap(
+    const { faultSchedule } = unwrap(
       parse(`${STEADY}scouts: 2
 faults:
   store: { at: 1m, for: 30s, dependency: redis, where: { rack: 7 }, recoverWithin: 10s, search: { pick: 50% } }
@@ -47,20 +47,20 @@ faults:
   node: { at: 2m, lose-node: }
 thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     );
-    expect(timetable).toMatchObject({ scoutsExpected: 2, steadyWindowMs: 5000, steady: [{ metric: 'http_req_failed' }] });
-    expect(timetable?.faults).toMatchObject([
+    expect(faultSchedule).toMatchObject({ scoutsExpected: 2, steadyWindowMs: 5000, steady: [{ metric: 'http_req_failed' }] });
+    expect(faultSchedule?.faults).toMatchObject([
       { actor: 'scout', where: [{ rack: '7' }], pick: { count: 1 }, recoverMsMax: 10_000, search: { pickMax: { share: 0.5 } } },
       { when: { fault: 'store', waitMs: 20_000 }, where: [{ zone: 'a' }, { zone: 'b' }], pick: { share: 1 }, search: { forMsMax: 60_000 } },
       { when: { thresholds: [{ metric: 'host_cpu' }] }, actor: 'load', options: '30%', pick: { share: 1 }, forMs: 0 },
       { when: { atMs: 120_000 }, actor: 'load', options: true, pick: { count: 1 } },
     ]);
-    expect(JSON.parse(JSON.stringify(timetable))).toStrictEqual(timetable);
+    expect(JSON.parse(JSON.stringify(faultSchedule))).toStrictEqual(faultSchedule);
   });
 
   it('has stop conditions only if the scenario does, and shows them', async () => {
-    expect(unwrap(parse(STEADY)).timetable).not.toHaveProperty('stop');
-    const { timetable } = unwrap(parse('stopConditions: { http_req_failed: rate<25% }\nstopWindow: 10s'));
-    const { plan } = await planFaults(timetable!, [], { text: HEAD, file: 's.yaml' });
+    expect(unwrap(parse(STEADY)).faultSchedule).not.toHaveProperty('stop');
+    const { faultSchedule } = unwrap(parse('stopConditions: { http_req_failed: rate<25% }\nstopWindow: 10s'));
+    const { plan } = await planFaults(faultSchedule!, [], { text: HEAD, file: 's.yaml' });
     expect(renderFaultPlan(plan)).toEqual(['stop        the run stops unless http_req_failed rate<25% holds over the last 10s']);
   });
 
@@ -129,7 +129,7 @@ describe('scout files', () => {
   const hosts = [host('api.yaml', api), host('watching.yaml', 'labels: { role: media, host: m1 }')];
   const planOf = (...faults: string[]) => {
     const text = `${STEADY}faults:\n${faults.map((fault, index) => `  f${index}: { at: 1m, for: 30s, dependency: redis, ${fault} }\n`).join('')}`;
-    return planFaults(unwrap(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
+    return planFaults(unwrap(parse(text)).faultSchedule!, hosts, { text: HEAD + text, file: 's.yaml' });
   };
 
   it('are listed with their decisions, and one that allows a single-host fault is enough', async () => {
@@ -143,7 +143,7 @@ describe('scout files', () => {
   it('must allow both faults at once for a fault during another', async () => {
     const both = 'for: 30s, dependency: redis, where: { role: api }, pick: all';
     const text = `faults:\n  a: { after: { host_cpu: avg>0.7 }, ${both} }\n  b: { during: a, ${both} }`;
-    const { problems } = await planFaults(unwrap(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
+    const { problems } = await planFaults(unwrap(parse(text)).faultSchedule!, hosts, { text: HEAD + text, file: 's.yaml' });
     expect(problems).toMatchObject([
       { key: 'faults.b', message: expect.stringContaining('overlaps with a, and allow.maxConcurrent is 1') },
     ]);

@@ -231,8 +231,8 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
 
   it('evaluates the steady state', async () => {
     const { statistics } = startStatistics(entryPaths().statistics);
-    const timetable = { faults: [], steady: [thresholdOf('p(95)<5')], steadyWindowMs: 600_000, scoutsExpected: 0 };
-    statistics.setRun({ ...run, scenario: { ...run.scenario, timetable } });
+    const faultSchedule = { faults: [], steady: [thresholdOf('p(95)<5')], steadyWindowMs: 600_000, scoutsExpected: 0 };
+    statistics.setRun({ ...run, scenario: { ...run.scenario, faultSchedule } });
     statistics.add(mergeWindows(raw, MERGE_ALL));
     const range = { fromMs: lastStartMs - 5000, untilMs: lastStartMs };
     const { steady } = await new Promise<RecentEvaluations>((resolve) => statistics.evaluateRecent(range, resolve));

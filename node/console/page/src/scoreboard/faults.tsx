@@ -66,7 +66,7 @@ export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: 
   return (
     <Card title="Faults" id="live-faults" class="faults" aside={canSteer && healAll}>
       <StuckFaults faults={faults} />
-      <ul class="timetable" aria-label="Fault schedule">
+      <ul class="fault-schedule" aria-label="Fault schedule">
         {faults.map((fault) => (
           <Row key={fault.id} fault={fault}>
             {canSteer && actionOf(fault)}
