@@ -30,7 +30,8 @@ export default defineConfig({
     globalSetup: ['test/support/run-setup.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,
-    teardownTimeout: 10_000,
+    // A process writes its compile cache when it ends.
+    teardownTimeout: 60_000,
     // A page on an idle core responds in a tenth of this time, but on a busy machine the default of one second is too
     // short.
     expect: { poll: { timeout: 15_000 } },

@@ -31,7 +31,7 @@ let harness: PageHarness;
 
 const ATTEMPTS_MAX = 5;
 /** Time limit for all views on a machine that is busy with other tests. */
-const ALL_VIEWS_MS_MAX = 180_000;
+const ALL_VIEWS_MS_MAX = 400_000;
 
 /** Returns the findings that persist after retries, because a page needs time to lay itself out on a busy machine. */
 async function persistentFindings(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
