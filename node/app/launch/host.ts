@@ -4,6 +4,7 @@
 
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
+import { hostOf } from '../../base/host-port.ts';
 
 export interface LaunchHost {
   /** The host as written in a URL, with brackets around an IPv6 address. */
@@ -43,3 +44,9 @@ export function hostArgument(text: string): LaunchHost {
 
 export const loopbackWarning = ({ urlHost }: LaunchHost): string =>
   `--host ${urlHost} is a loopback address: without a tunnel, cloud instances cannot reach this computer`;
+
+/** Such a target is not refused, because an image or a sidecar may serve it on every instance. */
+export const loopbackTargetWarnings = (targets: readonly string[]): string[] =>
+  targets
+    .filter((target) => parseHost(hostOf(target))?.isLoopback)
+    .map((target) => `the target ${target} is a loopback address: each instance would send its load to itself`);

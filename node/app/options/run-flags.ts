@@ -52,17 +52,18 @@ export const runFlags = () => ({
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
-  maxRunTime: flag<number | undefined>(
-    new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)")
-      .argParser(durationArgument)
-      .env('QUILT_MAX_RUN_TIME'),
-  ),
+  maxRunTime: flag<number | undefined>(maxRunTimeOption()),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('-q, --quiet', 'hide the live view and print only the summary')),
   summaryMode: flag<SummaryMode>(summaryModeOption()),
   json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
   color: flag<boolean>(new Option('--no-color', 'disable colored output')),
 });
+
+export const maxRunTimeOption = (): Option =>
+  new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)")
+    .argParser(durationArgument)
+    .env('QUILT_MAX_RUN_TIME');
 
 type FlagTable = ReturnType<typeof runFlags>;
 type RunFlagValues = { readonly [Name in keyof FlagTable]: FlagTable[Name] extends Flag<infer Value> ? Value : never };

@@ -71,7 +71,7 @@ export async function placeOnInstances(
   const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? machineCores());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
-  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
+  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, { wallMsMax: flags.maxRunTime });
   const placement = placeOnMembers(shardForNodes(planned, members.length).plan, members);
   const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned.plan, requests.value, flags) : null;
   return ok({

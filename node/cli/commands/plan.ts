@@ -7,13 +7,24 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { columns, err, out, print } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
 import { costLines } from '../../app/launch/cost.ts';
+import { hostArgument, loopbackTargetWarnings } from '../../app/launch/host.ts';
 import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
-import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from '../../app/launch/layout.ts';
+import {
+  committeeOf,
+  hasRemoteInstances,
+  type LayoutFlags,
+  layoutLines,
+  layoutOptions,
+  unsizedText,
+  unsizedTypes,
+} from '../../app/launch/layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { artifactsOption } from '../../app/options/artifact-store.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { maxRunTimeOption } from '../../app/options/run-flags.ts';
 import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
 import { envFileOption, type VariableFlags, variableFileOption, variableOption } from '../../app/options/variable-sources.ts';
 import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
@@ -75,6 +86,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
   if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
   const targets = targetsOf(scenario);
+  if (hasRemoteInstances(machines)) for (const warning of loopbackTargetWarnings(targets)) err(warning);
   const isLocal = !usesCloud && flags.cores === undefined;
   const held = await planConnections({ ...planned, owners, isLocal, openFilesMax: openFilesMax() });
   if (flags.json)
@@ -123,6 +135,9 @@ export function command(): Command {
     .addOption(scoutOption())
     .option('--json', 'print the full plan as JSON, including shards')
     .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
+    .option('--host <address>', 'address at which cloud instances can reach this machine, as in launch', hostArgument)
+    .addOption(artifactsOption())
+    .addOption(maxRunTimeOption())
     .action(plan);
   for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
   return addK6Flags(cli).addHelpText(
