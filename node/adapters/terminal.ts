@@ -5,7 +5,7 @@
 // A broken pipe (`| head`) is not an error: further output is discarded and the command keeps its exit code. A pipe
 // buffers only 64 kB, so callers must await `flushed` before exiting.
 
-import { writeUnredacted } from '../base/redacted-stream.ts';
+import { writeUnredacted } from '../base/programs/redacted-stream.ts';
 import { sanitizeLine } from '../base/sanitize-text.ts';
 
 interface Sink {

@@ -4,7 +4,7 @@
 
 import { format } from 'node:util';
 import type { GroupContext } from '../../api/endpoint.ts';
-import { redactWrites } from '../../base/redacted-stream.ts';
+import { redactWrites } from '../../base/programs/redacted-stream.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import { SCRIPT_METRIC } from '../../stats/metrics/journey-metrics.ts';

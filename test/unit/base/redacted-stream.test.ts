@@ -2,7 +2,7 @@
 
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { redactWrites, writeUnredacted } from '../../../node/base/redacted-stream.ts';
+import { redactWrites, writeUnredacted } from '../../../node/base/programs/redacted-stream.ts';
 import { createRedactor } from '../../../node/base/redactor.ts';
 
 it("masks a secret that is split over writes or ends the output, and leaves the program's own output alone", async () => {
