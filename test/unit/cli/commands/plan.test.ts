@@ -1,21 +1,21 @@
 // Tests that `plan` estimates a launch with the flags of `launch`. No provider is contacted.
 
-import { expect, it, vi } from 'vitest';
-import { err, out } from '../../../../node/adapters/terminal.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { command } from '../../../../node/cli/commands/plan.ts';
-
-vi.mock('../../../../node/adapters/terminal.ts');
 
 async function planWith(...flags: string[]) {
   const words = ['http://127.0.0.1:8099/', '--on', 'aws:us-east-1:c7i.large=51', '--json', ...flags];
+  const stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   await command().parseAsync(words, { from: 'user' });
-  return JSON.parse(vi.mocked(out).mock.lastCall?.[0] ?? '');
+  return JSON.parse(String(stdout.mock.lastCall?.[0]));
 }
 
 it('applies --host and --max-run-time, accepts --artifacts, and warns of a loopback target', async () => {
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
   const usual = await planWith();
   expect(usual.committee).not.toEqual([]);
-  expect(err).toHaveBeenCalledWith(expect.stringContaining('127.0.0.1:8099 is a loopback address'));
+  expect(stderr).toHaveBeenCalledWith(expect.stringContaining('127.0.0.1:8099 is a loopback address'));
   expect((await planWith('--host', '127.0.0.1', '--artifacts', 'dir:unused')).committee).toEqual([]);
   expect((await planWith('--max-run-time', '10h')).cost.worstUsd).toBeGreaterThan(usual.cost.worstUsd);
 });
