@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { computeHeatGrid } from '../../../../node/console/page/src/charts/heat-bands.ts';
-import { timeTicks, valueTicks } from '../../../../node/console/page/src/charts/ticks.ts';
+import { timeTicks, valueTicks } from '../../../../node/console/page/src/components/ticks.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { reportContextOf } from '../../../../node/results/render/html/report-context.ts';
 import { timelineReport } from '../../../../node/results/summary/timeline-report.ts';

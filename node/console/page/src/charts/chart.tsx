@@ -6,6 +6,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { pointOffsetMs } from '../../../../results/render/view/point-time.ts';
 import { observeAndRedraw } from '../components/redraw.ts';
+import { valueTicks } from '../components/ticks.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
 import { chartWindow, currentAnnotations, history } from '../state/model.ts';
 import { displayOffset, displayText, truncateText } from '../state/text.ts';
@@ -14,7 +15,6 @@ import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
 import { type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns } from './downsample-columns.ts';
-import { valueTicks } from './ticks.ts';
 
 const HEIGHT = 168;
 /** The pointer selects annotations within this distance. */

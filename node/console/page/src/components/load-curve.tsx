@@ -1,7 +1,7 @@
 // A small static SVG chart of planned load, optionally with the delivered load, and a data table.
 
-import { timeTicks, valueTicks } from '../charts/ticks.ts';
 import { displayCount, displayOffset } from '../state/text.ts';
+import { timeTicks, valueTicks } from './ticks.ts';
 
 const WIDTH = 640;
 const HEIGHT = 160;
