@@ -36,7 +36,7 @@ const signal = (name: (typeof SIGNAL_NAMES)[number]): void => {
 };
 
 const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
-const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
+const scenario = { name: 'x', targets: {}, groups: [], meetings: null, secrets: { values: [] }, policies, deadlineMs: 1, setupMsMax: 1 };
 const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
 function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = []) {
