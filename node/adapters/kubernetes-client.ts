@@ -1,14 +1,15 @@
 // A small client of the Kubernetes API: JSON requests and port forwarding. The official library reads the kubeconfig and
 // authenticates (certificates, tokens, exec plugins, OIDC). It is large, so this module is loaded only by dynamic import.
 
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join, resolve as resolvePath } from 'node:path';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
 import { type ClientOptions, WebSocket } from 'ws';
+import { parse } from 'yaml';
 import type { KubernetesClient, KubernetesResponse } from '../api/kubernetes.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 
@@ -22,12 +23,31 @@ const REQUEST_MS_MAX = 30_000;
 
 const isEmptyFile = (path: string): boolean => statSync(path).size === 0 && !statSync(path).isFIFO();
 
+interface KubeconfigUsers {
+  readonly users?: readonly { readonly name?: string; readonly user?: { readonly tokenFile?: string } }[];
+}
+
+/** The library ignores `tokenFile`. As in kubectl, the file outranks `token`, and is read again because it may be rotated. */
+function applyTokenFiles(config: KubeConfig, yaml: string, folder: string): void {
+  const { users } = (parse(yaml, { logLevel: 'silent' }) ?? {}) as KubeconfigUsers;
+  for (const user of config.users) {
+    const tokenFile = users?.find(({ name }) => name === user.name)?.user?.tokenFile;
+    if (!tokenFile) continue;
+    const path = resolvePath(folder, tokenFile);
+    if (user.token && !existsSync(path)) continue;
+    Object.defineProperty(user, 'token', { get: () => readFileSync(path, 'utf8').trim() });
+  }
+}
+
 /** Merges the files as kubectl does: missing or empty files and incomplete entries are skipped, and the first definition of a name wins. */
 function loadKubeconfig(paths: readonly string[]): KubeConfig {
   const merged = new KubeConfig();
   for (const path of paths.filter((each) => existsSync(each) && !isEmptyFile(each))) {
     const file = new KubeConfig();
-    file.loadFromFile(path, { onInvalidEntry: 'filter' });
+    const yaml = readFileSync(path, 'utf8');
+    file.loadFromString(yaml, { onInvalidEntry: 'filter' });
+    file.makePathsAbsolute(dirname(path));
+    applyTokenFiles(file, yaml, dirname(path));
     merged.clusters.push(...file.clusters);
     merged.users.push(...file.users);
     merged.contexts.push(...file.contexts);
