@@ -229,13 +229,19 @@ export function startOfFolder(name: string): number | null {
   return Number.isNaN(wallMs) ? null : wallMs;
 }
 
-/** Creates a new run folder below `parent` and points `parent`/latest at it. */
-export function createRunFolder(parent: string, scenarioName: string, wallMs: number): string {
+/** Creates a new run folder below `parent`, and points `parent`/latest at it. A failure, also of `populate`, leaves nothing behind. */
+export function createRunFolder(parent: string, scenarioName: string, wallMs: number, populate?: (path: string) => void): string {
   makeFolder(parent);
   const basePath = join(parent, runFolderName(scenarioName, wallMs));
   let path = basePath;
   for (let count = 2; existsSync(path); count++) path = `${basePath}-${count}`;
-  makeFolder(join(path, RUN_FILES.nodes), 0o700);
+  try {
+    makeFolder(join(path, RUN_FILES.nodes), 0o700);
+    populate?.(path);
+  } catch (error) {
+    rmSync(path, { recursive: true, force: true });
+    throw error;
+  }
   updateLatestLink(path);
   return path;
 }

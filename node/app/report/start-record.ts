@@ -91,10 +91,9 @@ export function startRunFolder(
   const omittedVariables = run.givenVariables.filter((each) => !Object.hasOwn(variables, each));
   const sources = { variables, omittedVariables, envFiles: [...(flags.envFile ?? [])], variableFiles: flags.variableFile ?? {} };
   const [maskedScenario = '', ...maskedWords] = maskArguments([scenario, ...words], secrets);
+  const writeRecord = (folder: string): void => writeStartRecord(folder, verb, maskedScenario, maskedWords, { ...fields, ...sources });
   try {
-    const folder = createRunFolder(parent, name, wallNowMs());
-    writeStartRecord(folder, verb, maskedScenario, maskedWords, { ...fields, ...sources });
-    return ok(folder);
+    return ok(createRunFolder(parent, name, wallNowMs(), writeRecord));
   } catch (error) {
     const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;
     return fail({ code: isDiskFull(error) ? DISK_FULL : 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });
