@@ -65,17 +65,28 @@ export class OutputFiles {
     }
   }
 
-  /** Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX. */
+  /**
+   * Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX, or if a window cannot be added,
+   * because it is merged with one that the files already have.
+   */
   async complete(stored: Iterable<NodeWindow>): Promise<boolean> {
     const { clock } = this.#init;
     const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
-    const isWanted = (node: NodeId, number: number): boolean => !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+    const lacking = new Set<string>();
+    const isWanted = (node: NodeId, number: number): boolean => {
+      const isNew = !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+      if (isNew) lacking.add(`${node} ${number}`);
+      return isNew;
+    };
     for (const group of completeGroups(stored, { isWanted })) {
       if (clock.nowMs() > untilMs) return false;
-      for (const { node, window } of group) this.add(node, window);
+      for (const { node, window } of group) {
+        this.add(node, window);
+        lacking.delete(`${node} ${window.number}`);
+      }
       await clock.turn();
     }
-    return true;
+    return lacking.size === 0;
   }
 
   /** Flushes all rows. The files may then be closed. */

@@ -1,9 +1,9 @@
 // Tests a voter's statistics: the collector, with the state of a simulated run, and the thread that hosts it.
 
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../../node/adapters/clock.ts';
 import { RUN_OUTPUTS } from '../../../../node/app/compose/run-outputs.ts';
 import { entryPaths } from '../../../../node/app/entry-paths.ts';
@@ -26,6 +26,7 @@ import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../../
 import { createRuntimeClock } from '../../../../node/runtime/runtime-clock.ts';
 import { Collector, type CollectorInit } from '../../../../node/runtime/statistics/collector.ts';
 import { mergeRulesOf } from '../../../../node/runtime/statistics/merge-rules.ts';
+import { OutputFiles, type OutputFilesInit } from '../../../../node/runtime/statistics/output-files.ts';
 import { NodeStatistics } from '../../../../node/runtime/statistics/statistics.ts';
 import { substituteReportInput } from '../../../../node/runtime/surviving-report.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
@@ -219,6 +220,21 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(rows.filter((row) => row.startsWith('http_req_duration,'))).toHaveLength(raw.length);
     expect(rows).not.toContain('a row of an earlier, longer run');
     for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
+  });
+
+  it.each([
+    [0, true],
+    [1, false],
+  ])('knows whether a merged group completes --out files that have %d of its windows', async (written, isComplete) => {
+    const group = mergeWindows(raw, MERGE_ALL).find(({ length }) => length > 2) ?? [];
+    const file = openRowFile('csv', join(createFolder().path, 'out.csv'));
+    assert(file.ok);
+    onTestFinished(() => closeSync(file.value.fd));
+    const types = { csv: { start: () => () => {} } } as unknown as OutputFilesInit['types'];
+    const clock = { ...createManualRuntimeClock(), turn: async () => {} };
+    const files = new OutputFiles({ files: [file.value], types, clock, state: simulated.state, run: () => run, note() {} });
+    for (const { node, frame } of group.slice(0, written)) files.add(node, makeWindow({ number: frame.number }));
+    expect(await files.complete(group)).toBe(isComplete);
   });
 
   it('accepts a scenario with a data table', () => {
