@@ -40,6 +40,18 @@ export interface LaunchLimits {
   readonly maxCostUsd?: number;
 }
 
+export interface LimitFlags {
+  readonly joinWithin?: number;
+  readonly maxRunTime?: number;
+  readonly maxCost?: number;
+}
+
+export const limitsOf = ({ joinWithin, maxRunTime, maxCost }: LimitFlags): LaunchLimits => ({
+  joinWithinMs: joinWithin,
+  wallMsMax: maxRunTime,
+  maxCostUsd: maxCost,
+});
+
 export interface LaunchCost {
   readonly estimate: CostEstimate;
   /** Expected billed time of each instance. */

@@ -10,7 +10,7 @@ import { runnerTypeOf, type ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { machineCores } from '../../runtime/telemetry/machine-limits.ts';
 import { tooSmallProblem } from '../launch/capacity.ts';
-import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
+import { costOfLaunch, type LaunchCost, type LaunchedPlan, type LimitFlags, limitsOf } from '../launch/cost.ts';
 import { type InstanceFlags, plannedMembersOf, selectInstances } from '../launch/instance-mix.ts';
 import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
 import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
@@ -63,7 +63,7 @@ export function placeWithMinNodes(planned: LaunchedPlan, equalNodes: EqualNodes,
  */
 export async function placeOnInstances(
   planned: LaunchedPlan,
-  flags: InstanceFlags & LayoutFlags,
+  flags: InstanceFlags & LayoutFlags & LimitFlags,
   defaultCores?: number,
 ): Promise<Result<PlacedPlan>> {
   const requests = await selectInstances(planned, flags);
@@ -71,7 +71,7 @@ export async function placeOnInstances(
   const members = plannedMembersOf(requests.value, typesOf(planned.scenario), defaultCores ?? machineCores());
   const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
-  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, { wallMsMax: flags.maxRunTime });
+  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true, limitsOf(flags));
   const placement = placeOnMembers(shardForNodes(planned, members.length).plan, members);
   const tooSmall = placement.unplaceable.length === 0 ? tooSmallProblem(planned.plan, requests.value, flags) : null;
   return ok({

@@ -34,9 +34,9 @@ import {
   tunnelAddressesOf,
   uploadToCommittee,
 } from '../../app/launch/committee.ts';
-import { confirmCost, costOfLaunch } from '../../app/launch/cost.ts';
+import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
 import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
-import { hostArgument, loopbackWarning } from '../../app/launch/host.ts';
+import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
 import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
 import {
@@ -68,6 +68,7 @@ import { prepareRun } from '../../app/run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { builtProgram } from './bundle.ts';
@@ -127,10 +128,10 @@ export async function launch(
   for (const note of roles.notes) err(note);
   const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
   if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
+  if (hasCloudInstances) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
-  const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxRunTime, maxCostUsd: flags.maxCost };
-  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limits);
+  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
   const costProblems = await confirmCost(cost, flags);
   if (costProblems.length > 0) return finishWithProblems(costProblems);
   const outputs = await openOutputs(flags, { keepsRun: true });

@@ -22,7 +22,15 @@ import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { artifactsOption } from '../../app/options/artifact-store.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { addK6Flags } from '../../app/options/k6-flags.ts';
-import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
+import {
+  joinWithinOption,
+  lengthOption,
+  maxCostOption,
+  nodesFor,
+  rateOption,
+  usersOption,
+  viewersOption,
+} from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { maxRunTimeOption } from '../../app/options/run-flags.ts';
 import { scenarioArgument, targetOption } from '../../app/options/scenario-argument.ts';
@@ -138,6 +146,8 @@ export function command(): Command {
     .option('--host <address>', 'address at which cloud instances can reach this machine, as in launch', hostArgument)
     .addOption(artifactsOption())
     .addOption(maxRunTimeOption())
+    .addOption(joinWithinOption())
+    .addOption(maxCostOption())
     .action(plan);
   for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
   return addK6Flags(cli).addHelpText(

@@ -10,7 +10,7 @@ async function planWith(...flags: string[]) {
   return JSON.parse(String(stdout.mock.lastCall?.[0]));
 }
 
-it('applies --host and --max-run-time, accepts --artifacts, and warns of a loopback target', async () => {
+it('applies --host and the limits of a launch, accepts --artifacts, and warns of a loopback target', async () => {
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => void vi.restoreAllMocks());
   const usual = await planWith();
@@ -18,4 +18,7 @@ it('applies --host and --max-run-time, accepts --artifacts, and warns of a loopb
   expect(stderr).toHaveBeenCalledWith(expect.stringContaining('127.0.0.1:8099 is a loopback address'));
   expect((await planWith('--host', '127.0.0.1', '--artifacts', 'dir:unused')).committee).toEqual([]);
   expect((await planWith('--max-run-time', '10h')).cost.worstUsd).toBeGreaterThan(usual.cost.worstUsd);
+  expect((await planWith('--join-within', '1h')).cost.worstUsd).toBeGreaterThan(usual.cost.worstUsd);
+  const limitUsd = Math.ceil(usual.cost.worstUsd);
+  expect((await planWith('--max-run-time', '10h', '--max-cost', String(limitUsd))).cost.worstUsd).toBeLessThanOrEqual(limitUsd);
 });
