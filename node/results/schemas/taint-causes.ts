@@ -3,6 +3,9 @@
 
 import { LOST_PART } from './lost-parts.ts';
 
+/** A worker whose event loop stalled this long added the delay to every sample in progress. */
+export const WORKER_LOOP_DELAY_MS_MAX = 250;
+
 export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
 
 interface Explanation {

@@ -3,7 +3,7 @@
 // second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
+import { TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
@@ -14,8 +14,7 @@ import { taintCauseOf } from './taint-cause.ts';
 export const HEALTH_LIMITS = {
   /** Endpoints that start this late no longer represent the planned load. */
   latenessMsP99Max: 250,
-  /** A worker whose event loop stalled this long added the delay to every sample in progress. */
-  workerLoopDelayMsMax: 250,
+  workerLoopDelayMsMax: WORKER_LOOP_DELAY_MS_MAX,
   /** A worker can use only one core, and starts queuing at this utilization. */
   workerCpuCoresMax: 0.95,
   /** Each throttled period pauses all workers for up to 100 ms. Kubernetes' usual alert, CPUThrottlingHigh, has this limit too. */

@@ -2,6 +2,7 @@
 
 import { formatCount, formatMs, formatPercent, formatValue, plural } from '../../../stats/units.ts';
 import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
+import { WORKER_LOOP_DELAY_MS_MAX } from '../../schemas/taint-causes.ts';
 import { buildTable, type CellTone, type ColumnDefinition, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
 
 const MISSING: TableCell = { text: EMPTY_CELL, short: '' };
@@ -24,6 +25,12 @@ function roleCell(node: NodeSummary): TableCell {
   const join = (...words: string[]): string => words.filter((word) => word !== '').join(', ');
   const short = join(committeeRole, unusualRole, state === 'finished' ? '' : state);
   return { text: join(isScout ? 'scout' : role, committeeRole), short, tone: toneOf(node, 'dim') };
+}
+
+/** The delay includes that of the node's main process, which generates no load and therefore taints no window. */
+function loopDelayText({ loopDelayMsMax, windowsTainted }: NodeSummary): string {
+  const isHarmlessStall = loopDelayMsMax > WORKER_LOOP_DELAY_MS_MAX && windowsTainted === 0;
+  return `${formatMs(loopDelayMsMax)}${isHarmlessStall ? ' (main process)' : ''}`;
 }
 
 /** A node without load records no windows. Its values are unknown, not zero. */
@@ -54,7 +61,7 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   { title: 'cores avg/max', optional: 1, cell: ifMeasured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
   { title: 'cores', kind: 'text', isNote: true, only: 'document', cell: ({ windows, cores }) => (windows === 0 ? '' : `of ${cores}`) },
   { title: 'memory', optional: 3, tone: 'dim', cell: ifMeasured(({ memoryMbMax }) => `${formatCount(memoryMbMax)} MB`) },
-  { title: 'loop delay', optional: 2, cell: ifMeasured(({ loopDelayMsMax }) => formatMs(loopDelayMsMax)) },
+  { title: 'loop delay', optional: 2, cell: ifMeasured(loopDelayText) },
   { title: 'lateness p99', optional: 0, cell: ifMeasured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
   { title: 'UDP drops', cell: ifMeasured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
   { title: 'tainted windows', short: 'tainted', cell: ifMeasured(taintedCell) },
