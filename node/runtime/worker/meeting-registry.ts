@@ -46,11 +46,17 @@ const FACTS_PER_MESSAGE = 25;
 export function createMeetingRegistry({ scenario, setupData, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
+  const warnOfDuplicate = (meeting: number, problem: string): void =>
+    send({ type: 'note', level: 'warn', message: `meeting ${meeting} may have a copy on the target that is not torn down: ${problem}` });
   const provisionerOf = (calls: readonly MeetingCall[], isCreating: boolean): Provisioner | null => {
     if (calls.length === 0) return null;
     const valuesOf = (meeting: number) =>
       Object.assign(meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null)), setupData?.values);
-    return createProvisioner({ ...shared, calls, valuesOf, secretCaptures: scenario.secrets.meeting, signal: stopping.signal }, isCreating);
+    const onUnanswered = isCreating ? warnOfDuplicate : undefined;
+    return createProvisioner(
+      { ...shared, calls, valuesOf, onUnanswered, secretCaptures: scenario.secrets.meeting, signal: stopping.signal },
+      isCreating,
+    );
   };
   const creator = provisionerOf(meetingCalls(scenario.meetings?.provision), true);
   const remover = provisionerOf(meetingCalls(scenario.meetings?.teardown), false);

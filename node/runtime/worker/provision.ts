@@ -5,6 +5,7 @@
 import { type RunValues, withValueSource } from '../../api/value-source.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace.ts';
@@ -34,6 +35,8 @@ export interface ProvisionInit {
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
   readonly trace?: Trace | undefined;
+  /** A request was sent but not answered, so the target may have carried it out. */
+  readonly onUnanswered?: ((meeting: number, problem: string) => void) | undefined;
 }
 
 export interface CallResults {
@@ -81,6 +84,8 @@ interface Caller {
 
 /** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
 const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
+
+const UNANSWERED_CAUSES: readonly string[] = ['timeout', 'reset'];
 
 const STOPPED = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
@@ -175,7 +180,11 @@ async function callOnce(
     if (init.secretCaptures.includes(key.replace(/^(?:captured|meeting)\./, ''))) secrets.set(key, value);
   };
   const problems: { readonly cause: string; readonly example: string }[] = [];
-  const recordProblem = (cause: string, example: string): void => void problems.push({ cause, example: redactor.text(example) });
+  const recordProblem = (cause: string, example: string, fields?: ErrorFields): void => {
+    const masked = redactor.text(example);
+    problems.push({ cause, example: masked });
+    if (UNANSWERED_CAUSES.includes(cause) && fields?.stage !== 'connect') init.onUnanswered?.(meeting, masked);
+  };
   const values = withValueSource({ ...known }, init.runValues, { noteValue, reportGeneratorError: recordProblem }, [meeting]);
   for (const [key, value] of Object.entries(values)) noteValue(key, value);
   const session = new HttpSession(

@@ -187,6 +187,15 @@ describe('named values', () => {
   });
 });
 
+it('repeats a provisioning request without a response, and warns that its meeting may exist twice', async () => {
+  const { target, received } = await serve((_request, response) => received.length > 1 && response.end());
+  const meetings = { count: 1, provision: { url: `http://${target}/`, timeout: '2s' } };
+  const harness = await start(target, { requests: [{ url: '/' }] }, { meetings });
+  harness.host.handle({ type: 'provision', id: '0.1', shard: harness.shards[0] as Shard, meetings: [0] });
+  await harness.waitForMessage('provisioned');
+  expect(harness.sent).toContainEqual({ type: 'note', level: 'warn', message: expect.stringMatching(/^meeting 0 may have a copy/) });
+});
+
 describe('forEach', () => {
   it('loops over literal lists, counts and captured arrays, and collects values', async () => {
     const list = '{"items":[{"id":12345678901234567890,"tags":["a","b"]},{"id":2,"tags":[]}],"none":[]}';
