@@ -45,7 +45,10 @@ function installFromDebian(missing: readonly Packages[], isSingleUseMachine: boo
   }
   if (!areKnownToApt(packages)) aptGet('update');
   const installArgs = ['--no-install-recommends', ...(isSingleUseMachine ? SKIP_MAN_PAGES_ARGS : [])];
-  if (!aptGet('install', ...installArgs, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
+  const install = (): boolean => aptGet('install', ...installArgs, ...packages);
+  // The package lists of an old machine image name versions that the mirror has removed.
+  const isInstalled = install() || (aptGet('update') && install());
+  if (!isInstalled) err(`doctor: apt-get could not install ${packages.join(' ')}`);
 }
 
 const run = (program: string, args: readonly string[]): boolean =>
