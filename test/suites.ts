@@ -16,6 +16,7 @@ export const QUICK = {
     'test/integration/swarm/mesh.test.ts',
     'test/integration/web/{http-features,http-framing,http-outcomes,websocket-steps}.test.ts',
     'test/integration/webrtc/webrtc-target.test.ts',
+    'test/long/{k6/k6,web/browser}.test.ts',
     'test/smoke/{docs,notices,reference}.test.ts',
   ],
   exclude: [

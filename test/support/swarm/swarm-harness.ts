@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { processOf, trySignal } from '../../../node/faults/scout/processes.ts';
 import { sendControlRequest, socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
@@ -169,7 +170,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
     async close() {
       for (const child of children) child.kill('SIGKILL');
       await target.stop();
-      for (const line of processesWith(folder)) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
+      for (const line of processesWith(folder)) trySignal(processOf(Number(line.split(' ')[0])), 'SIGKILL');
       rmSync(folder, { recursive: true, force: true });
     },
   };
