@@ -24,7 +24,8 @@ export function redactWrites(stream: Writable, redact: (text: string) => string)
     const encoding = rest.find((argument) => typeof argument === 'string') as BufferEncoding | undefined;
     const callback = rest.find((argument) => typeof argument === 'function') as (() => void) | undefined;
     pending += decoder.write(typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk);
-    const lines = pending.length > LINE_LENGTH_MAX ? pending : pending.slice(0, pending.lastIndexOf('\n') + 1);
+    const lastLineStart = pending.lastIndexOf('\n') + 1;
+    const lines = pending.length - lastLineStart > LINE_LENGTH_MAX ? pending : pending.slice(0, lastLineStart);
     pending = pending.slice(lines.length);
     return write.call(stream, redact(lines), 'utf8', callback);
   };

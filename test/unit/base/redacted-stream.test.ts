@@ -15,3 +15,11 @@ it("masks a secret that is split over writes or ends the output, and leaves the 
   expect(stream.read()).toBe('first ...\n{"session":1}\nlast ...');
   expect(stream.write).toBe(PassThrough.prototype.write);
 });
+
+it('masks a secret that is split between two large writes of short lines', () => {
+  const stream = new PassThrough({ encoding: 'utf8', highWaterMark: 1024 * 1024 });
+  redactWrites(stream, createRedactor(['grün-4711']).text);
+  stream.write(`${'a line\n'.repeat(10_000)}last gr`);
+  stream.write('ün-4711\n');
+  expect(stream.read().split('\n').at(-2)).toBe('last ...');
+});
