@@ -76,6 +76,8 @@ describe.each([
     // The first one ends the turn of the write.
     await setImmediate();
     await setImmediate();
+    // Lets the other promise jobs of this turn finish.
+    await new Promise((resolve) => process.nextTick(resolve));
     expect(outcome).toBe(answered);
   });
 });
