@@ -32,7 +32,7 @@ export const QUICK = {
 /** Files that need an otherwise idle machine, because they require an untainted verdict or measure time or media quality. */
 export const ALONE = [
   'test/compliance/degradation/media.test.ts',
-  'test/integration/console/console-browser.test.ts',
+  'test/integration/console/console-{browser,launch}.test.ts',
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
   'test/long/faults/network-queues.test.ts',

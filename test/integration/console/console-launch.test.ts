@@ -275,10 +275,8 @@ describe('a run started from a terminal', () => {
       SWARM_TIMEOUT_MS,
     );
     const [rerun] = await json<RunRow[]>('runs');
-    const summary = await json(`runs/${rerun?.id}/summary`);
-    expectPassed(rerun?.exitCode, JSON.stringify(summary));
-    expect(rerun?.isKept).toBe(true);
-    expect(summary).toMatchObject({
+    expect(rerun).toMatchObject({ exitCode: 0, isKept: true });
+    expect(await json(`runs/${rerun?.id}/summary`)).toMatchObject({
       run: { tags: { team: 'blue' } },
       load: { total: { activePeakPlanned: 4 } },
     });

@@ -39,7 +39,8 @@ const SCRIPT = `${ORTC_PRELUDE}
       for (const codec of device.sendRtpCapabilities.codecs.filter(({ mimeType }) => /^video.(?!rtx)/.test(mimeType))) {
         const producer = await sending.produce({ track: call.createTrack('video'), codec, encodings: /VP8|H264/.test(codec.mimeType) ? [{}, {}] : [{}] });
         const consumer = await consume(producer);
-        await flowing(consumer);
+        // The first key frame must be complete, and it can have dozens of packets.
+        await until(async () => (await count(consumer, 'packetsReceived'))[0] > 80);
         await until(async () => (await request('getStats', { id: producer.id })).length === producer.rtpParameters.encodings.length);
         saw(user, (await request('getStats', { id: producer.id })).map(({ mimeType, rid }) => mimeType + (rid ?? '')).sort().join(' '));
         consumer.close();
