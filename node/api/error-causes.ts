@@ -24,6 +24,7 @@ export const COMMON_CAUSES: ErrorCauses = {
   error: 'A network error had no code.',
   'target-refused': "The address is not among the run's targets, so nothing was sent. This is an error of the generator.",
   'cannot-render': 'A placeholder had no value, so nothing was sent. This is an error of the generator.',
+  'data-exhausted': 'A data table had no unique row left, so the endpoint ended. This is an error of the generator.',
   'empty-setup-list':
     'A list of the setup that `forEach` uses has no items, so the planned load was not sent. This is an error of the generator.',
   'invalid-request': 'The request could not be built, for example because its URL is invalid. This is an error of the generator.',
