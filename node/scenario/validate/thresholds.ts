@@ -266,7 +266,7 @@ function valuesOf(tag: string, declaration: MetricDeclaration, emitters: readonl
 
 const STATUS_CAUSE = /(^|-)status-[1-9](\d\d|xx)$/;
 /** The causes that any group can have. */
-const WORKER_CAUSES = ['contract-broken', 'overstayed', 'worker-died', 'other'];
+const WORKER_CAUSES = ['contract-broken', 'data-exhausted', 'overstayed', 'worker-died', 'other'];
 /** Long enough that no other cause differs from one of them by a single edit. */
 const COMMON_CAUSES = [...NETWORK_CAUSES, ...WORKER_CAUSES, UNANSWERED].filter((cause) => cause.length >= 7);
 

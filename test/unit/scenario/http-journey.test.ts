@@ -39,6 +39,8 @@ it.each([
   ['errors{cause:check-failed,side:target}', undefined],
   ['errors{cause:eacces}', undefined],
   ['errors{cause:worker-died}', undefined],
+  ['errors{cause:data-exhausted}', undefined],
+  ['errors{cause:invalid-request}', undefined],
 ])('checks whether %s can match', (selector, hint) => {
   const requests = [{ url: '/', method: 'POST', checks: [{ name: 'paid', status: 200 }] }];
   const parsed = parse({ requests }, { [selector]: selector.startsWith('checks') ? 'rate>0.9' : 'count==0' });
