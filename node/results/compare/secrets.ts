@@ -20,7 +20,7 @@ export const comparableRun = (run: ComparedRun, secrets: readonly string[]): Com
 /** Matches the names from which a redacted name can have been made, and captures their secrets. */
 function patternOf(redactedName: string): RegExp {
   const literals = redactedName.replace(/ #\d+$/, '').split(MASK);
-  return new RegExp(`^${literals.map((text) => text.replace(/[^\w\s]/g, '\\$&')).join('([^/?&\\s]+)')}$`);
+  return new RegExp(`^${literals.map((text) => text.replace(/[^\w\s]/g, '\\$&')).join('([^?&\\s]+)')}$`);
 }
 
 /**
@@ -39,7 +39,10 @@ export function spelledOutSecrets(runs: readonly ComparedRun[], budgets: readonl
       for (const secret of candidates.flatMap((name) => pattern.exec(name)?.slice(1) ?? [])) secrets.add(secret);
     }
   }
-  return [...secrets].filter((secret) => !secret.includes(MASK));
+  const found = [...secrets].filter((secret) => !secret.includes(MASK));
+  // A secret may contain slashes, so `GET /rooms/...` also matches `GET /rooms/k3y/users`, whose secret is only `k3y`.
+  const extendsAnother = (secret: string): boolean => found.some((other) => other !== secret && `/${secret}/`.includes(`/${other}/`));
+  return found.filter((secret) => !extendsAnother(secret));
 }
 
 /** Gives a budget the tag values that workers record. */

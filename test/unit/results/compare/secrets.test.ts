@@ -69,3 +69,8 @@ it('does not take a request that has vanished for a secret', () => {
 it('hides a secret in any tag of a budget', () => {
   expect(budgetsOf('tenant:MARKER-1').map((budget) => budgetWithoutSecrets(budget, ['MARKER-1']))).toEqual(budgetsOf('tenant:...'));
 });
+
+it.each(['k3y', 'T01/B02/k3y'])('finds the secret %s without the path that follows it', (secret) => {
+  const runs = [secret, '...'].map((room) => runOf([`GET /rooms/${room}`, `GET /rooms/${room}/users`]));
+  expect(spelledOutSecrets(runs)).toEqual([secret]);
+});
