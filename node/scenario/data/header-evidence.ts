@@ -4,11 +4,16 @@
 import { isSecretName, looseName } from '../../base/secrets.ts';
 import { nearest } from '../../base/suggest.ts';
 
-const USUAL_COLUMN = /^(?:(?:user|first|last|full|display)?(?:name|id)|user|login|account|e?mail|phone|number|password|pin|token|url)$/;
+const USUAL_COLUMN =
+  /^(?:(?:user|first|last|full|display)?(?:name|id)|user|login|account|e?mail|phone|address|city|country|number|password|pin|token|url)$/;
+/** These names are also common as the login, role or password of a test account, so one of them alone proves nothing. */
+const USUAL_VALUE = /^(?:user|login|account|password|token)$/;
 
 /** A row is a header for certain if it has a name that the scenario uses, or one that tables usually have. */
-export const isCertainHeader = (columns: readonly string[], usedNames: readonly string[]): boolean =>
-  columns.some((column) => usedNames.includes(column) || USUAL_COLUMN.test(looseName(column)));
+export function isCertainHeader(columns: readonly string[], usedNames: readonly string[]): boolean {
+  const known = columns.filter((column) => usedNames.includes(column) || USUAL_COLUMN.test(looseName(column)));
+  return known.length >= Math.min(2, columns.length) || known.some((column) => !USUAL_VALUE.test(looseName(column)));
+}
 
 /** Of an uncertain header, only likely misspellings are quoted. That excludes secret names, because `password1` may be a password. */
 export function quotableColumns(columns: readonly string[], usedNames: readonly string[]): readonly string[] {
