@@ -23,3 +23,11 @@ it('masks a secret that is split between two large writes of short lines', () =>
   stream.write('ün-4711\n');
   expect(stream.read().split('\n').at(-2)).toBe('last ...');
 });
+
+it('leaves binary output unchanged', () => {
+  const stream = new PassThrough({ encoding: 'hex' });
+  const restore = redactWrites(stream, createRedactor(['grün-4711']).text);
+  stream.write(Buffer.from('89504e470d0aff00c3', 'hex'));
+  restore();
+  expect(stream.read()).toBe('89504e470d0aff00c3');
+});
