@@ -261,10 +261,13 @@ export function dropRunFolder(path: string): void {
 
 function updateLatestLink(path: string): void {
   const link = join(dirname(path), 'latest');
+  // The rename is atomic, so readers always find a link. It is staged in the run's folder, which no other run writes to.
+  const stagedLink = join(path, 'latest.tmp');
   try {
-    rmSync(link, { force: true });
-    symlinkSync(basename(path), link);
+    symlinkSync(basename(path), stagedLink);
+    renameSync(stagedLink, link);
   } catch {
     // The file system has no symlinks. `status` then finds the newest folder by name.
+    rmSync(stagedLink, { force: true });
   }
 }
