@@ -49,7 +49,4 @@ export const loopbackWarning = ({ urlHost }: LaunchHost): string =>
 export const loopbackTargetWarnings = (targets: readonly string[]): string[] =>
   targets
     .filter((target) => parseHost(hostOf(target))?.isLoopback)
-    .map(
-      (target) =>
-        `the target ${target} is a loopback address: each instance would send its load to itself, although the cost estimate assumes internet traffic`,
-    );
+    .map((target) => `the target ${target} is a loopback address: each instance would send its load to itself`);

@@ -128,7 +128,7 @@ export async function launch(
   for (const note of roles.notes) err(note);
   const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
   if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
-  if (hasCloudInstances) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
+  if (isRemote) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
   const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
