@@ -51,7 +51,7 @@ export interface HostCalls {
   hasWindowsOf(nodes: Summary['nodes']): boolean;
   evaluateRecent(interval: SwarmInterval): RecentEvaluations | null;
   pollSearch(swarm: SearchedSwarm): SearchProgress | null;
-  /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
+  /** Adds the windows from windows.bin that the output files lack. Resolves to false if they remain incomplete. */
   completeOutputFiles(): Promise<boolean>;
   evaluateRun(request: EvaluationRequest): Promise<RunEvaluation>;
   /** Resolves once everything that the replica received is counted. It then accepts nothing more. */

@@ -29,8 +29,8 @@ function roleCell(node: NodeSummary): TableCell {
 
 /** The delay includes that of the node's main process, which generates no load and therefore taints no window. */
 function loopDelayText({ loopDelayMsMax, windowsTainted }: NodeSummary): string {
-  const isHarmlessStall = loopDelayMsMax > WORKER_LOOP_DELAY_MS_MAX && windowsTainted === 0;
-  return `${formatMs(loopDelayMsMax)}${isHarmlessStall ? ' (main process)' : ''}`;
+  const isDelayedWithoutTaint = loopDelayMsMax > WORKER_LOOP_DELAY_MS_MAX && windowsTainted === 0;
+  return `${formatMs(loopDelayMsMax)}${isDelayedWithoutTaint ? ' (main process)' : ''}`;
 }
 
 /** A node without load records no windows. Its values are unknown, not zero. */
