@@ -46,8 +46,12 @@ const FACTS_PER_MESSAGE = 25;
 export function createMeetingRegistry({ scenario, setupData, send, ...shared }: MeetingRegistryInit): MeetingRegistry {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
-  const warnOfDuplicate = (meeting: number, problem: string): void =>
+  const warnedMeetings = new Set<number>();
+  const warnOfDuplicate = (meeting: number, problem: string): void => {
+    if (warnedMeetings.has(meeting)) return;
+    warnedMeetings.add(meeting);
     send({ type: 'note', level: 'warn', message: `meeting ${meeting} may have a copy on the target that is not torn down: ${problem}` });
+  };
   const provisionerOf = (calls: readonly MeetingCall[], isCreating: boolean): Provisioner | null => {
     if (calls.length === 0) return null;
     const valuesOf = (meeting: number) =>

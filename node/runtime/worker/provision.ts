@@ -85,7 +85,9 @@ interface Caller {
 /** As the first problem of a call, these mean that its status was as expected. Another attempt would create another meeting. */
 const CONTENT_CAUSES = /^(check-failed:|capture-failed:|body-unreadable$)/;
 
-const UNANSWERED_CAUSES: readonly string[] = ['timeout', 'reset'];
+const UNANSWERED_CAUSES: readonly string[] = ['timeout', 'reset', 'status-502', 'status-504'];
+/** These methods create nothing (RFC 9110, section 9.2.1). */
+const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
 
 const STOPPED = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
@@ -183,7 +185,8 @@ async function callOnce(
   const recordProblem = (cause: string, example: string, fields?: ErrorFields): void => {
     const masked = redactor.text(example);
     problems.push({ cause, example: masked });
-    if (UNANSWERED_CAUSES.includes(cause) && fields?.stage !== 'connect') init.onUnanswered?.(meeting, masked);
+    const isUnanswered = UNANSWERED_CAUSES.includes(cause) && fields?.stage !== 'connect';
+    if (isUnanswered && !SAFE_METHODS.includes(call.method)) init.onUnanswered?.(meeting, masked);
   };
   const values = withValueSource({ ...known }, init.runValues, { noteValue, reportGeneratorError: recordProblem }, [meeting]);
   for (const [key, value] of Object.entries(values)) noteValue(key, value);

@@ -196,6 +196,19 @@ it('repeats a provisioning request without a response, and warns that its meetin
   expect(harness.sent).toContainEqual({ type: 'note', level: 'warn', message: expect.stringMatching(/^meeting 0 may have a copy/) });
 });
 
+it.each([
+  ['POST', 1],
+  ['GET', 0],
+])('warns of a provisioning %s with two gateway errors %d times', async (method, count) => {
+  const statuses = [502, 504];
+  const { target } = await serve((_request, response) => response.writeHead(statuses.shift() ?? 200).end());
+  const meetings = { count: 1, provision: { method, url: `http://${target}/` } };
+  const harness = await start(target, { requests: [{ url: '/' }] }, { meetings });
+  harness.host.handle({ type: 'provision', id: '0.1', shard: harness.shards[0] as Shard, meetings: [0] });
+  await harness.waitForMessage('provisioned');
+  expect(harness.sent.filter((sent) => sent.type === 'note' && sent.message.includes('may have a copy'))).toHaveLength(count);
+});
+
 describe('forEach', () => {
   it('loops over literal lists, counts and captured arrays, and collects values', async () => {
     const list = '{"items":[{"id":12345678901234567890,"tags":["a","b"]},{"id":2,"tags":[]}],"none":[]}';
