@@ -29,7 +29,10 @@ const rejectionSchema = z.union([z.int().min(400).max(699), z.literal('no-answer
 
 const mediaSchema = z.strictObject({
   ...callMediaOptions,
-  rtcpMux: z.boolean().default(true).describe('Offers RTCP on the RTP port (RFC 5761).'),
+  rtcpMux: z
+    .boolean()
+    .default(true)
+    .describe('Offers RTCP on the RTP port (RFC 5761). If the peer declines, the next higher port is used.'),
   srtp: z.enum(['off', 'sdes']).default('off').describe('`sdes` uses RTP/SAVP with AES_CM_128_HMAC_SHA1_80 and exchanges the keys in SDP.'),
 });
 

@@ -67,8 +67,6 @@ export class SdpMedia {
         kind,
         codecs,
         port: port.rtp.port,
-        // Signaled even when multiplexing, so that a peer without multiplexing sends RTCP to a port that exists (RFC
-        // 5761, 5.1.1).
         rtcpPort: port.rtcp.port,
         isMuxed,
         direction: 'sendrecv',

@@ -60,7 +60,7 @@ export interface MediaGroupInit {
   readonly prefix: string;
   /** Its host is an IP literal. */
   readonly server: { readonly host: string; readonly port: number };
-  /** RTCP on the RTP port (RFC 5761). */
+  /** Whether RTCP on the RTP port is offered (RFC 5761). */
   readonly isMuxed: boolean;
   readonly media: CallStreamOptions & {
     readonly ports: 'shared' | 'own';
@@ -81,7 +81,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
     const audio = createKindResources('audio', context, init);
     const video = createKindResources('video', context, init);
     const content = createKindResources('content', context, init);
-    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, media);
+    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed, hasFallback: true }, media);
     const shared = media.ports === 'shared' ? await open() : null;
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
     return {

@@ -178,7 +178,7 @@ export class EngineStream implements MediaStream {
     const { id, port } = this;
     const { rows, impairments } = this.#shared;
     const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote, id);
-    const sendRtcp: PacketDelivery = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
+    const sendRtcp: PacketDelivery = (packet, length) => this.#transmitRtcp(packet.head(length));
     this.#impairment ??= new StreamImpairment({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#shared);
     this.#impairment.up = up;
     this.#impairment.down = down;
@@ -416,7 +416,13 @@ export class EngineStream implements MediaStream {
     const impairment = this.#impairment;
     // A BYE bypasses the impaired link, because its port may close immediately afterwards.
     if (impairment?.up && !this.#hasSentBye) impairment.rtcpOut.carry(impairment.up, scratch.bytes, 0, length, this.#shared.nowMs());
-    else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
+    else this.#transmitRtcp(scratch.head(length));
+  }
+
+  #transmitRtcp(bytes: Uint8Array): void {
+    const { isMuxed, rtpSocket, rtcpSocket } = this.port;
+    const socket = isMuxed && this.#remoteRtcp === this.remote ? rtpSocket : rtcpSocket;
+    socket.send(bytes, this.#remoteRtcp);
   }
 
   #reportInputs(nowMs: number): RtcpReportInputs {

@@ -26,6 +26,8 @@ export interface MediaPortInit {
   readonly host: string;
   /** RTCP shares the RTP port. Otherwise the pair is an even port and the next one (RFC 3550, 11). */
   readonly isMuxed: boolean;
+  /** Opens the pair despite `isMuxed`, for peers that decline multiplexing (RFC 5761, 5.1.1). */
+  readonly hasFallback?: boolean;
   /** 0 or absent picks any free port. */
   readonly port?: number;
 }
