@@ -16,6 +16,9 @@ export const ERROR_CAUSES: ErrorCauses = {
   'media-silent, media-lost':
     'The call is established, but a negotiated stream never arrived or stopped arriving. The call ends, unless its ' +
     'audio continues. If RTP arrived from an unannounced port, try `media: { ports: own }`.',
+  'media-declined':
+    'The peer has not agreed to send the audio or video that the caller asked for, or has removed it. The call continues, and ' +
+    'the stream is undelivered unless `streams` allows that.',
   'media-timeout': "The peer's RTCP shows that it does not receive a stream. The call continues.",
   'sdp-codec, sdp-missing, ...': 'The SDP answer is missing or unusable.',
   'offer-codec, offer-media-target-refused, ...': 'The SDP offer of an incoming call or re-INVITE is unusable.',

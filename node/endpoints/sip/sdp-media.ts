@@ -47,7 +47,7 @@ const createRejection = (reason: string, sdp: string): MediaRejection => ({
 export class SdpMedia {
   readonly streams: CallStreams;
   readonly resolveHost: (name: string) => Promise<string>;
-  readonly #local: LocalSession;
+  #local: LocalSession;
   /** Offered media kinds that either side declined, each with the reason. */
   declined: readonly string[] = [];
   /** The last local description sent. */
@@ -104,6 +104,7 @@ export class SdpMedia {
   answerTo(sdp: string): MediaAnswer {
     const parsed = parseSdp(sdp);
     if (!parsed.ok) return { ok: false, ...createRejection(parsed.failure.kind, sdp) };
+    this.#addForwardedVideos(parsed.description);
     const result = answerOffer(parsed.description, this.#session(), this.#localDescription);
     if (!result.ok) return { ok: false, ...createRejection(result.rejection, sdp) };
     const mediaRejection = this.#applyNegotiated(result.agreed);
@@ -112,11 +113,23 @@ export class SdpMedia {
     return { ok: true, sdp: writeSdp(result.answer) };
   }
 
+  /** A forwarding bridge offers a video line for each other participant. They are all received on the video port. */
+  #addForwardedVideos(offer: SessionDescription): void {
+    const isVideo = ({ kind }: { readonly kind: string }): boolean => kind === 'video';
+    const { media } = this.#local;
+    const main = media.find(isVideo);
+    const missing = offer.media.filter(isVideo).length - media.filter(isVideo).length;
+    if (main === undefined || missing <= 0) return;
+    const forwarded: LocalMedia = { ...main, isForwarded: true, direction: 'recvonly', ssrc: null, bandwidthKbps: undefined };
+    this.#local = { ...this.#local, media: [...media, ...Array.from({ length: missing }, () => forwarded)] };
+  }
+
   #applyNegotiated(agreed: readonly SdpMediaOutcome[]): MediaRejection | null {
     const streams = agreed.flatMap((media) => {
       if (media.isRejected) return [];
       const limits = media.kind === 'video' ? receiverLimitsOf(media.codec) : undefined;
-      return [{ ...media, limits, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
+      const isForwarded = this.#local.media[media.localIndex]?.isForwarded === true;
+      return [{ ...media, limits, isForwarded, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
     const lacksCodec = this.declined.includes('video-codec') && !streams.some(({ kind }) => kind === 'video');

@@ -207,7 +207,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#accountConversation(true);
     this.onOpened?.();
     this.#expectations.endOutage();
-    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
+    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail), this.#direction === 'out');
     media.start(atMs, () => {
       if (options.joinedWhen === 'media') this.#join();
     });
@@ -299,6 +299,7 @@ export class Conversation<C extends Call> implements CallListener {
         return this.#hangUp();
       }
       media.checkVideo(withinMs);
+      media.checkDeclined();
       this.#packetsAtLastCheck = received;
       this.#watchMedia(behavior.options.media.idleTimeout, 'media-lost');
     });
@@ -470,6 +471,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#isOver = true;
     const { series, clock } = this.#group;
     this.#stopTimers();
+    if (this.#isOpened) for (const reason of this.#call.media.unmeasured()) series.unmeasured(reason).add(1);
     this.#call.media.close();
     if (!Number.isNaN(this.#answeredMs)) {
       series.callsActive.add(-1);

@@ -8,6 +8,7 @@
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { CallExpectations } from './call-expectations.ts';
+import type { UnmeasuredReason } from './metrics.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface CallSignaling<C extends Call = Call> {
@@ -76,8 +77,11 @@ export interface CallMedia {
    * already arrived, as when a call with early media is answered.
    */
   start(atMs: number, onFirstPacket: (atMs: number) => void): void;
-  /** From now on, the negotiated streams are expected. `onError` reports a stream that fails while the call continues. */
-  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void): void;
+  /**
+   * From now on, the negotiated streams are expected, and a caller also expects those that the peer has declined. `onError`
+   * reports a stream that fails while the call continues.
+   */
+  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void, isCaller?: boolean): void;
   setMuted(isMuted: boolean): void;
   /**
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
@@ -94,6 +98,10 @@ export interface CallMedia {
   markLost(): void;
   /** Reports video that has had no packet since the previous check, `withinMs` ago, in a call whose audio continues. */
   checkVideo(withinMs: number): void;
+  /** Reports the streams that the peer has declined since the previous check. */
+  checkDeclined(): void;
+  /** Returns what could not be measured. Call it before `close`. */
+  unmeasured(): readonly UnmeasuredReason[];
   /** Returns a possible explanation for `withinMs` without media, such as packets from an address that was not negotiated. */
   silenceHint(withinMs: number): string | null;
   /** Describes the peer's stream if this side has rejected it, in which case the peer cannot send. */

@@ -106,6 +106,8 @@ export class QualityMeter {
   #reportMs = NEVER;
   #unseenPackets: number | null = null;
   #reported: 'outage' | 'pause' | null = null;
+  /** What the peer's reports say while none of its packets has arrived. Null without a report. */
+  #hasPeerSent: boolean | null = null;
   /** Packets of this interval with a payload type that was not negotiated. */
   #unusablePackets = 0;
   #delaySumMs = 0;
@@ -157,6 +159,7 @@ export class QualityMeter {
     this.#settle(this.#sourceMs !== NEVER && this.#evidence(this.#startMs - this.#silenceMs) !== 'pause');
     this.#endSilence();
     this.#sourceMs = atMs;
+    this.#hasPeerSent = true;
     this.#unseenPackets = null;
     this.#setAnchor();
   }
@@ -194,6 +197,11 @@ export class QualityMeter {
     this.#reported = isPause ? 'pause' : this.#unseenPackets === null ? null : 'outage';
     this.#unseenPackets = unseen;
     this.#reportMs = atMs;
+  }
+
+  /** Takes a report that precedes the first packet. A mixer that suppresses silence sends nothing until someone speaks. */
+  onEarlyReport(packetCount: number): void {
+    this.#hasPeerSent ||= packetCount > 0;
   }
 
   onDelay(delayMs: number, atMs: number): void {
@@ -255,8 +263,9 @@ export class QualityMeter {
     const jitterMs = table.jitterMs(row);
     // The bit rate and packet rate of discontinuous transmission say nothing about the path.
     const isContinuous = this.#comfortNoiseMs < this.#startMs - SILENCE_MS_MIN;
+    const isUnused = this.#sourceMs === NEVER && this.#expectedUntilMs < atMs - SILENCE_MS_MIN;
     if (!isShort) {
-      if (isContinuous) this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
+      if (isContinuous && !isUnused) this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
       if (received > 0) series.jitterMs.record(jitterMs);
     }
     const lastMs = this.#lastPacketMs();
@@ -295,13 +304,15 @@ export class QualityMeter {
     // While the peer still sent reports, its silence was a pause.
     if (rtcpOverdueMs > 0) this.#settle(false, atMs - rtcpOverdueMs);
     if (evidence === 'outage') this.markLost();
-    this.#reportUsable(interval, evidence === 'pause' ? 0 : hasPackets ? silentMs : elapsedMs);
+    // A stream that has not begun is not delivered, whatever the reason.
+    const isPaused = evidence === 'pause' && this.#sourceMs !== NEVER;
+    this.#reportUsable(interval, isPaused ? 0 : hasPackets ? silentMs : elapsedMs);
   }
 
   /** Returns what is known about the silence since `lastMs`. */
   #evidence(lastMs: number): 'outage' | 'pause' | null {
     if (lastMs === this.#lostAfterMs) return 'outage';
-    if (this.#sourceMs === NEVER) return null;
+    if (this.#sourceMs === NEVER) return this.#hasPeerSent === false && this.#init.codec !== null ? 'pause' : null;
     const reported = this.#reportMs >= lastMs + SILENCE_REPORT_MS_MIN ? this.#reported : null;
     return reported ?? (this.#pauseMs >= lastMs || this.#hasPausedBefore ? 'pause' : null);
   }

@@ -323,6 +323,7 @@ export class EngineStream implements MediaStream {
     if (packet.ssrc === ownSsrc) return this.#recordRoundTrip(packet.type === 'sr' ? this.rtcp.onEchoedReport(packet, atMs) : null);
     if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
     if (packet.ssrc === remoteSsrc) this.#quality?.onSourceReport(packet.type === 'sr' ? packet.packetCount : null, atMs);
+    if (remoteSsrc === null) this.#quality?.onEarlyReport(packet.type === 'sr' ? packet.packetCount : 0);
     const block = packet.reports.find(({ ssrc }) => ssrc === ownSsrc) ?? null;
     // Blocks about other sources say nothing, because a relay may have changed the SSRC.
     if (block !== null || (packet.reports.length === 0 && this.init.expectsReports !== false)) this.#receiveReportBlock(block, atMs);

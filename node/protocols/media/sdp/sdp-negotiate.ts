@@ -139,6 +139,7 @@ function matchOffer(offered: MediaDescription, local: LocalSession, unassigned: 
   const localIndex = [...unassigned].find((index) => local.media[index]?.kind === offered.kind);
   if (localIndex === undefined) return 'kind';
   const media = local.media[localIndex] as LocalMedia;
+  if (media.isForwarded === true && receives(offered.direction)) return 'kind';
   const protocol = PROTOCOLS.get(offered.protocol);
   if (protocol === undefined) return 'protocol';
   const sdes = protocol.isSecure ? (offered.crypto.find(isSupportedCrypto) ?? null) : null;

@@ -28,6 +28,8 @@ export interface LocalMedia {
   readonly dtmf: boolean;
   /** Offer and accept comfort noise (RFC 3389) for codecs at 8,000 Hz. */
   readonly comfortNoise?: boolean;
+  /** Accepts an additional line on which the peer only sends. It must follow the main medium of its kind. */
+  readonly isForwarded?: boolean;
   readonly ptimeMs?: number | null;
   readonly bandwidthKbps?: number | undefined;
 }
@@ -39,7 +41,7 @@ export interface LocalSession {
   readonly sessionId: string;
   /** The local address for receiving media. */
   readonly host: string;
-  /** At most one of each kind, so that m-lines stay identifiable across re-offers. */
+  /** At most one of each kind besides forwarded ones, so that m-lines stay identifiable across re-offers. */
   readonly media: readonly LocalMedia[];
 }
 
