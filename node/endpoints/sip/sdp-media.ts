@@ -38,11 +38,28 @@ export const errorOfRejection = (prefix: string, { reason, detail }: MediaReject
 
 export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRejection);
 
+const EXPLANATIONS: Readonly<Record<string, string>> = {
+  declined: 'the peer declined every stream',
+  codec: 'there is no common codec, so change `codec` or `accept` under media',
+  security: 'the two sides do not agree on SRTP, so check media.srtp',
+  protocol: 'the two sides do not agree on the RTP profile, so check media.srtp',
+  'media-kind': 'the m= lines of the answer are not in the order of the offer',
+};
+
 /** The detail quotes only the connection and media lines of the description. */
-const createRejection = (reason: string, sdp: string): MediaRejection => ({
-  reason,
-  detail: `the peer's SDP has ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`,
-});
+function createRejection(reason: string, sdp: string): MediaRejection {
+  const explanation = EXPLANATIONS[reason];
+  const quote = `the peer's SDP has ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`;
+  return { reason, detail: explanation === undefined ? quote : `${explanation}; ${quote}` };
+}
+
+function describeMediaCount(offer: SessionDescription, answer: SessionDescription): string {
+  const [offered, answered] = [offer, answer].map(({ media }) => media.map(({ kind }) => kind)) as [string[], string[]];
+  const omitted = offered.find((kind) => !answered.includes(kind));
+  const counts = `the offer has ${offered.join(' and ')}, but the answer has ${answered.join(' and ').slice(0, 100)}`;
+  const rule = 'RFC 3264 requires one m= line for each offered stream';
+  return `${counts} (${rule})${omitted === undefined ? '' : `; if the peer has no ${omitted}, set media.${omitted}: false`}`;
+}
 
 export class SdpMedia {
   readonly streams: CallStreams;
@@ -98,7 +115,9 @@ export class SdpMedia {
     if (!parsed.ok) return createRejection(parsed.failure.kind, sdp);
     if (this.#localDescription === undefined) return createRejection('no-offer', sdp);
     const applied = applyAnswer(this.#localDescription, parsed.description, this.#local);
-    return applied.ok ? this.#applyNegotiated(applied.agreed) : createRejection(applied.rejection, sdp);
+    if (applied.ok) return this.#applyNegotiated(applied.agreed);
+    if (applied.rejection !== 'media-count') return createRejection(applied.rejection, sdp);
+    return { reason: applied.rejection, detail: describeMediaCount(this.#localDescription, parsed.description) };
   }
 
   answerTo(sdp: string): MediaAnswer {
