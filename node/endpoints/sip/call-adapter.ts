@@ -1,6 +1,7 @@
 // Adapts a SIP call to the protocol-independent `Call` interface. Stack events become listener calls, hold is a
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
+import { UNANSWERED_MS } from '../../protocols/calls/error-reporting.ts';
 import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
 import type { CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import type {
@@ -31,8 +32,10 @@ export class SipCallAdapter implements TransferCall {
   #listener: CallListener | null = null;
   #isOpened = false;
   #earlySdp: string | null = null;
-  /** Called on the final response to the pending request. */
-  #onRequestDone: (() => void) | null = null;
+  /** The pending request of a step. `done` is called on its final response. */
+  #request: { readonly method: string; readonly sentMs: number; readonly done: () => void } | null = null;
+  #hasFailedRequest = false;
+  #byeSentMs: number | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
   constructor(host: TransferHost, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
@@ -67,7 +70,7 @@ export class SipCallAdapter implements TransferCall {
   }
 
   hold(isHeld: boolean, done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('re-INVITE', done);
     this.#sdp.streams.setHeld(isHeld);
     this.#call.reinvite(this.#sdp.offer());
   }
@@ -77,13 +80,36 @@ export class SipCallAdapter implements TransferCall {
   }
 
   info(type: string, body: string, done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('INFO', done);
     this.#call.info(type, body);
   }
 
   options(done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('OPTIONS', done);
     this.#call.options();
+  }
+
+  #beginRequest(method: string, done: () => void): void {
+    this.#request = { method, sentMs: this.#host.group.clock.nowMs(), done };
+  }
+
+  failOverdueRequest(): string | null {
+    const detail = this.#request && this.#failIfOverdue(this.#request.method, this.#request.sentMs);
+    this.#hasFailedRequest = detail !== null;
+    return detail;
+  }
+
+  /** The phone is closing, so the transaction of the BYE will never time out. */
+  failOverdueBye(): void {
+    const detail = this.#byeSentMs === null ? null : this.#failIfOverdue('BYE', this.#byeSentMs);
+    if (detail !== null) this.#listener?.hangUpUnanswered(detail);
+  }
+
+  #failIfOverdue(method: string, sentMs: number): string | null {
+    const waitedMs = this.#host.group.clock.nowMs() - sentMs;
+    if (waitedMs <= UNANSWERED_MS) return null;
+    this.#series.requestFailed(method).add(true);
+    return `no response to ${method} within ${Math.round(waitedMs)} ms`;
   }
 
   transfer(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void {
@@ -103,7 +129,7 @@ export class SipCallAdapter implements TransferCall {
     const listener = this.#listener;
     this.#listener = null;
     listener?.replaced?.(next, atMs);
-    this.#onRequestDone?.();
+    this.#request?.done();
   }
 
   /** Ends a call that belongs to no conversation. */
@@ -116,9 +142,13 @@ export class SipCallAdapter implements TransferCall {
   hangUp(): void {
     this.activeTransfer?.abort();
     this.#call.hangUp();
+    if (this.#call.state() !== 'ending') return;
+    this.#byeSentMs ??= this.#host.group.clock.nowMs();
+    this.#host.endingCalls.add(this);
   }
 
   #onEvent(event: SipCallEvent): void {
+    if (event.kind === 'ended' || event.kind === 'failed') this.#host.endingCalls.delete(this);
     const listener = this.#listener;
     if (listener === null) return event.kind === 'replace' ? event.call.reject(603) : undefined;
     if (this.activeTransfer?.intercept(event) === true) return;
@@ -158,7 +188,7 @@ export class SipCallAdapter implements TransferCall {
         return this.#reportIncompatibleMedia('offer', answer, listener);
       }
       case 'response':
-        return this.#onResponse(event, listener);
+        return this.#hasFailedRequest ? undefined : this.#onResponse(event, listener);
     }
   }
 
@@ -216,9 +246,9 @@ export class SipCallAdapter implements TransferCall {
       listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
     }
     if (method === 'REFER') return isAccepted ? undefined : this.activeTransfer?.onReferRejected();
-    const done = this.#onRequestDone;
-    this.#onRequestDone = null;
-    done?.();
+    const request = this.#request;
+    this.#request = null;
+    request?.done();
   }
 }
 

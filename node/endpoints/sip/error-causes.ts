@@ -4,7 +4,7 @@ import type { ErrorCauses } from '../../api/error-causes.ts';
 
 export const ERROR_CAUSES: ErrorCauses = {
   timeout: 'No response arrived within 64 × T1 (32 s). The server is unreachable or is dropping requests.',
-  unanswered: 'No response of any kind had arrived when the endpoint left, more than 2 s after it placed the call.',
+  unanswered: 'When the call ended, its INVITE or an in-call request, such as the INFO of a PIN, had had no response for more than 2 s.',
   'no-answer': 'The call rang but was not answered within `answerTimeout`, or within 95% of it when the endpoint left.',
   'status-486, status-503, ...': 'The call was rejected with this final response. `redial` honors `Retry-After`.',
   'auth-rejected': 'The credentials were rejected, or the server kept challenging them. The endpoint does not retry in a loop.',

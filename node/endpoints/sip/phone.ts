@@ -29,6 +29,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   readonly registration: CallRegistration | null;
   readonly group: SipGroup;
   readonly context: EndpointContext;
+  readonly endingCalls: TransferHost['endingCalls'] = new Set();
   readonly #contactSuffix: string;
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
@@ -204,6 +205,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   }
 
   close(): void {
+    for (const call of this.endingCalls) call.failOverdueBye();
     this.#keepAliveResponses?.close();
     this.#agent?.close();
     this.#ports?.close();

@@ -77,6 +77,7 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #startedMs: number;
   #isProceeding = false;
   #hasRung = false;
+  #hasReportedHangUp = false;
   #isOpened = false;
   #isMuted = false;
   /** The call was refused as the scenario expects. */
@@ -259,6 +260,8 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   hangUpUnanswered(detail: string): void {
+    if (this.#hasReportedHangUp) return;
+    this.#hasReportedHangUp = true;
     reportCallError({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
   }
 
@@ -483,6 +486,7 @@ export class Conversation<C extends Call> implements CallListener {
       this.#outcome = null;
       this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
+    this.#failIfRequestOverdue();
     const end = this.#outcome ?? { kind: 'left' };
     // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
     const isUndecided = isUnanswered || (this.#direction === 'out' && !this.#isOpened && !this.#isRejected);
@@ -499,6 +503,14 @@ export class Conversation<C extends Call> implements CallListener {
     }
     for (const command of [this.#command, ...(this.#commands ?? [])]) command?.done(false);
     this.#onEnd(end);
+  }
+
+  /** A longer call would have failed when the request timed out. */
+  #failIfRequestOverdue(): void {
+    const detail = this.#call.failOverdueRequest?.() ?? null;
+    if (detail === null || this.#outcome?.kind === 'failed') return;
+    this.#outcome = null;
+    this.#fail(UNANSWERED, detail);
   }
 
   #after(ms: number, then: () => void): void {

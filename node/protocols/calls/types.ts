@@ -61,6 +61,8 @@ export interface Call {
   trySendEarlyDigits?(digits: string): boolean;
   /** Transfers the peer to `target`, after a consultation call of `consultMs` unless that is null. `done` is not called if the call ends first. */
   transfer?(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void;
+  /** Counts an in-call request that is overdue at the end of the call as failed, and describes it. Returns null if there is none. */
+  failOverdueRequest?(): string | null;
   /** Cancels an unanswered call or ends an answered one. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }
