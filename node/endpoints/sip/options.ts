@@ -33,6 +33,13 @@ const mediaSchema = z.strictObject({
     .boolean()
     .default(true)
     .describe('Offers RTCP on the RTP port (RFC 5761). If the peer declines, the next higher port is used.'),
+  dtmf: z
+    .enum(['rfc4733', 'info', 'inband'])
+    .optional()
+    .describe(
+      'How DTMF digits are sent. `rfc4733`, the default, offers telephone-events, and uses INFO if the peer declines them. ' +
+        '`info` always uses INFO. `inband` sends tones in the audio, which must be PCMU or PCMA.',
+    ),
   srtp: z.enum(['off', 'sdes']).default('off').describe('`sdes` uses RTP/SAVP with AES_CM_128_HMAC_SHA1_80 and exchanges the keys in SDP.'),
 });
 

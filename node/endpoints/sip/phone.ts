@@ -196,8 +196,8 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
 
   #createSdpMedia(): SdpMedia {
     const { media, options } = this.group;
-    const { rtcpMux: isMuxed, srtp } = options.media;
-    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.context, isMuxed, isSecure: srtp === 'sdes' });
+    const { rtcpMux: isMuxed, srtp, dtmf } = options.media;
+    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.context, isMuxed, isSecure: srtp === 'sdes', dtmf });
   }
 
   cut(): void {

@@ -10,6 +10,7 @@ import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/med
 import { answerOffer, applyAnswer, receiverLimitsOf, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
 import { type LocalMedia, type LocalSession, makeOffer, receives, sends, withHold } from '../../protocols/media/sdp/sdp-offer.ts';
 import { clipBitsPerSecond } from '../../protocols/media/sources-clips.ts';
+import type { SipOptions } from './options.ts';
 
 const KEY_BYTES = 30;
 
@@ -24,6 +25,7 @@ export interface SdpMediaInit {
   readonly owner: CallOwner;
   readonly isMuxed: boolean;
   readonly isSecure: boolean;
+  readonly dtmf?: SipOptions['media']['dtmf'];
 }
 
 /** Why media negotiation failed: a one-word reason and a description. */
@@ -64,14 +66,16 @@ function describeMediaCount(offer: SessionDescription, answer: SessionDescriptio
 export class SdpMedia {
   readonly streams: CallStreams;
   readonly resolveHost: (name: string) => Promise<string>;
+  readonly #hasInbandDtmf: boolean;
   #local: LocalSession;
   /** Offered media kinds that either side declined, each with the reason. */
   declined: readonly string[] = [];
   /** The last local description sent. */
   #localDescription: SessionDescription | undefined;
 
-  constructor({ group, ports, owner, isMuxed, isSecure }: SdpMediaInit) {
+  constructor({ group, ports, owner, isMuxed, isSecure, dtmf = 'rfc4733' }: SdpMediaInit) {
     const { rng } = owner;
+    this.#hasInbandDtmf = dtmf === 'inband';
     this.streams = new CallStreams(group, ports, owner);
     this.resolveHost = group.resolveHost;
     const { cname, ssrcs } = this.streams;
@@ -90,7 +94,7 @@ export class SdpMedia {
         ssrc: ssrcs[kind],
         cname,
         srtp: isSecure ? randomKey(rng) : null,
-        dtmf: kind === 'audio',
+        dtmf: kind === 'audio' && dtmf === 'rfc4733',
         bandwidthKbps: kind === 'video' && clip !== undefined ? Math.ceil(clipBitsPerSecond(clip) / 1000) : undefined,
         comfortNoise: kind === 'audio' && group.whenMuted === 'comfort-noise',
       });
@@ -148,7 +152,8 @@ export class SdpMedia {
       if (media.isRejected) return [];
       const limits = media.kind === 'video' ? receiverLimitsOf(media.codec) : undefined;
       const isForwarded = this.#local.media[media.localIndex]?.isForwarded === true;
-      return [{ ...media, limits, isForwarded, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
+      const directions = { isSending: sends(media.direction), isReceiving: receives(media.direction) };
+      return [{ ...media, ...directions, limits, isForwarded, hasInbandDtmf: this.#hasInbandDtmf }];
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
     const lacksCodec = this.declined.includes('video-codec') && !streams.some(({ kind }) => kind === 'video');

@@ -47,6 +47,8 @@ const REQUEST_MS_MAX = 40_000;
 const HANG_UP_WAIT_MS = 1_000;
 /** Duration of a DTMF digit sent through signaling, including the pause after it. */
 const DTMF_DIGIT_MS = 250;
+/** The pause for a comma, as in the dial strings of phones and modems. */
+const DTMF_PAUSE_MS = 2_000;
 /** A call that is hung up sooner after the answer, as in a test of signaling alone, need not have had any media. */
 const MEDIA_CALL_MS_MIN = 500;
 
@@ -84,6 +86,8 @@ export class Conversation<C extends Call> implements CallListener {
   #isRejected = false;
   /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
+  /** The part of an early PIN that follows a pause, until it has been sent. */
+  #pinRest: { readonly digits: string; readonly dueMs: number } | null = null;
   #packetsAtLastCheck = 0;
   /** The outcome to report when the call is over. It is set by the code that hangs up. */
   #outcome: CallOutcome | null = null;
@@ -183,9 +187,19 @@ export class Conversation<C extends Call> implements CallListener {
     this.#earlyPin = 'due';
     this.#after(pin.afterMs, () => {
       const digits = renderOrReport(pin.digits, this.#context);
-      if (digits === null || this.#call.media.sendDtmf(digits) !== null || this.#call.trySendEarlyDigits?.(digits))
-        this.#earlyPin = 'pressed';
+      if (digits === null) this.#earlyPin = 'pressed';
+      else this.#pressEarlyDigits(digits);
     });
+  }
+
+  #pressEarlyDigits(text: string): void {
+    const { digits, pauseMs, rest } = splitAtPause(text);
+    const nowMs = this.#group.clock.nowMs();
+    const endMs = this.#call.media.sendDtmf(digits);
+    if (endMs === null && !this.#call.trySendEarlyDigits?.(digits)) return;
+    this.#earlyPin = 'pressed';
+    this.#pinRest = pauseMs === 0 ? null : { digits: rest, dueMs: (endMs ?? nowMs) + pauseMs };
+    if (this.#pinRest !== null) this.#after(this.#pinRest.dueMs - nowMs, () => this.#pressEarlyDigits(rest));
   }
 
   answered(atMs: number, responseMs: number): void {
@@ -213,7 +227,9 @@ export class Conversation<C extends Call> implements CallListener {
       if (options.joinedWhen === 'media') this.#join();
     });
     if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
-    if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
+    const rest = this.#pinRest;
+    if (rest !== null) this.#after(rest.dueMs - this.#group.clock.nowMs(), () => this.#pressDigits(rest.digits));
+    else if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
     else this.#after(pin.afterMs, () => this.#sendDigits(pin.digits));
   }
 
@@ -405,23 +421,25 @@ export class Conversation<C extends Call> implements CallListener {
     if (digits !== null) this.#pressDigits(digits);
   }
 
-  #pressDigits(digits: string): void {
+  #pressDigits(text: string): void {
+    const { digits, pauseMs, rest } = splitAtPause(text);
+    const proceed = (): void => (pauseMs === 0 ? this.#nextStep() : this.#after(pauseMs, () => this.#pressDigits(rest)));
     const endMs = this.#call.media.sendDtmf(digits);
-    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#nextStep());
-    else this.#sendDigitsBySignaling(digits, 0);
+    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), proceed);
+    else this.#sendDigitsBySignaling(digits, proceed);
   }
 
   /** Sends the digits one at a time, each after the previous one is acknowledged. */
-  #sendDigitsBySignaling(digits: string, index: number): void {
-    const digit = digits[index];
+  #sendDigitsBySignaling(digits: string, done: () => void): void {
+    const [digit] = digits;
     // Yields through the clock, so that a repeated step with no digits cannot block the event loop.
-    if (digit === undefined) return this.#after(0, () => this.#nextStep());
+    if (digit === undefined) return this.#after(0, done);
     const { clock } = this.#group;
     const pressedMs = clock.nowMs();
     this.#call.sendDigit(
       digit,
       this.#awaitRequest(() =>
-        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits, index + 1)),
+        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits.slice(1), done)),
       ),
     );
   }
@@ -523,6 +541,11 @@ export class Conversation<C extends Call> implements CallListener {
     for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
     this.#requestSequence++;
   }
+}
+
+function splitAtPause(text: string): { digits: string; pauseMs: number; rest: string } {
+  const [, digits = '', commas = '', rest = ''] = /^([^,]*)(,*)(.*)$/s.exec(text) ?? [];
+  return { digits, pauseMs: commas.length * DTMF_PAUSE_MS, rest };
 }
 
 const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

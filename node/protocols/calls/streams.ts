@@ -39,6 +39,8 @@ export interface NegotiatedStream {
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
+  /** Whether digits are sent as tones, which needs G.711. */
+  readonly hasInbandDtmf?: boolean;
   readonly remote: RemoteMedia;
   /** Packet duration requested by the peer, or null if unspecified. */
   readonly ptimeMs: number | null;
@@ -202,7 +204,9 @@ export class CallStreams implements CallMedia {
 
   sendDtmf(digits: string): number | null {
     const audio = this.#streams.get('audio');
-    return audio === undefined || audio.negotiated.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
+    if (audio === undefined) return null;
+    const { dtmfPayloadType, hasInbandDtmf, isSending } = audio.negotiated;
+    return dtmfPayloadType !== null || (hasInbandDtmf && isSending) ? audio.stream.sendDtmf(digits) : null;
   }
 
   sendKeyframe(kind: MediaKind): void {

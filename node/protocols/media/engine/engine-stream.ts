@@ -231,14 +231,15 @@ export class EngineStream implements MediaStream {
   }
 
   sendDtmf(digits: string, options: { readonly durationMs?: number; readonly gapMs?: number } = {}): number {
-    if (this.init.dtmfPayloadType === null) throw new Error('telephone-event was not negotiated');
+    const { script, dtmfPayloadType } = this.init;
+    const toneCodec = dtmfPayloadType === null && (script?.codec === 'PCMU' || script?.codec === 'PCMA') ? script.codec : undefined;
+    if (dtmfPayloadType === null && toneCodec === undefined) throw new Error('telephone-event was not negotiated');
     const { pacer, network, nowMs } = this.#shared;
     if (this.#hasSentBye) return nowMs();
-    const { script } = this.init;
     const ptimeMs = script === null ? undefined : script.cycleMs / script.packets.length;
     const clockRateHz = this.#clockRateHz();
     const timestampAt = (atMs: number): number => pacer.timestampAt(this.id, atMs, clockRateHz);
-    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, nowMs: nowMs(), timestampAt });
+    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, toneCodec, nowMs: nowMs(), timestampAt });
     pacer.setQuiet(this.id, this.#digits.quietUntilMs);
     pacer.wakeAt(this.id, this.#digits.nextMs);
     network.wake();
@@ -249,7 +250,7 @@ export class EngineStream implements MediaStream {
   sendDueDigits(nowMs: number): void {
     const { pacer } = this.#shared;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
-      const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType as number);
+      const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType ?? this.sendPayloadType);
       this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
     }
     pacer.wakeAt(this.id, this.#digits.nextMs);

@@ -123,7 +123,7 @@ export interface MediaStream {
   readonly sendKeyframe: () => void;
   /**
    * Sends the digits 0-9 * # A-D and returns the clock time at which the last one ends. Audio packets are suppressed
-   * meanwhile, as RFC 4733 specifies.
+   * meanwhile, as RFC 4733 specifies. Without telephone-event, a G.711 stream sends tones.
    */
   readonly sendDtmf: (digits: string, options?: { readonly durationMs?: number; readonly gapMs?: number }) => number;
   /** Sends an RTCP BYE and nothing after it (RFC 3550, 6.3.7). Incoming packets are measured until `close`. */
