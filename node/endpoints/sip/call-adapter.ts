@@ -9,6 +9,7 @@ import type {
   SipCall,
   SipCallEvent,
   SipEventListener as SipCallListener,
+  SipOutgoingCall,
 } from '../../protocols/sip/types.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
@@ -27,7 +28,7 @@ export class SipCallAdapter implements TransferCall {
   readonly #call: SipCall;
   readonly #sdp: SdpMedia;
   readonly #series: SipSeries;
-  /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
+  /** Whether the peer's SDP is an answer. True for an outgoing INVITE with SDP, and for an incoming one without. */
   readonly #isLocalOffer: boolean;
   #listener: CallListener | null = null;
   #isOpened = false;
@@ -194,7 +195,7 @@ export class SipCallAdapter implements TransferCall {
 
   /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
   #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
-    if (sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
+    if (!this.#isLocalOffer || sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
     this.#earlySdp = sdp;
     if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
   }
@@ -209,12 +210,12 @@ export class SipCallAdapter implements TransferCall {
   }
 
   #completeOpen(sdp: string, atMs: number, listener: CallListener): void {
-    const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
+    const rejection = this.#negotiate(sdp);
     this.#isOpened = rejection === null;
     // The call may have been released while its media host was resolved.
     if (this.#listener !== listener) return;
     if (rejection !== null) {
-      const { cause, detail, side } = errorOfRejection('sdp', rejection);
+      const { cause, detail, side } = errorOfRejection(this.#isLocalOffer ? 'sdp' : 'offer', rejection);
       return listener.unusable(cause, detail, side);
     }
     for (const kind of this.#isLocalOffer ? this.#sdp.declined : []) {
@@ -223,6 +224,16 @@ export class SipCallAdapter implements TransferCall {
       if (detail !== null) listener.requestRejected(DECLINED_FILE, detail);
     }
     listener.opened(atMs);
+  }
+
+  #negotiate(sdp: string): MediaRejection | null {
+    if (this.#isLocalOffer) return this.#sdp.applyAnswer(sdp);
+    // The offer of an incoming INVITE was answered before the call rang.
+    if (this.direction === 'in') return null;
+    const answer = this.#sdp.answerTo(sdp);
+    if (!answer.ok) return answer;
+    (this.#call as SipOutgoingCall).answerOffer(answer.sdp);
+    return null;
   }
 
   /** Reports a renegotiation to unsupported media. The call continues unchanged, unless the generator is at fault. */

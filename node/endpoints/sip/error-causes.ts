@@ -22,7 +22,7 @@ export const ERROR_CAUSES: ErrorCauses = {
   'media-timeout': "The peer's RTCP shows that it does not receive a stream. The call continues.",
   'sdp-codec, sdp-missing, ...': 'The SDP answer is missing or unusable.',
   'sdp-media-count': 'The SDP answer omits an offered stream instead of declining it with port 0, or adds one.',
-  'offer-codec, offer-media-target-refused, ...': 'The SDP offer of an incoming call or re-INVITE is unusable.',
+  'offer-codec, offer-media-target-refused, ...': 'The SDP offer of an incoming call, of a re-INVITE or for `delayedOffer` is unusable.',
   'refer-status-603, refer-timeout, ...': 'The peer refused the REFER, or did not respond to it.',
   'transfer-status-486, ...': 'A NOTIFY reported that the call to the transfer target failed with this status.',
   'transfer-timeout, transfer-unconfirmed':

@@ -49,6 +49,8 @@ function checkCombinations(options: SipOptions): Problem[] {
     addProblem('expectRejections', 'a phone without call places no calls', 'move expectRejections to the calling group');
   if (media.dtmf === 'inband' && (media.audio === false || codecsOf(media.audio).some(({ name }) => name !== 'PCMU' && name !== 'PCMA')))
     addProblem('media.dtmf', 'in-band DTMF needs G.711 audio', 'offer only PCMU and PCMA, or use rfc4733 or info');
+  if (options.delayedOffer === true && (options.reliableProvisional || options.pin?.early === true))
+    addProblem('delayedOffer', 'a delayed offer is answered in the ACK, not earlier', 'remove reliableProvisional and pin.early');
   // The tolerance allows for the rounding of percentages.
   if ((reject ?? []).reduce((sum, { percentage }) => sum + percentage, 0) > 1 + 1e-9)
     addProblem('reject', 'the percentages exceed 100%', 'lower a percentage');

@@ -114,6 +114,10 @@ export const optionsSchema = z.strictObject({
   headers: headersSchema.default({}).describe('Additional headers of the INVITE.'),
   sessionExpires: durationSchema.optional().describe('Session timer to request (RFC 4028). The minimum is 90 s.'),
   reliableProvisional: z.boolean().default(false).describe('Enables reliable provisional responses (100rel, RFC 3262).'),
+  delayedOffer: z
+    .boolean()
+    .optional()
+    .describe('Sends the INVITE without SDP. The peer offers in its 200 response, and the ACK has the answer. There is no early media.'),
   localPort: z
     .enum(['shared', 'own'])
     .default('shared')

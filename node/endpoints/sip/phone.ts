@@ -128,7 +128,8 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       headers.push([name, text]);
     }
     const sdp = this.#createSdpMedia();
-    return new SipCallAdapter(this, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
+    const offer = this.group.options.delayedOffer === true ? '' : sdp.offer();
+    return new SipCallAdapter(this, sdp, offer !== '', (onEvent) => this.#agent!.invite({ target, sdp: offer, headers, dueMs, onEvent }));
   }
 
   /** The proxy would forward a call to any host, so the domains of the scenario and the run's targets limit where a peer can refer to. */

@@ -246,6 +246,7 @@ export interface SipRegistration {
 export interface InviteInit {
   /** Request-URI. */
   readonly target: string;
+  /** If empty, the 'answered' event has the peer's offer, and the ACK waits for `answerOffer` or `hangUp`. */
   readonly sdp: string;
   readonly headers?: readonly HeaderPair[];
   readonly dueMs?: number;
@@ -342,6 +343,8 @@ export interface SipCall {
 
 export interface SipOutgoingCall extends SipCall {
   readonly direction: 'out';
+  /** Sends the answer to a delayed offer in the ACK (RFC 3261, 13.2.1). */
+  answerOffer(sdp: string): void;
 }
 
 export interface SipIncomingCall extends SipCall {
