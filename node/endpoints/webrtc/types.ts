@@ -80,6 +80,8 @@ export interface OpenPeerOptions {
   readonly isLate?: boolean;
   /** The streams that a local offer requests. */
   readonly receives?: PeerInit['receives'];
+  /** Whether a later exchange can add the streams that the first one lacks. */
+  readonly isRenegotiated?: boolean;
   /** URL of the server. */
   readonly url: string;
   /** ICE servers advertised by the server. */

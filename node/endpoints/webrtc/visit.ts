@@ -22,6 +22,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
+import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
 import { iceTargetOf } from './targets.ts';
@@ -201,6 +202,7 @@ export class Visit implements SignalingHost {
       dueMs: peerOptions.isLate ? clock.nowMs() : this.#init.dueMs,
       sends: isSending ? sends : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
+      requiredKinds: this.#requiredKinds(peerOptions),
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
       iceServers: this.#iceServers(peerOptions.iceServers ?? [], isRelayOnly || isRelayTransport(this.#transport)),
       isRelayOnly,
@@ -253,6 +255,12 @@ export class Visit implements SignalingHost {
     series.connections.add(1);
     series.fallback?.add(1);
     return peer;
+  }
+
+  /** A default subscription requires nothing, because the server may be one that only ingests. */
+  #requiredKinds({ receives, isRenegotiated }: OpenPeerOptions): RtcMediaKind[] {
+    if (receives === undefined || isRenegotiated || this.#group.options.subscribe === undefined) return [];
+    return TRACK_KINDS.filter((kind) => receives[kind] > 0 && !this.#init.expectations.allowsSilence(`${kind}-in`, false));
   }
 
   /**

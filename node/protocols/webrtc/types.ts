@@ -88,6 +88,8 @@ export interface PeerInit
   readonly sends: PublishProfile;
   /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
   readonly receives: Readonly<Record<RtcMediaKind, number>>;
+  /** The kinds that are undelivered if the server's first description sends nothing. */
+  readonly requiredKinds?: readonly RtcMediaKind[];
   /**
    * Enables trickle ICE: descriptions do not wait for candidates, which are passed here afterwards for the first
    * m-line. Null marks the end.
