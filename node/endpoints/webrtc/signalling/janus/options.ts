@@ -46,6 +46,6 @@ export const PLUGIN_CAPABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<S
     hasData: true,
     hasLayers: true,
   },
-  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 }, needsSending: true },
+  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 } },
   streaming: { sends: [], publishersMax: 1, defaults: { profile: 'viewer', publishers: 1 }, hasLayers: true },
 };
