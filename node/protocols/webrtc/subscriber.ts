@@ -12,6 +12,7 @@ import type { RtcpSender } from './rtcp-sender.ts';
 import type { PeerSeries } from './series.ts';
 import { RemoteTrack, type TrackNetworkState } from './track.ts';
 import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
+import { ONGOING_FREEZE_MS_MIN } from './video-playback.ts';
 
 /** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
 const SSRC_HOLD_MS = 500;
@@ -200,6 +201,7 @@ export class MediaSubscriber {
   checkMedia(nowMs: number, isEnd: boolean): void {
     const stopped: string[] = [];
     for (const track of this.#tracks) {
+      track.isOptional = this.#init.peer.expectations?.allowsSilence(`${track.line.kind}-in`, false) === true;
       this.#checkStart(track, nowMs, isEnd);
       // The teardown cuts the last second short, so it counts only for a track that may have begun in it.
       if (!isEnd || (track.expectation !== undefined && !track.hasBeenMeasured)) this.#measure(track, nowMs);
@@ -218,7 +220,7 @@ export class MediaSubscriber {
     const waitedMs = nowMs - track.sinceMs;
     if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) return;
     track.isStartUnchecked = false;
-    if (peer.expectations?.allowsSilence(`${track.line.kind}-in`, false)) return;
+    if (track.isOptional) return;
     track.isOverdue = track.ssrc === null ? this.#isAnnounced(track) : track.playback?.hasShownFrame === false;
     if (!track.isOverdue) return;
     const subject = `${this.#describe(track)} within ${Math.round(waitedMs / 1000)} s`;
@@ -258,7 +260,12 @@ export class MediaSubscriber {
   }
 
   endInterval(nowMs: number, isEnd: boolean): void {
-    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd);
+    for (const track of this.#tracks) {
+      const isSilent = Number.isFinite(track.lastMs) && nowMs - track.lastMs >= ONGOING_FREEZE_MS_MIN;
+      // A silence that the scenario allows is neither loss nor a freeze.
+      const isExcused = isSilent && this.#init.peer.expectations?.allowsSilence(`${track.line.kind}-in`, true);
+      this.#endInterval(track, isExcused ? track.lastMs : nowMs, isEnd);
+    }
   }
 
   #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean): void {

@@ -69,6 +69,8 @@ export class RemoteTrack implements VideoPlaybackListener {
   isOverdue = false;
   /** Its silence has been reported as `media-stopped`. */
   hasStopped = false;
+  /** The scenario declares the stream as optional, so a long silence is a pause. */
+  isOptional = false;
   expectation: Expectation | undefined;
   readonly #series: PeerSeries;
   readonly #network: TrackNetworkState;
@@ -155,6 +157,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     const isMedia = codec !== undefined && payloadAt < to;
     this.#bytes += to - payloadAt;
     if (isMedia) {
+      if (this.isOptional) this.#skipPause(atMs - this.lastMs);
       this.lastMs = atMs;
       this.#lastPayloadBytes = to - payloadAt;
       if (this.playback === null || markerAndType >= 0x80) this.#readStamp(bytes, payloadAt, to, atMs);
@@ -167,6 +170,13 @@ export class RemoteTrack implements VideoPlaybackListener {
       isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD,
       atMs,
     );
+  }
+
+  #skipPause(silentMs: number): void {
+    if (silentMs <= OUTAGE_MS || !Number.isFinite(silentMs)) return;
+    this.#spanStartMs = Math.min(this.#spanStartMs, this.lastMs) + silentMs;
+    this.#silentMs = 0;
+    this.playback?.skipPause(silentMs);
   }
 
   #readKeyHeight(bytes: Uint8Array, from: number, to: number): number {
