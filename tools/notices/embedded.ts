@@ -18,6 +18,12 @@ function fromGitHub(repository: string, details: Details): Component {
 }
 
 const nodeAddonApi = fromGitHub('nodejs/node-addon-api', { license: 'MIT', copyright: 'Copyright (c) 2017 Node.js API collaborators' });
+const emscripten = fromGitHub('emscripten-core/emscripten', { license: 'MIT', copyright: 'Copyright the Emscripten authors' });
+
+const OPUS_HOLDERS = [
+  'Xiph.Org, Skype Limited, Octasic, Jean-Marc Valin, Timothy B. Terriberry, CSIRO, Gregory Maxwell, Mark Borgerding',
+  'Erik de Castro Lopo, Mozilla and Amazon',
+].join(', ');
 
 const USRSCTP_HOLDERS = [
   'Randall Stewart, Michael Tuexen, Cisco Systems, Inc., The Regents of the University of California, The FreeBSD Foundation',
@@ -46,10 +52,7 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
     fromGitHub('mafintosh/napi-macros', { license: 'MIT', texts: [readText(folder, '../napi-macros/LICENSE')] }),
   ],
   esbuild: () => [fromGitHub('golang/go', { version: 'go1.26.5', license: 'BSD-3-Clause', copyright: 'Copyright 2009 The Go Authors' })],
-  highs: (folder) => [
-    fromGitHub('ERGO-Code/HiGHS', { license: 'MIT', texts: [readText(folder, 'LICENSE')] }),
-    fromGitHub('emscripten-core/emscripten', { license: 'MIT', copyright: 'Copyright the Emscripten authors' }),
-  ],
+  highs: (folder) => [fromGitHub('ERGO-Code/HiGHS', { license: 'MIT', texts: [readText(folder, 'LICENSE')] }), emscripten],
   koffi: () => [nodeAddonApi],
   'node-datachannel': () => [
     fromGitHub('paullouisageneau/libdatachannel', { version: 'v0.24.5', license: 'MPL-2.0' }),
@@ -61,5 +64,6 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
     fromGitHub('openssl/openssl', { version: '1.1.1w', license: 'OpenSSL', cpe: 'cpe:2.3:a:openssl:openssl:1.1.1w:*:*:*:*:*:*:*' }),
     nodeAddonApi,
   ],
+  'opus-decoder': () => [fromGitHub('xiph/opus', { license: 'BSD-3-Clause', copyright: `Copyright ${OPUS_HOLDERS}` }), emscripten],
   'playwright-core': inlinedByPlaywright,
 };
