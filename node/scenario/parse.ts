@@ -199,7 +199,12 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     meetings:
       rawSection === undefined
         ? null
-        : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
+        : {
+            count: rawSection.count,
+            provision: rawSection.provision ?? null,
+            teardown: rawSection.teardown ?? null,
+            ...(rawSection.verify && { verify: rawSection.verify }),
+          },
     ...(setup && { setup }),
     ...(teardown && { teardown }),
     groups: withoutUnusedTcpLinks(run.groups, faults),

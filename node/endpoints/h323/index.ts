@@ -15,6 +15,7 @@ import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { BASELINE_PROFILE_IDC } from '../../protocols/media/sources-clips.ts';
 import { clipOfStream } from '../../protocols/media/stream-options.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { parseCallee, parseDialedAlias } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';
@@ -118,6 +119,7 @@ export const endpointType: EndpointType<H323Options> = {
     ...registerMetrics('h323', { answer: 'its confirmation, discovery included', request: 'RRQ' }),
     ...requestMetrics('h323'),
     ...mediaMetrics('h323'),
+    ...MEETING_METRICS,
   ],
   costMillicores: (options) => callMillicores(h323StreamsOf(options)),
   uplinkBps: (options) => callUplinkBps(h323StreamsOf(options)),

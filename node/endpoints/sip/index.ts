@@ -12,6 +12,7 @@ import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { codecsOf } from '../../protocols/media/stream-scripts.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { sipSignalingMetrics } from './metrics.ts';
@@ -90,7 +91,7 @@ export const endpointType: EndpointType<SipOptions> = {
   check,
   warnings: ({ media }) => callMediaWarnings(media),
   targets: targetsOf,
-  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip')],
+  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS],
   costMillicores: ({ media }) => callMillicores(media),
   uplinkBps: ({ media }) => callUplinkBps(media),
   prepare,

@@ -8,6 +8,7 @@ import type { ClientFactory } from '../../protocols/clients/types.ts';
 import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { VisitControls } from './controls.ts';
@@ -88,7 +89,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   clientOnlyKey: ({ ortc }) => (ortc === undefined ? undefined : 'ortc'),
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
-  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics],
+  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics, ...MEETING_METRICS],
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,
