@@ -89,7 +89,7 @@ export const endpointType: EndpointType<SipOptions> = {
   once: (options, stayMs) => callOnce({ ...options, reject: undefined, expectRejections: undefined }, stayMs, 'sip'),
   resolve: resolveCallMedia,
   check,
-  warnings: ({ media }) => callMediaWarnings(media),
+  warnings: ({ media }, _rawOptions, files) => callMediaWarnings(media, files),
   targets: targetsOf,
   metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS],
   costMillicores: ({ media }) => callMillicores(media),

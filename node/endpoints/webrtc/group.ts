@@ -20,7 +20,7 @@ import { openPeers, type Peers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, PublishProfile } from '../../protocols/webrtc/types.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
-import { loadPublishProfile } from './publish-files.ts';
+import { loadEndpointProfiles, loadPublishProfile } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 import type { SignalingClientGroup } from './signaling-client.ts';
 import { webrtcTargetsOf } from './targets.ts';
@@ -31,6 +31,8 @@ export interface WebrtcGroup extends SignalingClientGroup {
   readonly options: WebrtcOptions;
   readonly runId: string | undefined;
   readonly sends: PublishProfile;
+  /** Returns `sends` with the endpoint's own audio file. */
+  readonly sendsOf: (endpointIndex: number) => PublishProfile;
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
   readonly peers: Peers;
@@ -102,6 +104,7 @@ export async function prepareWebrtcGroup(
     timeoutMs,
     admitTarget,
     sends,
+    sendsOf: loadEndpointProfiles(options, sends, scenarioFolder),
     peers,
     createSession,
     before,

@@ -59,7 +59,7 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFact
     create: (endpoint) => new WebrtcParticipant(group, endpoint),
     createClient(endpoint, { cookies }) {
       const { data, ortc } = context.options;
-      const session = ortc === undefined ? null : new OrtcSession(ortc as OrtcOptions, group.sends);
+      const session = ortc === undefined ? null : new OrtcSession(ortc as OrtcOptions, group.sendsOf(endpoint.endpointIndex));
       return new WebrtcParticipant(group, endpoint, cookies, new VisitControls(data !== undefined, session));
     },
     flush: () => group.peers.flush(),

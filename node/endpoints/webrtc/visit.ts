@@ -190,7 +190,7 @@ export class Visit implements SignalingHost {
 
   openPeer(peerOptions: OpenPeerOptions): Peer {
     if (this.#state !== 'active') throw new VisitError(null);
-    const { peers, options, sends, series, clock, timeoutMs } = this.#group;
+    const { peers, options, sendsOf, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = peerOptions;
     // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
     const { channels = options.data === undefined ? null : [options.data.label] } = peerOptions;
@@ -200,7 +200,7 @@ export class Visit implements SignalingHost {
       rng: this.rng,
       impairedLink: this.#init.context.impairedLink,
       dueMs: peerOptions.isLate ? clock.nowMs() : this.#init.dueMs,
-      sends: isSending ? sends : PUBLISH_PROFILES.viewer,
+      sends: isSending ? sendsOf(this.#init.context.endpointIndex) : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
       requiredKinds: this.#requiredKinds(peerOptions),
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),

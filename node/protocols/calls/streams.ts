@@ -58,7 +58,8 @@ const REQUESTED_KINDS = ['audio', 'video'] as const;
 const UNREPORTED_PACKETS_MAX = 500;
 
 /** The endpoint that owns the call. */
-export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy'>;
+export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy'> &
+  Partial<Pick<EndpointContext, 'endpointIndex'>>;
 
 interface OpenStream {
   readonly stream: MediaStream;
@@ -443,7 +444,7 @@ export class CallStreams implements CallMedia {
     const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp, limits } = negotiated;
     const { scriptFor, series } = this.#group[kind] as MediaKindResources;
     const { rng, runStartMs, impairedLink } = this.#owner;
-    const script = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit);
+    const script = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit, this.#owner.endpointIndex);
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,

@@ -4,7 +4,7 @@
 import { conversionCommand } from './clip/conversion.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
 import type { Clip, ClipSummary } from './clip/types.ts';
-import { parseProfileLevelId } from './codec/video/h264-levels.ts';
+import { BASELINE_PROFILE_IDC, parseProfileLevelId } from './codec/video/h264-levels.ts';
 import { packetizeFrame } from './codec/video/packetize.ts';
 import { annexBUnits } from './codec/video/packetize-h264.ts';
 import type { ReceiverLimits } from './codec/video/types.ts';
@@ -45,7 +45,6 @@ export function clipPacketsPerSecond({ codec, framesPerSecond, rateBps }: ClipSu
 export const clipBitsPerSecond = (clip: ClipSummary): number =>
   Math.round(clip.rateBps + 8 * WIRE_OVERHEAD_BYTES * clipPacketsPerSecond(clip));
 
-export const BASELINE_PROFILE_IDC = 66;
 /** A decoder of one of these profiles decodes what encoders produce for the earlier ones. */
 const NESTED_PROFILES = [BASELINE_PROFILE_IDC, 77, 100];
 

@@ -44,6 +44,9 @@ function createPackets({ codec, packets, cycleMs }: PacketScript): { silence: Si
   return { silence: { payload, payloadType: null }, update: { payload: header, payloadType: null } };
 }
 
+/** Returns encoded silence with the codec and packet time of the script. */
+export const silentPayloadOf = (script: PacketScript): Uint8Array => createPackets(script).silence.payload;
+
 export class Silence {
   readonly #packets: ReturnType<typeof createPackets>;
   #mode: SilenceMode | null = null;

@@ -19,6 +19,8 @@ const LEVELS = [
   [51, 113, 36_864],
 ] as const;
 
+export const BASELINE_PROFILE_IDC = 66;
+
 /** A value between two levels means the lower one. */
 const levelBy = (column: 0 | 1, value: number) => LEVELS.findLast((level) => level[column] <= value) ?? LEVELS[0];
 
