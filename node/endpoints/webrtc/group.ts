@@ -18,6 +18,7 @@ import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { openPeers, type Peers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, PublishProfile } from '../../protocols/webrtc/types.ts';
+import { type DataSenders, registerDataSenders } from './data-messages.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { loadEndpointProfiles, loadPublishProfile } from './publish-files.ts';
@@ -35,6 +36,7 @@ export interface WebrtcGroup extends SignalingClientGroup {
   readonly sendsOf: (endpointIndex: number) => PublishProfile;
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
+  readonly dataSenders: DataSenders;
   readonly peers: Peers;
   readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template> & Pick<IceServer, 'serverName'>>[];
   readonly transportOf: (endpointIndex: number) => IceTransport | undefined;
@@ -105,6 +107,8 @@ export async function prepareWebrtcGroup(
     admitTarget,
     sends,
     sendsOf: loadEndpointProfiles(options, sends, scenarioFolder),
+    // The clients of one script share their name, but not their options.
+    dataSenders: registerDataSenders(context, isClient(context) ? 0 : (data?.rate ?? 0), capabilities.dataRoute),
     peers,
     createSession,
     before,

@@ -42,6 +42,8 @@ export interface SignalingCapabilities {
   readonly defaults: { readonly profile: PublishProfileName; readonly publishers: number };
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
+  /** Where the server is known to send a data message: back to its sender, or to the sender's subscribers. */
+  readonly dataRoute?: 'echo' | 'room';
   /** Its connections always carry data channels, even without `data`. */
   readonly needsChannels?: boolean;
   readonly hasLayers?: boolean;

@@ -102,7 +102,8 @@ export class Visit implements SignalingHost {
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
     const visitContext = { name: this.name, client: this.client, context, clock, series };
     this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);
-    this.#messages = options.data === undefined ? null : new DataMessages(options.data, visitContext, init.controls);
+    this.#messages =
+      options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
     this.#session = group.createSession(this);
   }
 
@@ -225,7 +226,9 @@ export class Visit implements SignalingHost {
         this.turns?.begin(microphone);
         this.#onMilestone('connection');
       },
-      onScore: (kind, score) => {
+      onScore: (kind, score, publisher) => {
+        // An outage scores 1.
+        if (score > 1) this.#messages?.onMediaFrom(publisher);
         if (kind === 'audio') this.#init.controls?.scored(score);
         this.#init.context.reportScore?.(kind, score);
       },

@@ -274,7 +274,7 @@ export class MediaSubscriber {
     const score = track.endInterval(nowMs, isEnd);
     if (score === null) return;
     series[kind].score.record(score);
-    peer.onScore?.(kind, score);
+    peer.onScore?.(kind, score, this.#publisherOf(track));
     onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
   }
 

@@ -106,7 +106,7 @@ export interface PeerInit
   /** Called once, when the first media packet arrives. */
   readonly onMedia?: () => void;
   /** Called with each stream's MOS or video score for each interval. */
-  readonly onScore?: (kind: RtcMediaKind, score: number) => void;
+  readonly onScore?: (kind: RtcMediaKind, score: number, publisher: string) => void;
   readonly onChannel?: (channel: DataChannel) => void;
   /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `media-timeout`, `no-feedback` or `sdp-refused`. */
   readonly onProblem: (cause: string, detail: string, side?: LinkFailure['side']) => void;
