@@ -95,18 +95,21 @@ export class SipCallAdapter implements TransferCall {
   }
 
   failOverdueRequest(): string | null {
-    const detail = this.#request && this.#failIfOverdue(this.#request.method, this.#request.sentMs);
+    if (this.#request === null) return null;
+    const { method, sentMs } = this.#request;
+    const detail = this.#failIfOverdue(method, method === 're-INVITE' ? this.#call.pendingOfferSentMs() : sentMs);
     this.#hasFailedRequest = detail !== null;
     return detail;
   }
 
   /** The phone is closing, so the transaction of the BYE will never time out. */
   failOverdueBye(): void {
-    const detail = this.#byeSentMs === null ? null : this.#failIfOverdue('BYE', this.#byeSentMs);
+    const detail = this.#failIfOverdue('BYE', this.#byeSentMs);
     if (detail !== null) this.#listener?.hangUpUnanswered(detail);
   }
 
-  #failIfOverdue(method: string, sentMs: number): string | null {
+  #failIfOverdue(method: string, sentMs: number | null): string | null {
+    if (sentMs === null) return null;
     const waitedMs = this.#host.group.clock.nowMs() - sentMs;
     if (waitedMs <= UNANSWERED_MS) return null;
     this.#series.requestFailed(method).add(true);

@@ -122,6 +122,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     this.#sendQueuedOffer();
   }
 
+  pendingOfferSentMs(): number | null {
+    return this.#offer?.startedAtMs ?? null;
+  }
+
   update(sdp = ''): void {
     if (this.phase === 'established') this.#sendOffer('UPDATE', sdp);
   }

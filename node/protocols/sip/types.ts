@@ -334,6 +334,8 @@ export interface SipCall {
   readonly hangUp: (reason?: string) => void;
   /** Sends a new offer, and retries automatically after glare (491, or 500 with a short Retry-After). The result is a 'response' event. */
   readonly reinvite: (sdp: string) => void;
+  /** Returns when the offer that awaits its response was sent. Null while there is none, as during the wait after glare. */
+  pendingOfferSentMs(): number | null;
   readonly update: (sdp?: string) => void;
   readonly info: (contentType: string, body: string) => void;
   readonly options: () => void;
