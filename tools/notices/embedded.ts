@@ -30,6 +30,8 @@ const USRSCTP_HOLDERS = [
   'Robert N. M. Watson, Brad Penoff, Humaira Kamal, Irene Ruengeler and Felix Weinrank',
 ].join(', ');
 
+const libopus = fromGitHub('xiph/opus', { license: 'BSD-3-Clause', copyright: `Copyright ${OPUS_HOLDERS}` });
+
 /** Playwright lists the packages in its bundle at the top of the file that holds their licenses. */
 function inlinedByPlaywright(folder: string): Component[] {
   const text = readText(folder, 'lib/utilsBundle.js.LICENSE');
@@ -54,6 +56,7 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
   esbuild: () => [fromGitHub('golang/go', { version: 'go1.26.5', license: 'BSD-3-Clause', copyright: 'Copyright 2009 The Go Authors' })],
   highs: (folder) => [fromGitHub('ERGO-Code/HiGHS', { license: 'MIT', texts: [readText(folder, 'LICENSE')] }), emscripten],
   koffi: () => [nodeAddonApi],
+  'libopus-wasm': () => [libopus, emscripten],
   'node-datachannel': () => [
     fromGitHub('paullouisageneau/libdatachannel', { version: 'v0.24.5', license: 'MPL-2.0' }),
     fromGitHub('paullouisageneau/libjuice', { license: 'MPL-2.0' }),
@@ -64,6 +67,6 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
     fromGitHub('openssl/openssl', { version: '1.1.1w', license: 'OpenSSL', cpe: 'cpe:2.3:a:openssl:openssl:1.1.1w:*:*:*:*:*:*:*' }),
     nodeAddonApi,
   ],
-  'opus-decoder': () => [fromGitHub('xiph/opus', { license: 'BSD-3-Clause', copyright: `Copyright ${OPUS_HOLDERS}` }), emscripten],
+  'opus-decoder': () => [libopus, emscripten],
   'playwright-core': inlinedByPlaywright,
 };

@@ -106,6 +106,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^opus-decoder$/, allowedIn: ['node/protocols/media/marks/opus-decoders.ts', 'node/app/media/demuxer-main.ts'] },
   { packages: /^node-datachannel$/, allowedIn: ['node/protocols/webrtc/link/library-security.ts', 'tools/bench'] },
   { packages: /^@livekit\//, allowedIn: ['node/endpoints/webrtc/signalling/livekit'] },
+  { packages: /^libopus-wasm$/, allowedIn: ['node/target/mixer/codecs.ts'] },
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },
