@@ -221,6 +221,7 @@ export class SipCallAdapter implements TransferCall {
       const { cause, detail, side } = errorOfRejection(this.#isLocalOffer ? 'sdp' : 'offer', rejection);
       return listener.unusable(cause, detail, side);
     }
+    if (this.#sdp.isAboveLimit) this.#series.unexpected('rate-above-limit', 1);
     for (const kind of this.#isLocalOffer ? this.#sdp.declined : []) {
       this.#series.unexpected(kind, 1);
       const detail = kind === 'video-declined' ? this.media.describeDeclined('video') : null;

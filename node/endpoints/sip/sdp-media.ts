@@ -5,11 +5,12 @@ import type { Rng } from '../../base/rng.ts';
 import type { MediaGroup, MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type CallOwner, CallStreams, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { CallError } from '../../protocols/calls/types.ts';
+import type { ClipSummary } from '../../protocols/media/clip/types.ts';
 import type { SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/media/sdp/sdp.ts';
 import { answerOffer, applyAnswer, receiverLimitsOf, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
 import { type LocalMedia, type LocalSession, makeOffer, receives, sends, withHold } from '../../protocols/media/sdp/sdp-offer.ts';
-import { clipBitsPerSecond } from '../../protocols/media/sources-clips.ts';
+import { clipBitsPerSecond, exceedsRates } from '../../protocols/media/sources-clips.ts';
 import type { SipOptions } from './options.ts';
 
 const KEY_BYTES = 30;
@@ -70,6 +71,9 @@ export class SdpMedia {
   #local: LocalSession;
   /** Offered media kinds that either side declined, each with the reason. */
   declined: readonly string[] = [];
+  /** The video file has a higher bit rate or frame rate than the peer has signaled. */
+  isAboveLimit = false;
+  readonly #videoClip: ClipSummary | undefined;
   /** The last local description sent. */
   #localDescription: SessionDescription | undefined;
 
@@ -78,6 +82,7 @@ export class SdpMedia {
     this.#hasInbandDtmf = dtmf === 'inband';
     this.streams = new CallStreams(group, ports, owner);
     this.resolveHost = group.resolveHost;
+    this.#videoClip = group.video?.clip;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
     for (const kind of ['audio', 'video'] as const) {
@@ -156,6 +161,8 @@ export class SdpMedia {
       return [{ ...media, ...directions, limits, isForwarded, hasInbandDtmf: this.#hasInbandDtmf }];
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
+    const clip = this.#videoClip;
+    this.isAboveLimit = clip !== undefined && streams.some(({ isSending, rateLimits = {} }) => isSending && exceedsRates(clip, rateLimits));
     const lacksCodec = this.declined.includes('video-codec') && !streams.some(({ kind }) => kind === 'video');
     const unsendable = (lacksCodec ? this.streams.describeDeclined('video') : null) ?? this.streams.describeUnsendable(streams);
     if (unsendable !== null) return { reason: UNSENDABLE_FILE, detail: unsendable };

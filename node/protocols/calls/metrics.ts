@@ -83,7 +83,8 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
         'These do not fail a call. In H.323, the kinds include `audio-declined` and `video-declined` (the peer did ' +
         'not accept the stream), `video-not-returned` (it opened no video channel), `audio-channel-rejected` and ' +
         'the same for video and content (the endpoint rejected its channel), and `bandwidth-reduced` and ' +
-        '`rate-above-limit` (less bandwidth is allowed than the endpoint sends).',
+        '`rate-above-limit` (less bandwidth is allowed than the endpoint sends). In both SIP and H.323, ' +
+        '`rate-above-limit` also counts calls whose video file exceeds the bit rate or frame rate that the peer has signaled.',
       tags: ['kind'],
     },
   ];

@@ -7,7 +7,7 @@ import type { Clip, ClipSummary } from './clip/types.ts';
 import { BASELINE_PROFILE_IDC, parseProfileLevelId } from './codec/video/h264-levels.ts';
 import { packetizeFrame } from './codec/video/packetize.ts';
 import { annexBUnits } from './codec/video/packetize-h264.ts';
-import type { ReceiverLimits } from './codec/video/types.ts';
+import type { RateLimits, ReceiverLimits } from './codec/video/types.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { framePackets } from './sources.ts';
 
@@ -70,4 +70,18 @@ export function describeExcess(clip: ClipSummary, limits: ReceiverLimits, hasScr
   return hasScript
     ? null
     : `the peer requires packetization-mode 0, but ${describeClip(clip)} has NAL units larger than a packet; ${remedy}`;
+}
+
+/** The mean frame rate of a file can be slightly above its nominal one. */
+const RATE_TOLERANCE = 1.01;
+
+/** A limit of 0 means that none is known. */
+export function exceedsRates({ width, height, framesPerSecond, rateBps }: ClipSummary, limits: RateLimits): boolean {
+  const exceeds = (rate: number, limit = 0): boolean => limit > 0 && rate > limit * RATE_TOLERANCE;
+  const macroblocks = Math.ceil(width / 16) * Math.ceil(height / 16);
+  return (
+    exceeds(rateBps, limits.bitsPerSecondMax) ||
+    exceeds(framesPerSecond, limits.framesPerSecondMax) ||
+    exceeds(macroblocks * framesPerSecond, limits.macroblocksPerSecondMax)
+  );
 }

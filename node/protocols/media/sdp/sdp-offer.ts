@@ -4,7 +4,7 @@
 
 import type { SrtpKey } from '../codec/srtp.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
-import { KEYFRAME_FEEDBACK, writeSdp } from './sdp.ts';
+import { KEYFRAME_FEEDBACK, VIDEO_FEEDBACK, writeSdp } from './sdp.ts';
 
 /** The local capabilities for one m-line. */
 export interface LocalMedia {
@@ -30,6 +30,8 @@ export interface LocalMedia {
   readonly comfortNoise?: boolean;
   /** Accepts an additional line on which the peer only sends. It must follow the main medium of its kind. */
   readonly isForwarded?: boolean;
+  /** Offer and accept NACKs for video. */
+  readonly retransmits?: boolean;
   readonly ptimeMs?: number | null;
   readonly bandwidthKbps?: number | undefined;
 }
@@ -107,6 +109,7 @@ export function buildDescription(local: LocalSession, media: MediaDescription[],
 export function offerLine(media: LocalMedia, host: string): MediaDescription {
   const { kind, port, isMuxed, direction, ssrc, cname = null, srtp, ptimeMs = null } = media;
   const codecs = media.comfortNoise === true ? withComfortNoise(media.codecs) : media.codecs;
+  const videoFeedback = media.retransmits === true ? VIDEO_FEEDBACK : KEYFRAME_FEEDBACK;
   const dtmf = media.dtmf ? dtmfFormats(codecs) : [];
   return {
     kind,
@@ -124,7 +127,7 @@ export function offerLine(media: LocalMedia, host: string): MediaDescription {
     cname,
     crypto: srtp === null ? [] : [cryptoLine(srtp, 1)],
     mid: null,
-    feedback: kind === 'video' ? KEYFRAME_FEEDBACK : undefined,
+    feedback: kind === 'video' ? videoFeedback : undefined,
     bandwidthKbps: media.bandwidthKbps,
   };
 }
