@@ -179,7 +179,7 @@ function fromWindows(
 ): StatisticEstimate | null | undefined {
   const selected = selectMetric(aggregate, metric, tags, names);
   const values = metricValuesOf(selected, seconds * 1000);
-  // Secrets are masked in the budget (results/summary/secrets.ts), but not in the windows.
+  // A masked value that selects nothing is not a zero, because the windows of an older release may spell out an unknown secret.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
   if (selected?.kind !== 'trend' || aggregation.name !== 'p') return estimateOf({ values, subject: metric }, aggregation, seconds);
   return percentileEstimate(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);

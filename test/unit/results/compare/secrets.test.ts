@@ -1,13 +1,15 @@
 import { expect, it } from 'vitest';
 import { evaluateRuns } from '../../../../node/app/history/gate.ts';
 import { secretValuesOf } from '../../../../node/base/secrets.ts';
-import { createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { parseBudget } from '../../../../node/results/compare/budget.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { budgetWithoutSecrets, runWithoutSecrets, spelledOutSecrets } from '../../../../node/results/compare/secrets.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
+import type { Series } from '../../../../node/stats/stats-types.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
 
 const empty = summarize(createAggregate({ isWinner: () => true }), sampleFacts({}));
 
@@ -73,4 +75,32 @@ it('hides a secret in any tag of a budget', () => {
 it.each(['k3y', 'T01/B02/k3y'])('finds the secret %s without the path that follows it', (secret) => {
   const runs = [secret, '...'].map((room) => runOf([`GET /rooms/${room}`, `GET /rooms/${room}/users`]));
   expect(spelledOutSecrets(runs)).toEqual([secret]);
+});
+
+function runWithTag(tag: string, value: string, pass: number): ComparedRun {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const series = [value, 'public-1'].map(
+    (each): Series => ({ metric: 'checks', tags: { [tag]: each }, data: { kind: 'rate', pass, total: 1000 } }),
+  );
+  addWindowToAggregate(aggregate, 'node', { ...makeWindow({ number: 0, startMs: 0 }), series });
+  return { label: 'run', summary: summarize(aggregate, sampleFacts({})), aggregate, profile: null };
+}
+
+it.each([
+  ['tenant', '...', 'MARKER-1'],
+  ['tenant', 'MARKER-1', '...'],
+  ['check', 'MARKER-1', 'MARKER-2'],
+])('matches and hides a secret in the tag %s, which is %s in the first run and %s in the budget', async (tag, recorded, selected) => {
+  const [first, second] = [runWithTag(tag, recorded, 1000), runWithTag(tag, '...', 500)];
+  const budget = parseBudget(`checks{${tag}:${selected}}: rate>-10%`);
+  const limits = { budgets: budget.ok ? [budget.value] : [], worseMax: null, failsInconclusive: false };
+  const secrets = spelledOutSecrets([first, second], limits.budgets);
+  const base = runWithoutSecrets(first, secrets);
+  const evaluated = await evaluateRuns(base, [second], limits, secrets);
+  expect(evaluated).toMatchObject({ value: [{ budget: { results: [{ state: 'fail', first: 1, second: 0.5 }] } }] });
+  expect(JSON.stringify([base.summary, evaluated])).not.toContain('MARKER');
+});
+
+it.each(['tenant:public-1', 'tenant:acme', 'region:eu-west-1'])('does not take %s for the secret of a masked tenant', (selector) => {
+  expect(spelledOutSecrets([runWithTag('tenant', '...', 1)], budgetsOf(selector))).toEqual([]);
 });
