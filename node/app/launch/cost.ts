@@ -11,6 +11,7 @@ import {
   type CostEstimate,
   type CostInput,
   checkCostLimit,
+  egressBytes,
   estimateCost,
   instanceRate,
   lifetimeWithinBudgetS,
@@ -19,13 +20,16 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { Problem } from '../../base/errors.ts';
+import { targetPatternOf } from '../../base/host-port.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
 import { meanDurationOf } from '../../plan/arrivals.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import { UPLINK_BPS_DEFAULT, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
-import { formatElapsed, formatUsd } from '../../stats/units.ts';
+import { formatBytes, formatElapsed, formatUsd } from '../../stats/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from '../options/node-options.ts';
+import { isLoopbackTarget } from './host.ts';
 import { currentPrices } from './price-tables.ts';
 
 export interface LaunchedPlan {
@@ -64,6 +68,8 @@ export interface LaunchCost {
   readonly usdPerHour: number;
   /** Mean egress of an endpoint over the plan. Where it is unknown, a video call is assumed. */
   readonly egressBps: number;
+  /** The predictable traffic from all instances to the targets. */
+  readonly trafficBytes: number;
 }
 
 /** Time from the launch request to the first endpoint's start, and from the last endpoint's end to power-off. */
@@ -94,13 +100,21 @@ function meanUplinkBps({ uplinkBps, expectedUse, stay }: ValidGroup): number | n
   return expectedUse.uplinkBps * busyFraction;
 }
 
+/** A group can also reach the scenario's `targets`, such as a media server that its signaling names. */
+function staysOnLoopback(scenario: ValidScenario, group: ValidGroup): boolean {
+  const hasOnlyLiteralTargets = group.targets.length > 0 && group.targets.every((target) => targetPatternOf(target) !== null);
+  return hasOnlyLiteralTargets && targetsOf({ ...scenario, groups: [group] }).every(isLoopbackTarget);
+}
+
 function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
   const groups = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES).groups.map(({ active }, index) => ({
     mean: active.reduce((sum, count) => sum + count, 0) / Math.max(1, active.length),
     bps: meanUplinkBps(scenario.groups[index]!),
     name: scenario.groups[index]?.name ?? '',
+    isBilled: !staysOnLoopback(scenario, scenario.groups[index]!),
   }));
-  const known = groups.filter(({ bps }) => bps !== null);
+  const billed = groups.filter(({ isBilled }) => isBilled);
+  const known = billed.filter(({ bps }) => bps !== null);
   const endpointsOf = (subset: typeof groups): number => subset.reduce((sum, { mean }) => sum + mean, 0);
   const bpsOf = (subset: typeof groups): number => {
     const total = subset.reduce((sum, { mean, bps }) => sum + mean * (bps ?? UPLINK_BPS_DEFAULT), 0);
@@ -110,7 +124,7 @@ function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
     endpoints: endpointsOf(known),
     egressBps: bpsOf(known),
     guessedBps: bpsOf(groups),
-    unknown: groups.filter(({ bps }) => bps === null).map(({ name }) => name),
+    unknown: billed.filter(({ bps }) => bps === null).map(({ name }) => name),
   };
 }
 
@@ -133,13 +147,14 @@ export function costOfLaunch(
   // Load is distributed by cores. An instance of unknown size counts as one core.
   const weights = parts.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
   const totalWeight = weights.reduce((sum, weight) => sum + weight, 0);
+  const sendS = Math.min(durationMs, wallMsMax) / 1000;
   const inputs = parts.map(
     (part, index): CostInput => ({
       ...part,
       runS: (runMs + (part.request.isCommittee ? Math.min(STARTUP_MS, joinWithinMs) : 0)) / 1000,
       extraS: part.request.isCommittee ? committeeExtraMs / 1000 : 0,
       lateS,
-      sendS: Math.min(durationMs, wallMsMax) / 1000,
+      sendS,
       egressBps,
       endpoints: (endpoints * (weights[index] ?? 0)) / Math.max(1, totalWeight),
     }),
@@ -161,6 +176,7 @@ export function costOfLaunch(
     lifeMs: Math.max(0, billedS * 1000 - BILLED_OUTSIDE_TIMER_MS),
     committeeExtraMs,
     egressBps: guessedBps,
+    trafficBytes: egressBytes(endpoints, sendS, egressBps),
     usdPerHour: parts.reduce((sum, { request }, index) => sum + request.count * (rates[index]?.usdPerHourMax ?? 0), 0),
   };
 }
@@ -180,7 +196,7 @@ export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidS
 /** Never shows a positive amount as zero. */
 const formatCostPart = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
 
-export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
+export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour, trafficBytes }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
   if (isFree(estimate))
     return [
@@ -215,6 +231,7 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
     ...total,
     ...committee,
     ...rows,
+    ...(trafficBytes > 0 ? [`  traffic: about ${formatBytes(trafficBytes)} sent to the targets, priced as internet egress`] : []),
     `  not included: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`,
     ...notes.map((note) => `  ${note}`),
   ];

@@ -45,8 +45,11 @@ export function hostArgument(text: string): LaunchHost {
 export const loopbackWarning = ({ urlHost }: LaunchHost): string =>
   `--host ${urlHost} is a loopback address: without a tunnel, cloud instances cannot reach this computer`;
 
+/** `target` is a host:port or host:* pattern. */
+export const isLoopbackTarget = (target: string): boolean => LOOPBACK.test(hostOf(target));
+
 /** Such a target is not refused, because an image or a sidecar may serve it on every instance. */
 export const loopbackTargetWarnings = (targets: readonly string[]): string[] =>
   targets
-    .filter((target) => parseHost(hostOf(target))?.isLoopback)
+    .filter(isLoopbackTarget)
     .map((target) => `the target ${target} is a loopback address: each instance would send its load to itself`);

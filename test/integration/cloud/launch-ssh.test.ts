@@ -80,6 +80,7 @@ shards: { endpoints: 1 }
     child.stderr.on('data', (bytes) => (stderr += bytes));
     const code = await new Promise((done) => child.once('close', done));
     expectPassed(code, stdout, stderr);
+    expect(stderr).toContain(`the target ${new URL(url).host} is a loopback address`);
     expect(stderr).toContain('all 3 instances have terminated');
     const summary = JSON.parse(stdout) as Summary;
     const load = summary.nodes.filter(({ role }) => role === 'load');

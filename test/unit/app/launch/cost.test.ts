@@ -21,10 +21,10 @@ const read = await readScenario({ text, file: 'priced.yaml', folder: '.', variab
 if (!read.ok) throw new Error(JSON.stringify(read.problems));
 const { scenario } = read.value;
 
-function costOf(on: readonly string[], limits: LaunchLimits = {}, uplinkBps: number | null = 100_000) {
+function costOf(on: readonly string[], limits: LaunchLimits = {}, uplinkBps: number | null = 100_000, targets = ['https://shop.example/']) {
   const requests = parseLaunchRequests(on);
   if (!requests.ok) throw new Error(JSON.stringify(requests.problems));
-  const sending = { ...scenario, groups: scenario.groups.map((group) => ({ ...group, uplinkBps })) };
+  const sending = { ...scenario, groups: scenario.groups.map((group) => ({ ...group, uplinkBps, targets })) };
   return costOfLaunch({ scenario: sending, plan: makePlan(sending) }, requests.value, false, limits);
 }
 const EIGHT = ['aws:eu-central-1:c7i.xlarge=8'];
@@ -59,6 +59,19 @@ describe('the cost of a launch', () => {
     expect(known.estimate.excluded).toEqual([]);
     expect(unknown.estimate.lines[0]?.egressUsd).toBe(0);
     expect(unknown.estimate.excluded).toEqual([expect.stringMatching(/^traffic of callers, /)]);
+  });
+
+  it('shows the volume of the traffic that it prices', () => {
+    expect(costLines(costOf(EIGHT))).toContainEqual(expect.stringMatching(/^ {2}traffic: about 7\.[45]\d* GB sent/));
+  });
+
+  it.each([
+    [['http://127.0.0.1:8099/', 'localhost:*', 'ws://[::1]/'], false],
+    [['http://127.0.0.1:8099/', 'https://shop.example/'], true],
+    [[], true],
+  ])('prices the traffic to %j: %s', (targets, isPriced) => {
+    expect(costOf(EIGHT, {}, 100_000, targets).estimate.lines[0]!.egressUsd > 0).toBe(isPriced);
+    expect(costOf(EIGHT, {}, null, targets).estimate.excluded).toHaveLength(isPriced ? 1 : 0);
   });
 
   it('never exceeds the cost limit, because the shutdown timers fire first', () => {
