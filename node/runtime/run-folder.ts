@@ -259,6 +259,12 @@ export function dropRunFolder(path: string): void {
   else updateLatestLink(join(parent, last));
 }
 
+/** Whether the folder exists without a plan, measurements or a summary, so that there is nothing to report on or to resume. */
+export function isIncompleteRunFolder(path: string): boolean {
+  const hasContent = (name: string): boolean => (statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0) > 0;
+  return existsSync(path) && ![RUN_FILES.plan, RUN_FILES.windows, RUN_FILES.summary].some(hasContent);
+}
+
 function updateLatestLink(path: string): void {
   const link = join(dirname(path), 'latest');
   // The rename is atomic, so readers always find a link. It is staged in the run's folder, which no other run writes to.

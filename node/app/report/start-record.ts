@@ -6,9 +6,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { wallNowMs } from '../../adapters/clock.ts';
-import { DISK_FULL, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
+import { err } from '../../adapters/terminal.ts';
+import { DISK_FULL, EXIT, fail, isDiskFull, ok, type Result } from '../../base/errors.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { createRunFolder, dropRunFolder, isIncompleteRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { maskArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
 
@@ -93,7 +94,14 @@ export function startRunFolder(
   const [maskedScenario = '', ...maskedWords] = maskArguments([scenario, ...words], secrets);
   const writeRecord = (folder: string): void => writeStartRecord(folder, verb, maskedScenario, maskedWords, { ...fields, ...sources });
   try {
-    return ok(createRunFolder(parent, name, wallNowMs(), writeRecord));
+    const folder = createRunFolder(parent, name, wallNowMs(), writeRecord);
+    // Any later write of the start can also find the disk full: a key, the ticket, a node's store, the manifest or the plan.
+    process.once('exit', (code) => {
+      if (code !== EXIT.storageFailed || !isIncompleteRunFolder(folder)) return;
+      dropRunFolder(folder);
+      err(`the run did not start, so its folder ${folder} was removed`);
+    });
+    return ok(folder);
   } catch (error) {
     const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;
     return fail({ code: isDiskFull(error) ? DISK_FULL : 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });

@@ -106,3 +106,23 @@ describe.skipIf(need.isMissing)(need.title('a run with meetings'), { timeout: 12
     expect(run).toMatchObject({ exitCode: 105, note: undefined, left: [] });
   });
 });
+
+it.skipIf(need.isMissing)(
+  need.title('a run leaves no folder if the disk fills up before it has a plan'),
+  { timeout: 120_000 },
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'quilt-full-'));
+    const target = createServer((_, response) => response.end());
+    await once(target.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(target.address() as AddressInfo).port}/`;
+    // The start record and the keys fit, but the stores of the nodes do not.
+    const script = 'mount -t tmpfs -o size=60k disk "$0" || exit; "$@" >/dev/null; echo $?; ls "$0"';
+    const command = [process.execPath, entry, 'run', url, '--duration', '1s', '--run-folder', folder, '--quiet'];
+    const child = spawn('unshare', ['--mount', 'sh', '-c', script, folder, ...command], { stdio: ['ignore', 'pipe', 'inherit'] });
+    onTestFinished(() => {
+      target.close();
+      rmSync(folder, { recursive: true });
+    });
+    expect(await text(child.stdout)).toBe('118\n');
+  },
+);

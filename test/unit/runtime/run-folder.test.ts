@@ -1,14 +1,19 @@
 // Tests the creation of run folders.
 
-import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { createRunFolder } from '../../../node/runtime/run-folder.ts';
+import { createRunFolder, dropRunFolder, isIncompleteRunFolder, openRunFolder } from '../../../node/runtime/run-folder.ts';
 
-it('leaves no folder, and keeps the latest run, if the disk is full at the start', () => {
+function makeParent(): string {
   const parent = mkdtempSync(join(tmpdir(), 'quilt-runs-'));
   onTestFinished(() => rmSync(parent, { recursive: true }));
+  return parent;
+}
+
+it('leaves no folder, and keeps the latest run, if the disk is full at the start', () => {
+  const parent = makeParent();
   const earlier = basename(createRunFolder(parent, 'smoke', 0));
   const failToWrite = () => {
     throw new Error('ENOSPC');
@@ -16,4 +21,41 @@ it('leaves no folder, and keeps the latest run, if the disk is full at the start
   expect(() => createRunFolder(parent, 'smoke', 60_000, failToWrite)).toThrow('ENOSPC');
   expect(readdirSync(parent)).toEqual([earlier, 'latest']);
   expect(readlinkSync(join(parent, 'latest'))).toBe(earlier);
+});
+
+it.each([
+  ['manifest.json', false],
+  ['plan.json', true],
+  ['windows.bin', true],
+  ['summary.json', true],
+])('keeps a folder that has only %s: %s', (file, isKept) => {
+  const folder = createRunFolder(makeParent(), 'smoke', 0);
+  openRunFolder(folder).close();
+  writeFileSync(join(folder, file), '{}');
+  expect(isIncompleteRunFolder(folder)).toBe(!isKept);
+});
+
+it('points latest at each new run, and back when a run is dropped', () => {
+  const parent = makeParent();
+  const [first, second] = [createRunFolder(parent, 'smoke', 0), createRunFolder(parent, 'smoke', 0)];
+  expect(readlinkSync(join(parent, 'latest'))).toBe(`${basename(first)}-2`);
+  dropRunFolder(second);
+  expect(readlinkSync(join(parent, 'latest'))).toBe(basename(first));
+  expect(readdirSync(first)).toEqual(['nodes']);
+  dropRunFolder(first);
+  expect(readdirSync(parent)).toEqual([]);
+});
+
+it('keeps the previous link if the new one cannot be created', () => {
+  const parent = makeParent();
+  const earlier = createRunFolder(parent, 'smoke', 0);
+  createRunFolder(parent, 'smoke', 60_000, (path) => writeFileSync(join(path, 'latest.tmp'), ''));
+  expect(readlinkSync(join(parent, 'latest'))).toBe(basename(earlier));
+});
+
+it('leaves a folder named latest alone', () => {
+  const parent = makeParent();
+  mkdirSync(join(parent, 'latest', 'notes'), { recursive: true });
+  expect(readdirSync(createRunFolder(parent, 'smoke', 0))).toEqual(['nodes']);
+  expect(readdirSync(join(parent, 'latest'))).toEqual(['notes']);
 });
