@@ -17,6 +17,7 @@ beforeEach(() => void vi.resetModules());
 afterEach(() => {
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
+  vi.doUnmock('node:net');
 });
 
 async function activeFallbacks(): Promise<string[]> {
@@ -65,6 +66,20 @@ describe.skipIf(linux.isMissing)(linux.title('the self-tests'), () => {
   it('notice sockets without a handle', async () => {
     vi.spyOn(Socket.prototype, 'connect').mockReturnThis();
     expect(await activeFallbacks()).toEqual(['sockets', 'proxy']);
+  });
+
+  it.each([
+    ['ignores its read buffer', { onread: undefined }],
+    ['does not start to read', { manualStart: true }],
+    ['cannot be half open', { allowHalfOpen: false }],
+  ])('notice a moved socket that %s', async (_, overrides: object) => {
+    class ChangedSocket extends Socket {
+      constructor(options?: object) {
+        super({ ...options, ...overrides });
+      }
+    }
+    vi.doMock('node:net', async (original) => ({ ...(await original<object>()), Socket: ChangedSocket }));
+    expect(await activeFallbacks()).toEqual(['proxy']);
   });
 
   it('notice a Node that rejects the flags', async () => {

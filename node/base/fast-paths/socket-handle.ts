@@ -37,10 +37,29 @@ export const descriptorFastPath = defineFastPath('sockets', () => {
 /** Returns -1 if the socket is closed or its descriptor is unknown. Every system call rejects that value. */
 export const descriptorOf = (socket: Socket | Server): number => descriptorFastPath.get()?.(socket) ?? -1;
 
+/** A self-test cannot wait for data, so this one records what the new socket asks of the handle. */
 export const handleMoveFastPath = defineFastPath('proxy', () => {
-  const moved = moveHandle(openTestSocket(), { readable: false });
+  const original = openTestSocket();
+  const handle: object = Reflect.get(original, '_handle') ?? {};
+  const requested: { buffer?: Uint8Array; isReading?: boolean } = {};
+  Object.assign(handle, {
+    useUserBuffer(buffer: Uint8Array): void {
+      requested.buffer = buffer;
+    },
+    readStart(): number {
+      requested.isReading = true;
+      return 0;
+    },
+  });
+  const onread = onReadOf({ bufferBytes: 1, onBytes: () => true });
+  const moved = moveHandle(original, { onread, allowHalfOpen: true }).on('error', () => undefined);
   try {
     assert(hasOpenDescriptor(moved), 'this Node cannot move a connection from one socket to another');
+    const isOwner = Reflect.ownKeys(handle).some((key) => Reflect.get(handle, key) === moved);
+    assert(isOwner, 'this Node does not pass the events of a moved connection to its new socket');
+    assert(requested.buffer === onread.buffer, 'this Node ignores the read buffer of a moved connection');
+    assert(requested.isReading === true, 'this Node does not start to read from a moved connection');
+    assert(moved.writable && moved.allowHalfOpen, 'this Node does not keep a moved connection open for writing');
   } finally {
     moved.destroy();
   }
