@@ -67,6 +67,5 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
     fromGitHub('openssl/openssl', { version: '1.1.1w', license: 'OpenSSL', cpe: 'cpe:2.3:a:openssl:openssl:1.1.1w:*:*:*:*:*:*:*' }),
     nodeAddonApi,
   ],
-  'opus-decoder': () => [libopus, emscripten],
   'playwright-core': inlinedByPlaywright,
 };

@@ -53,11 +53,9 @@ async function demux(bytes: Uint8Array, kind: ClipKind): Promise<Result<Track>> 
 async function decodeSamples(bytes: Uint8Array): Promise<Result<Int16Array>> {
   const track = await demux(bytes, 'audio');
   if (!track.ok) return track;
-  const { OpusDecoder } = await import('opus-decoder');
-  const decoder = new OpusDecoder({ channels: 1, sampleRate: 8000 });
-  await decoder.ready;
-  const [samples = []] = decoder.decodeFrames(track.value.packets.map(({ data }) => data)).channelData;
-  return ok(Int16Array.from(samples, (sample) => 32_767 * Math.max(-1, Math.min(1, sample))));
+  const { createDecoder } = await import('libopus-wasm');
+  const decoder = await createDecoder({ channels: 1, sampleRate: 8000 });
+  return ok(Int16Array.from(track.value.packets.flatMap(({ data }) => [...decoder.decode(data)])));
 }
 
 const kind = process.argv[2] as ClipKind | 'samples';

@@ -34,6 +34,8 @@ export interface PacketScript {
   readonly keyIndexes?: readonly number[];
   /** The streams of a clip start at different places, so that a mixer or a transcoder does not get identical input. */
   readonly isClip?: boolean;
+  /** The audio is one generated packet: a tone in G.711, and otherwise bytes that decode to noise. */
+  readonly isPattern?: boolean;
 }
 
 /** With all headers, this fills a 1,500-byte Ethernet frame. */

@@ -37,9 +37,9 @@ export type RtpProfile = (typeof RTP_PROFILES)[number];
 
 const VIDEO_CLOCK_HZ = 90_000;
 /** Every packet holds a whole number of periods, so the tone is continuous. */
-const TONE_HZ = 400;
+export const TONE_HZ = 400;
 /** About -20 dBm0, the level of speech. */
-const TONE_AMPLITUDE = 3200;
+export const TONE_AMPLITUDE = 3200;
 /** Opus configurations: fullband speech in frames of 10 and 20 ms (RFC 6716, 3.1). */
 const OPUS_10_MS = 14 << 3;
 const OPUS_20_MS = 15 << 3;
@@ -81,6 +81,7 @@ export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScr
     ],
     cycleMs: ptimeMs,
     cycleTicks: ticks,
+    isPattern: true,
   };
 }
 

@@ -5,6 +5,7 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import type { FeedbackListener } from '../media/codec/rtcp-feedback.ts';
+import type { MediaStreamInit } from '../media/engine/engine-types.ts';
 import { GccEstimator } from './bandwidth-estimator.ts';
 import type { WebrtcLink } from './link/types.ts';
 import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
@@ -31,7 +32,7 @@ export interface PublishPreferences {
 }
 
 export interface MediaPublisherInit {
-  readonly peer: PeerInit;
+  readonly peer: PeerInit & Pick<MediaStreamInit, 'voice' | 'listener'>;
   readonly party: LocalParty;
   readonly preferences: Readonly<PublishPreferences>;
   readonly rng: Rng;
@@ -89,6 +90,7 @@ export class MediaPublisher implements FeedbackListener {
     this.#startFraction = (audio?.loop ?? video?.layers[0]?.clip) === undefined ? 0 : rng.uint32() / 2 ** 32;
     this.#microphone =
       audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender, this.#startFraction);
+    if (peer.voice !== undefined) this.#microphone?.carry(peer.voice, init.preferences);
     const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
     this.#encodings =
       video?.layers.map((layer, index) => {
@@ -121,8 +123,13 @@ export class MediaPublisher implements FeedbackListener {
     return startMs;
   }
 
+  stopAudio(): void {
+    this.#microphone?.setSending(null);
+  }
+
   /** The tracks have ended as intended. */
   close(): void {
+    this.stopAudio();
     this.#audioTrack?.close();
     this.#videoTrack?.close();
   }

@@ -9,6 +9,7 @@ import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { mosOf, outageMos } from '../media/emodel.ts';
+import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
@@ -48,6 +49,7 @@ const keySize = { width: 0 };
 
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
+  readonly listener?: AudioListener | undefined;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
@@ -77,6 +79,9 @@ export class RemoteTrack implements VideoPlaybackListener {
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
   #format: ReturnType<typeof formatOf>;
+  #tap: AudioTap | null = null;
+  /** Counts down to the next packet that the tap needs. 0 without a listener. */
+  #packetsToTap: number;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -111,6 +116,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
     this.#network = network;
+    this.#packetsToTap = line.kind === 'audio' && network.listener !== undefined ? 1 : 0;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#spanStartMs = sinceMs;
@@ -149,6 +155,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (codec !== undefined && codec !== this.#codec) {
       this.#codec = codec;
       this.#format = formatOf(codec);
+      this.#closeTap();
     }
     const sequence = this.nackTracker.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
@@ -160,6 +167,7 @@ export class RemoteTrack implements VideoPlaybackListener {
       if (this.isOptional) this.#skipPause(atMs - this.lastMs);
       this.lastMs = atMs;
       this.#lastPayloadBytes = to - payloadAt;
+      this.#listen(bytes, payloadAt, to, sequence, timestamp);
       if (this.playback === null || markerAndType >= 0x80) this.#readStamp(bytes, payloadAt, to, atMs);
     }
     if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
@@ -170,6 +178,18 @@ export class RemoteTrack implements VideoPlaybackListener {
       isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD,
       atMs,
     );
+  }
+
+  #listen(bytes: Uint8Array, from: number, to: number, sequence: number, timestamp: number): void {
+    if (this.#packetsToTap === 0 || --this.#packetsToTap > 0) return;
+    this.#tap ??= new AudioTap(this.#network.listener as AudioListener, this.#codec.name);
+    this.#packetsToTap = 1 + this.#tap.packet(bytes, from, to, sequence, timestamp, this.lastMs);
+  }
+
+  /** Releases the audio decoder. */
+  #closeTap(): void {
+    this.#tap?.close();
+    this.#tap = null;
   }
 
   #skipPause(silentMs: number): void {
@@ -200,6 +220,7 @@ export class RemoteTrack implements VideoPlaybackListener {
       if (!this.isOverdue) this.#spanStartMs = atMs;
     } else {
       this.nackTracker.restart();
+      this.#closeTap();
       this.playback?.restart();
       this.rtcp = new RtcpSession();
       this.#timestampMs = Number.NaN;
@@ -320,6 +341,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   /** Records the interval and returns its score, if any. Expected media that did not arrive gets the worst values. */
   endInterval(nowMs: number, isEnd: boolean): number | null {
+    if (isEnd) this.#closeTap();
     const spanMs = nowMs - this.#spanStartMs;
     if ((this.ssrc === null && !this.isOverdue) || (spanMs < SPAN_MS_MIN && !isEnd) || !(spanMs > 0)) return null;
     const series = this.#kindSeries;

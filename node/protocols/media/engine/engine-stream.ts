@@ -15,7 +15,6 @@ import { fastestCipher } from '../openssl-ciphers.ts';
 import { alignToGrid, type CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
-import { PeerReports } from '../peer-reports.ts';
 import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
 import { DUPLICATE, REJECTION_KINDS, REORDERED, RESTARTED, VALIDATED } from '../receive-stats.ts';
 import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
@@ -34,17 +33,19 @@ import {
   OCTETS_SENT,
   PACKETS_SENT,
   PACKETS_TO_STAMP,
+  PACKETS_TO_TAP,
   RECEIVE_TYPE,
   REMOTE,
 } from './engine-rows.ts';
+import { EngineTap } from './engine-tap.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import { EngineVoice } from './engine-voice.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
+import { SentDelivery } from './sent-delivery.ts';
 import { Silence, type SilenceMode } from './silence.ts';
 
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
-/** A shorter media timeout counts as loss, but not as an error. */
-const MEDIA_TIMEOUT_MS = 5_000;
 
 const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
   (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
@@ -71,17 +72,18 @@ export class EngineStream implements MediaStream {
   #remoteRtcp: NetAddress;
   readonly #digits = new DigitQueue();
   #silence: Silence | null = null;
+  readonly #voice: EngineVoice | null;
+  readonly tap: EngineTap | null;
   #isOpen = true;
   #hasSentBye = false;
   #hasReceivedFirst = false;
   #isSending = true;
   #isExpecting = true;
   #unusablePackets = 0;
-  #hasReportedTimeout = false;
   /** The local sender report that the last round-trip time was measured with. */
   #answeredReport = 0;
   /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
-  readonly #peerReports = new PeerReports();
+  readonly #peerReports: SentDelivery;
   #finalTotals: MediaTotals | null = null;
 
   /** `countsIndex` is the index of `counts` in the engine's list. */
@@ -123,6 +125,9 @@ export class EngineStream implements MediaStream {
       isGuessed: false,
       candidate: null,
     };
+    this.#voice = init.voice !== undefined && init.script?.kind === 'audio' ? new EngineVoice(init.voice, id, init.script, shared) : null;
+    this.tap = init.listener !== undefined && receive?.codec ? new EngineTap(init.listener, receive) : null;
+    this.#peerReports = new SentDelivery(init);
     this.#start(compiled, countsIndex);
   }
 
@@ -161,6 +166,7 @@ export class EngineStream implements MediaStream {
       isProtected: this.srtpSender !== null,
       isReceiving: receive !== null,
     });
+    if (this.tap !== null) rows.set(this.id, PACKETS_TO_TAP, 1);
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
     pacer.open(this.id, { compiled, group: this.port.id, startMs: alignToGrid(startAtMs), firstSequence, firstTimestamp, firstPacket });
     const beginMs = Math.max(nowMs(), startAtMs);
@@ -212,14 +218,26 @@ export class EngineStream implements MediaStream {
     this.counts.bytesSent += length + IP_UDP_BYTES;
   }
 
+  /** Handles a script packet that a mute or a speaker mark may replace. */
+  sendDiverted(packet: number, timestamp: number, dueMs: number, lateMs: number): void {
+    if (this.#voice === null || this.#silence?.isActive) return this.#sendMuted(packet, timestamp, dueMs);
+    this.counts.series.sendLatenessMs.record(lateMs);
+    const payload = this.#voice.payloadFor(packet, dueMs, lateMs);
+    this.#sendCopied(this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
+  }
+
+  #updateVoice(): void {
+    this.#voice?.setOpen(this.#isSending && !this.#hasSentBye && !this.#silence?.isMuted);
+  }
+
   /** Sends what takes the place of a script packet during a mute, or the first packet after it. */
-  sendMuted(packet: number, timestamp: number, dueMs: number): void {
+  #sendMuted(packet: number, timestamp: number, dueMs: number): void {
     const { pacer } = this.#shared;
     const next = (this.#silence as Silence).next(dueMs);
     if (next === null) return;
     const sequence = pacer.takeSequence(this.id);
     if (next !== 'talkspurt') return this.#sendCopied(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
-    pacer.setDiverted(this.id, false);
+    pacer.setDiverted(this.id, this.init.voice?.isBusy === true && this.#voice !== null);
     this.sendCopy(0x80 | this.sendPayloadType, sequence, timestamp, packet, dueMs, false);
   }
 
@@ -252,6 +270,7 @@ export class EngineStream implements MediaStream {
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
       const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType ?? this.sendPayloadType);
       this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
+      this.#voice?.excludePacket();
     }
     pacer.wakeAt(this.id, this.#digits.nextMs);
   }
@@ -337,26 +356,11 @@ export class EngineStream implements MediaStream {
       this.#recordRoundTrip(this.rtcp.onReportBlock(block, atMs));
     }
     if (!this.#isSending || this.#hasSentBye) return;
-    const lossRatio = this.#peerReports.lossRatioOf(block, atMs, this.#shared.rows.get(this.id, PACKETS_SENT));
-    if (lossRatio !== null) this.#recordSentLoss(lossRatio, atMs, "the peer's RTCP reports confirm no packet");
+    this.#peerReports.receiveBlock(block, atMs, this.#shared.rows.get(this.id, PACKETS_SENT));
   }
 
   #recordRoundTrip(ms: number | null): void {
     if (ms !== null) this.counts.series.roundTripMs.record(ms);
-  }
-
-  #recordSentLoss(lossRatio: number, atMs: number, evidence: string): void {
-    this.counts.series.sentLossRatio.record(lossRatio);
-    this.init.onUsable?.('out', 1 - lossRatio);
-    const unconfirmedMs = this.#peerReports.unconfirmedMs(atMs);
-    if (unconfirmedMs < MEDIA_TIMEOUT_MS || this.#hasReportedTimeout) return;
-    this.#hasReportedTimeout = true;
-    const hint = this.#peerReports.hasConfirmed ? '' : '; if its reports never confirm any, set expectReports: false';
-    this.init.onMediaTimeout?.(`${evidence} in ${Math.round(unconfirmedMs)} ms of sending${hint}`);
-  }
-
-  #checkRtcpTimeout(nowMs: number): void {
-    if (this.#peerReports.hasTimedOut(nowMs)) this.#recordSentLoss(1, nowMs, 'the peer has sent no RTCP report');
   }
 
   #resetPeerReports(): void {
@@ -404,7 +408,7 @@ export class EngineStream implements MediaStream {
   sendReport(nowMs: number): void {
     this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
     this.#scheduleReport(nowMs, false);
-    this.#checkRtcpTimeout(nowMs);
+    this.#peerReports.checkTimeout(nowMs);
   }
 
   #scheduleReport(nowMs: number, isFirst: boolean): void {
@@ -452,6 +456,7 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || isSending === this.#isSending) return;
     const { pacer, tasks, rows, network, nowMs } = this.#shared;
     this.#isSending = isSending;
+    this.#updateVoice();
     this.#resetPeerReports();
     pacer.setSending(this.id, isSending, nowMs());
     if (!isSending) this.#quality?.onMuted(nowMs());
@@ -467,6 +472,7 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || this.init.script === null) return;
     this.#silence ??= new Silence(this.init.script);
     this.#shared.pacer.setDiverted(this.id, this.#silence.setMode(mode, Math.max(this.#shared.nowMs(), this.init.startAtMs)));
+    this.#updateVoice();
   }
 
   setExpecting(isExpecting: boolean): void {
@@ -522,6 +528,7 @@ export class EngineStream implements MediaStream {
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
     rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
     if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
+    this.tap?.setFormat(receive);
     const wasReceiving = this.#isReceiving();
     this.setReceiving(false);
     table.open(this.id, receive.clockRateHz);
@@ -541,8 +548,9 @@ export class EngineStream implements MediaStream {
     if (silentMs >= SILENCE_MS_MIN) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
     tasks.remove(this.id * 2 + 1);
-    this.#checkRtcpTimeout(nowMs());
+    this.#peerReports.checkTimeout(nowMs());
     this.#hasSentBye = true;
+    this.#updateVoice();
     this.setExpecting(false);
     this.#impairment?.endSending();
     if (this.init.impairedLink?.isCut !== true) this.#sendRtcp(this.rtcp.bye(this.#reportInputs(nowMs())));
@@ -583,6 +591,7 @@ export class EngineStream implements MediaStream {
     this.sendBye();
     this.#finalTotals = this.totals();
     this.#isOpen = false;
+    this.tap?.close();
     this.init.impairedLink?.unwatch(this);
     this.#impairment?.close();
     this.#shared.removeStream(this.id);

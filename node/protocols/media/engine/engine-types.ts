@@ -4,6 +4,8 @@
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { SrtpKey } from '../codec/srtp.ts';
+import type { AudioListener } from '../marks/audio-tap.ts';
+import type { Voice } from '../marks/voice.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
 import type { SendStamps } from '../send-stamp.ts';
@@ -84,6 +86,10 @@ export interface MediaStreamInit {
   readonly impairedLink?: ImpairedLink | undefined;
   /** Writes and reads the send times from which the end-to-end delay is measured. */
   readonly stamps?: SendStamps | undefined;
+  /** Inserts speaker marks into the sent audio, and tells how much sound was sent. */
+  readonly voice?: Voice | undefined;
+  /** Is told about sound and speaker marks in the received audio. */
+  readonly listener?: AudioListener | undefined;
   /**
    * Called with the usable fraction of the media since the last call: after each interval for `in`, and after each report
    * of the peer for `out`. Null means that nothing was expected or that nothing is known.

@@ -12,6 +12,7 @@ import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd,
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
+import { withoutNoise } from '../marks/payloads.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
@@ -35,6 +36,7 @@ import {
   OCTETS_SENT,
   PACKETS_SENT,
   PACKETS_TO_STAMP,
+  PACKETS_TO_TAP,
   PORT,
   RECEIVE_TYPE,
   REMOTE,
@@ -110,7 +112,10 @@ class Engine implements MediaEngine, PacketSink {
       },
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
-      diverted: (stream, packet, timestamp, dueMs) => this.#streams[stream]?.sendMuted(packet, timestamp, dueMs),
+      diverted: (stream, packet, timestamp, dueMs) => {
+        this.#lateness.add(this.#nowMs - dueMs);
+        this.#streams[stream]?.sendDiverted(packet, timestamp, dueMs, this.#nowMs - dueMs);
+      },
       wake: (stream, dueNowMs) => this.#streams[stream]?.sendDueDigits(dueNowMs),
       skipped: (count) => {
         this.#skipped += count;
@@ -163,7 +168,8 @@ class Engine implements MediaEngine, PacketSink {
     this.#freePorts.push(port.id);
   }
 
-  openStream(init: MediaStreamInit): MediaStream {
+  openStream(given: MediaStreamInit): MediaStream {
+    const init = given.voice?.sendsMarks && given.script !== null ? { ...given, script: withoutNoise(given.script) } : given;
     const { script, series } = init;
     const port = init.port as EnginePort;
     if (!port.isOpen) throw new Error('the media port is closed');
@@ -301,7 +307,8 @@ class Engine implements MediaEngine, PacketSink {
     const firstWord = this.#view.getInt32(offset);
     const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
     const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
-    if (isHeaderEnough && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
+    const isTapped = this.#rows.get(id, PACKETS_TO_TAP) > 0;
+    if (isHeaderEnough && !isTapped && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
       impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
     else impairment.rtpIn.carry(impairment.down as ImpairedDirection, this.#received, offset, offset + length, atMs);
   }
@@ -342,10 +349,18 @@ class Engine implements MediaEngine, PacketSink {
       if (this.#table.gapMs > 0) counts.series.gapMs.record(this.#table.gapMs);
     } else this.#streams[id]?.receiveOther(outcome, atMs, wireBytes);
     if (outcome === DUPLICATE) return;
+    if (row[at + PACKETS_TO_TAP] !== 0 && !isDigit && !isUnexpectedType) this.#tap(id, bytes, offset, payloadStart, payloadEnd, atMs);
     if (isDigit) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp, atMs);
     else if (payloadType === COMFORT_NOISE || payloadEnd - payloadStart <= SILENCE_FRAME_BYTES_MAX)
       this.#streams[id]?.receiveComfortNoise(atMs);
     else if (hasStampMarker(bytes, payloadStart, payloadEnd)) this.#streams[id]?.receiveStamp(bytes, payloadStart, payloadEnd, atMs);
+  }
+
+  #tap(id: number, bytes: Uint8Array, offset: number, payloadStart: number, payloadEnd: number, atMs: number): void {
+    const remaining = this.#rows.get(id, PACKETS_TO_TAP) - 1;
+    if (remaining > 0) return this.#rows.set(id, PACKETS_TO_TAP, remaining);
+    const skipped = this.#streams[id]?.tap?.packet(bytes, offset, payloadStart, payloadEnd, atMs) ?? 0;
+    this.#rows.set(id, PACKETS_TO_TAP, skipped + 1);
   }
 
   /** Finds the stream for a packet with no cached flow. Returns -1 after counting the reason if there is none. */

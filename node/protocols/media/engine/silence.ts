@@ -64,7 +64,15 @@ export class Silence {
   setMode(mode: SilenceMode | null, nowMs: number): boolean {
     if (this.#mode === null) this.#hangoverEndMs = nowMs + HANGOVER_MS;
     this.#mode = mode;
-    return mode !== null || this.#isDiscontinuous;
+    return this.isActive;
+  }
+
+  get isMuted(): boolean {
+    return this.#mode !== null;
+  }
+
+  get isActive(): boolean {
+    return this.isMuted || this.#isDiscontinuous;
   }
 
   /** Returns what replaces the packet that is due: nothing (null), another packet, or the packet itself with the marker bit. */
