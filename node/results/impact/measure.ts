@@ -10,6 +10,7 @@ import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey } from '../aggregate/timeline.ts';
 import { regionScope } from '../aggregate/traces.ts';
 import type { AffectedSet, Impact } from '../schemas/impact-types.ts';
+import { REVISION, revisionOf } from '../schemas/revision.ts';
 import { cascadeOf, hostSignals, targetStepsOf } from './cascade.ts';
 import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
 import { hasDelivery } from './delivery-signals.ts';
@@ -166,6 +167,14 @@ function measuredRecoveryOf({ moments, stepMs }: ImpactContext, injection: Injec
   });
 }
 
+/** The load may end so soon after the healing that not even an immediate recovery could have been confirmed. */
+function reportedOutcomeOf({ facts, stepMs }: ImpactContext, { period, watched, outcome }: Observation): Impact['outcome'] {
+  if (outcome !== 'not-recovered' || revisionOf(facts) < REVISION.declarations) return outcome;
+  // The window in which the fault is healed still contains its damage.
+  const afterHealing = watched.filter(({ atMs }) => atMs >= period.toMs + WINDOW_MS);
+  return afterHealing.length * stepMs < NORMAL_MS_MIN ? 'unknown' : outcome;
+}
+
 /** `recoveredMs` is the time at which the fault was healed and the target had recovered. */
 function impactOf(
   run: ImpactContext,
@@ -195,7 +204,7 @@ function impactOf(
     ({ signal }) => signal.kind !== 'delivery' || findings.length > 0,
   );
   const impact = {
-    outcome,
+    outcome: reportedOutcomeOf(run, observation),
     firstEffectMs,
     damageMs: wholeSeconds(Math.max(0, ...damages.map(({ afterMs, forMs }) => afterMs + forMs)) - (firstEffectMs ?? 0)),
     recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? wholeSeconds(recoveredMs - period.toMs) : null,

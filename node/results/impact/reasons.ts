@@ -8,6 +8,7 @@ import { formatElapsed } from '../../stats/units.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
+import { REVISION, revisionOf } from '../schemas/revision.ts';
 import { type TimeSpan, WINDOW_MS } from './deviations.ts';
 import { formatNameList, injectionName, searchFindingText } from './format.ts';
 import { totalHitsOf } from './hits.ts';
@@ -94,6 +95,20 @@ function missingScoutsText({ nodes, end }: SummaryFacts): string {
   return [lost, left].filter(Boolean).join('; ');
 }
 
+function missingRecoveryText(facts: SummaryFacts, injections: readonly InjectionSummary[]): string {
+  const damagingWith = (outcome: 'not-recovered' | 'unknown'): string[] =>
+    injections.filter(({ impact }) => impact?.outcome === outcome && impact.damages.length > 0).map(injectionName);
+  const unrecovered = sentenceFor(
+    damagingWith('not-recovered'),
+    (list) => `by the end of the load, the target had not fully recovered from ${list}`,
+  );
+  const unobserved = sentenceFor(
+    facts.stopCondition === undefined && revisionOf(facts) >= REVISION.declarations ? damagingWith('unknown') : [],
+    (list) => `the load ended too soon to show whether the target recovered from ${list}`,
+  );
+  return [unrecovered, unobserved].filter(Boolean).join('; ');
+}
+
 /** Returns undefined for a run without faults and scouts. */
 export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
@@ -115,7 +130,6 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   // A run that ended early has already failed, and may not have reached its faults.
   const missed = required.filter((injection) => injection.impact === null && !unsteady.includes(injection) && facts.end === 'completed');
   const others = plays.filter((injection) => !missed.includes(injection));
-  const unrecovered = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notRestored.includes(injection));
   const stuck = matchingHosts(plays, ({ state }) => state === 'stuck');
   const refused = matchingHosts(others, ({ state }) => state === 'refused');
   const isScout = (name: string): boolean => scouts.some((scout) => scout.name === name);
@@ -160,9 +174,9 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     'fault-ended-early': sentenceFor(earlyEnds, (list) => `scheduled fault ended early: ${list}`),
     'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
     'fault-missed': sentenceFor(others.filter(({ miss }) => miss !== undefined).map(withReason), (list) => `fault not applied: ${list}`),
-    'fault-not-recovered': sentenceFor(
-      unrecovered.map(injectionName),
-      (list) => `by the end of the load, the target had not fully recovered from ${list}`,
+    'fault-not-recovered': missingRecoveryText(
+      facts,
+      plays.filter((injection) => !notRestored.includes(injection)),
     ),
     'fault-search': searches.map(searchFindingText).join('; '),
     'lost-on-purpose': sentenceFor(

@@ -23,7 +23,11 @@ export const NOTE_RULES: readonly VerdictRule[] = [
   },
   faultRow('scouts-lost', 'pass', 'A scout was lost, or left before the end.'),
   faultRow('fault-search', 'pass', 'A fault search has a finding.'),
-  faultRow('fault-not-recovered', 'pass', 'The target had not fully recovered from a fault when the load ended.'),
+  faultRow(
+    'fault-not-recovered',
+    'pass',
+    'The target had not fully recovered from a fault when the load ended, or the load ended too soon to tell.',
+  ),
   faultRow('fault-refused', 'pass', 'A host refused a fault that was optional or that other hosts applied.'),
   faultRow('fault-missed', 'pass', 'A manual fault or a later round of a search hit nothing.'),
   faultRow('lost-on-purpose', 'pass', 'A fault removed a load node as planned.'),

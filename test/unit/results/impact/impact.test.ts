@@ -11,6 +11,7 @@ import { attributeOutage } from '../../../../node/results/impact/reasons.ts';
 import { junitText } from '../../../../node/results/outputs/junit.ts';
 import { markdownText } from '../../../../node/results/outputs/markdown.ts';
 import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
@@ -147,6 +148,18 @@ describe('damage', () => {
   it('is unknown when no load followed the healing', () => {
     const summary = summaryOf(planted({ mos: 2 }), { injections: [injectionOf('store', 30, SECONDS + 1)] });
     expect(impactOf(summary)).toMatchObject({ outcome: 'unknown', recoveryMs: null, groups: { felt: ['east'] } });
+  });
+
+  it.each([
+    [1, REVISION.declarations, 'unknown', 'ended too soon'],
+    [5, REVISION.declarations, 'not-recovered', 'had not fully recovered'],
+    [1, REVISION.deliveryAccount, 'not-recovered', 'had not fully recovered'],
+  ])('with %d s of load after the healing, in revision %d, is %s and fails its threshold', (leftS, revision, outcome, note) => {
+    const facts = { injections: [injectionOf('store', 30, SECONDS - leftS)], thresholds, revision };
+    const summary = summaryOf([...planted({ errorRate: 0.5 }, 32, SECONDS - 1), ...unaffected], facts);
+    expect(impactOf(summary)).toMatchObject({ outcome, recoveryMs: null, groups: { felt: ['east'], spared: ['west'] } });
+    expect([summary.thresholds[0]!.state, summary.verdict.exitCode]).toEqual([outcome === 'unknown' ? 'no-samples' : 'fail', 99]);
+    expect(summary.verdict.reasons.find(({ code }) => code === 'fault-not-recovered')?.message).toContain(note);
   });
 
   it('is unknown without prior load, and then has no samples for thresholds', () => {
