@@ -9,7 +9,7 @@ import { redactStrings } from '../../base/redactor.ts';
 import { occursByChance, secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
 import { evaluateBudgets } from '../../results/compare/evaluate.ts';
-import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../results/compare/runs.ts';
+import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes, sparseKeysOf } from '../../results/compare/runs.ts';
 import { budgetWithoutSecrets, comparableRun, spelledOutSecrets } from '../../results/compare/secrets.ts';
 import type { EvaluatedRun } from '../../results/render/html/compare-page.ts';
 import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
@@ -65,7 +65,11 @@ export async function evaluateRuns(
     const budgets = renamed.map((each) => budgetWithoutSecrets(each, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
-    const windowData = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
+    const windowData = {
+      intervals: gateIntervals(base, other),
+      sparseKeys: sparseKeysOf(base, other),
+      aggregates: [base.aggregate, other.aggregate],
+    };
     const budget = isGate ? evaluateBudgets({ ...limits, budgets, first, second, pairs, types, ...windowData }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);

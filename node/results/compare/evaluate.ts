@@ -47,6 +47,8 @@ export interface BudgetResult {
   readonly interval?: ConfidenceInterval;
   /** Set if the runs show neither that the budget is exceeded nor that it is met. `state` is then `chance` or `pass`. */
   readonly undecided?: Undecided;
+  /** Set if the table of differences cannot tell, for lack of samples. The budget applies nevertheless. */
+  readonly hasFewSamples?: boolean;
 }
 
 export interface BudgetVerdict {
@@ -73,6 +75,8 @@ export interface BudgetsInit {
   readonly types: readonly TypeMetrics[];
   /** Returns the interval from the windows for a `statisticKey`, or null if there is none. Each claim has its own confidence. */
   readonly intervals?: (key: string, claim: 'exceeded' | 'met') => ConfidenceInterval | null;
+  /** The `statisticKey` of each statistic that has few samples. */
+  readonly sparseKeys?: ReadonlySet<string>;
   /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
 }
@@ -156,7 +160,13 @@ function neededMsOf(margin: number, distance: number, { first, second }: Budgets
 function evaluate(rule: BudgetRule, first: StatisticEstimate | null, second: StatisticEstimate | null, init: BudgetsInit): BudgetResult {
   const { isUpperLimit, limitOf, key, quantity, ...described } = rule;
   const interval = key === null ? null : (init.intervals?.(key, 'exceeded') ?? null);
-  const base = { ...described, first: first?.value ?? null, second: second?.value ?? null, ...(interval === null ? {} : { interval }) };
+  const base = {
+    ...described,
+    first: first?.value ?? null,
+    second: second?.value ?? null,
+    ...(interval === null ? {} : { interval }),
+    ...(key !== null && init.sparseKeys?.has(key) ? { hasFewSamples: true } : {}),
+  };
   if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
   const direction = isUpperLimit ? 1 : -1;

@@ -79,7 +79,7 @@ const SAME_MAX = 0.05;
 /** A shorter run has too few windows to estimate the error from low frequencies. */
 const DURATION_MS_MIN = 10_000;
 /** The spread of fewer samples cannot be estimated. */
-const SAMPLES_MIN = 10;
+export const SAMPLES_MIN = 10;
 const GENERATOR_METRICS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
 
 interface Measurement extends Subject {
@@ -246,6 +246,13 @@ function windowIntervals(
 export function gateIntervals(first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> {
   const byClaim = { exceeded: windowIntervals(first, second, GATE_ALPHA, true), met: windowIntervals(first, second, MET_ALPHA, false) };
   return (key, claim) => byClaim[claim](key);
+}
+
+/** Returns the keys of the statistics that have too few samples in either run for their difference to be tested. */
+export function sparseKeysOf(first: ComparedRun, second: ComparedRun): ReadonlySet<string> {
+  const measurements = [...measureRun(first, second).values(), ...measureRun(second, first).values()];
+  // The peak of a gauge is a single value, however long the run is.
+  return new Set(measurements.filter(({ hasFewSamples, statistic }) => hasFewSamples && statistic !== 'max').map(({ key }) => key));
 }
 
 /** Returns a note if the runs belong to different scenarios. */

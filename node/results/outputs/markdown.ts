@@ -106,7 +106,7 @@ const differenceLines = (comparison: RunComparisonResult): string[] => [
 export function markdownComparison({ first, second, budget, warning, comparison = null }: MarkdownComparisonInput): string {
   const outcome = budget === null ? 'Compared' : budgetOutcome(budget).word;
   const ungated = comparison === null ? [] : [comparisonHeadline(comparison)];
-  const leading = budget === null ? ungated : [budgetSentence(budget, comparison), ...budgetDetails(budget)];
+  const leading = budget === null ? ungated : [budgetSentence(budget), ...budgetDetails(budget)];
   return [
     `### ${outcome}: ${escapeMarkdown(second.run.scenario)} compared with an earlier run`,
     ...leading.flatMap((text) => ['', escapeMarkdown(text)]),

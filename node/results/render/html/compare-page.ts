@@ -47,8 +47,7 @@ function toneOf({ budget, comparison: { differences, notes } }: EvaluatedRun): H
 
 function outcome(run: EvaluatedRun): HtmlContent {
   const { label, comparison, budget, warning } = run;
-  const headline =
-    budget === null ? comparisonHeadline(comparison) : `${budgetOutcome(budget).word}: ${budgetSentence(budget, comparison)}`;
+  const headline = budget === null ? comparisonHeadline(comparison) : `${budgetOutcome(budget).word}: ${budgetSentence(budget)}`;
   const notes = [budget === null ? [] : budgetDetails(budget), `${label}: ${verdictCounts(comparison)}`, warning ?? [], comparison.notes];
   return banner(toneOf(run), headline, list(notes.flat()));
 }

@@ -35,13 +35,13 @@ const MET_BUDGETS_SHOWN = 5;
 const omittedLine = (count: number, where: string, { style }: TerminalPage): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${formatCount(count)} more ${where}`)];
 
-function budgetHeadline(verdict: BudgetVerdict, comparison: RunComparisonResult | null, { style, width }: TerminalPage): string {
+function budgetHeadline(verdict: BudgetVerdict, { style, width }: TerminalPage): string {
   const { word, tone } = budgetOutcome(verdict);
-  const sentence = style.bold(truncate(sanitizeLine(budgetSentence(verdict, comparison)), width - word.length - 16));
+  const sentence = style.bold(truncate(sanitizeLine(budgetSentence(verdict)), width - word.length - 16));
   return justify(` ${style.badge(word, tone)} ${sentence}`, `${style.dim(`exit ${EXIT[verdict.exit]}`)}  `, width);
 }
 
-function budgetLines(verdict: BudgetVerdict, comparison: RunComparisonResult | null, page: TerminalPage, titles?: RunTitles): string[] {
+function budgetLines(verdict: BudgetVerdict, page: TerminalPage, titles?: RunTitles): string[] {
   const { results, isInconclusive } = verdict;
   const { style, truncateAt } = page;
   const omitted = Math.max(
@@ -49,7 +49,7 @@ function budgetLines(verdict: BudgetVerdict, comparison: RunComparisonResult | n
     results.filter(({ state, undecided }) => state === 'pass' && undecided === undefined).length - MET_BUDGETS_SHOWN,
   );
   return [
-    budgetHeadline(verdict, comparison, page),
+    budgetHeadline(verdict, page),
     ...budgetDetails(verdict).flatMap((text) =>
       wrap(sanitizeLine(text), truncateAt - 6).map(
         (line, index) => `  ${style[isInconclusive ? 'warn' : 'bad'](index === 0 ? '•' : ' ')} ${line}`,
@@ -67,7 +67,7 @@ function leadingLines(
   page: TerminalPage,
   titles?: RunTitles,
 ): string[] {
-  if (budget !== null) return [...budgetLines(budget, comparison, page, titles), ''];
+  if (budget !== null) return [...budgetLines(budget, page, titles), ''];
   return comparison === null
     ? []
     : [`  ${page.style.bold(truncate(sanitizeLine(comparisonHeadline(comparison)), page.truncateAt - 2))}`, ''];
@@ -127,7 +127,7 @@ export function renderComparison(
     ...(comparison === null ? [] : differenceLines(comparison, page)),
     ...requestLines(first, second, comparison, page),
     ...sections.flatMap((section, index) => [sectionHeading(section, page), ...(tables[index] ?? []), '']),
-    ...(budget === null ? [] : [budgetHeadline(budget, comparison, page)]),
+    ...(budget === null ? [] : [budgetHeadline(budget, page)]),
   ];
 }
 

@@ -3,7 +3,7 @@
 
 import { formatChangePercent, formatMeasured, formatPercent, formatValue } from '../../../stats/units.ts';
 import type { BudgetResult, BudgetVerdict } from '../../compare/evaluate.ts';
-import { type Difference, isPrimaryStatistic, type RunComparisonResult, VERDICTS } from '../../compare/runs.ts';
+import { type Difference, isPrimaryStatistic, type RunComparisonResult, SAMPLES_MIN, VERDICTS } from '../../compare/runs.ts';
 import { formatPerSecond } from './metrics.ts';
 import { buildTable, type ColumnDefinition, EMPTY_CELL, type Table, type TableCell } from './table.ts';
 
@@ -69,14 +69,17 @@ function changePhrase(name: string, statistic: string | undefined, { first, seco
   return `${name}${statistic === undefined ? '' : ` ${statistic}`} ${second > first ? 'rose' : 'fell'} from ${from} to ${to}`;
 }
 
-/** Describes the most serious regression, or returns null if there is none. */
-function regressionPhrase(comparison: RunComparisonResult | null): string | null {
-  const worst = comparison?.differences[0];
-  return worst?.verdict === 'worse' ? changePhrase(worst.name, statisticName(worst), worst) : null;
+/** Describes the most serious regression. Without one, it claims no more than the rows below it show. */
+export function comparisonHeadline({ differences }: RunComparisonResult): string {
+  const [worst] = differences;
+  if (worst?.verdict === 'worse') return changePhrase(worst.name, statisticName(worst), worst);
+  const isUndecided = ({ verdict }: Difference): boolean => verdict === 'cannot tell';
+  const primary = differences.filter(isPrimaryStatistic);
+  if ((primary.length > 0 ? primary : differences).every(isUndecided)) return 'these runs cannot tell whether there is a regression';
+  const undecidedCount = differences.filter(isUndecided).length;
+  const caveat = undecidedCount === 0 ? '' : `, but cannot tell for ${undecidedCount} of ${differences.length} values`;
+  return `these runs show no regression${caveat}`;
 }
-
-export const comparisonHeadline = (comparison: RunComparisonResult): string =>
-  regressionPhrase(comparison) ?? 'these runs show no regression';
 
 /** For example `2 worse, 5 cannot tell, 21 same`. */
 export function verdictCounts({ differences }: RunComparisonResult): string {
@@ -150,23 +153,25 @@ export function budgetDetails({ obstacles, isInconclusive, results }: BudgetVerd
   return [undecidedSentence(results[0]!), ...forAll];
 }
 
-/** Summarizes the verdict, beginning with what is worse. */
-export function budgetSentence(
-  { exit, isInconclusive, obstacles, results }: BudgetVerdict,
-  comparison: RunComparisonResult | null,
-): string {
+/** Summarizes the verdict, and names the budget that decided it. */
+export function budgetSentence({ exit, isInconclusive, obstacles, results }: BudgetVerdict): string {
   const [worst] = results;
   const countOf = (isCounted: (result: BudgetResult) => boolean): string =>
     `${results.filter(isCounted).length} of ${results.length} budgets`;
   if (obstacles.length > 0) return obstacles[0]!.replace(/:.*/s, '');
   if (exit === 'thresholdFailed' && worst !== undefined) {
     const failed = countOf(({ state }) => state === 'fail' || state === 'no-samples');
-    return `${changePhrase(worst.name ?? worst.what, worst.statistic, worst)}; ${failed} failed`;
+    const caveat = worst.hasFewSamples ? `, in fewer than ${SAMPLES_MIN} samples` : '';
+    return `${changePhrase(worst.name ?? worst.what, worst.statistic, worst)}${caveat}; ${failed} failed`;
   }
-  const rest = isInconclusive
-    ? `these runs cannot decide ${countOf(({ undecided }) => undecided !== undefined)}`
-    : 'no worse than the budget allows';
-  return [regressionPhrase(comparison) ?? [], rest].flat().join('; ');
+  if (isInconclusive && worst !== undefined) {
+    const change = budgetChange(worst);
+    const undecidedCount = countOf(({ undecided }) => undecided !== undefined);
+    return `${worst.what}${change === '' ? '' : ` (${change})`} is undecided; these runs cannot decide ${undecidedCount}`;
+  }
+  const isSparse = ({ hasFewSamples }: BudgetResult): boolean => hasFewSamples === true;
+  const caveat = results.some(isSparse) ? `; ${countOf(isSparse)} had fewer than ${SAMPLES_MIN} samples` : '';
+  return `no worse than the budget allows${caveat}`;
 }
 
 export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {

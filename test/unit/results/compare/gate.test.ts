@@ -16,7 +16,7 @@ async function gate(first: ComparedRun, second: ComparedRun, flags: GateFlags = 
   const evaluated = limits.ok ? await evaluateRuns(comparableRun(first, []), [second], limits.value) : limits;
   if (!evaluated.ok) throw new Error(evaluated.problems[0]?.message);
   const { budget, comparison } = evaluated.value[0]!;
-  return { ...budget!, comparison, word: budgetOutcome(budget!).word, sentence: budgetSentence(budget!, comparison) };
+  return { ...budget!, comparison, word: budgetOutcome(budget!).word, sentence: budgetSentence(budget!) };
 }
 
 const shortRun = (seed: number, changes: Partial<SyntheticRunInit> = {}) =>
@@ -106,4 +106,22 @@ it('leaves the warm-up out of a comparison, also with a baseline or a summary al
     expect(comparison.notes).toContain('the warm-up, the first 8 s of each run, is left out');
   }
   expect((await gate(warm, coldRun({ warmUpMs: 30_000 }))).obstacles.join()).toContain('it ended during its warm-up');
+});
+
+describe('the headline', () => {
+  it('of a gate names no request without a budget', async () => {
+    const [first, slower] = [shortRun(1), shortRun(1, { slowerAt: () => 1.5 })];
+    expect((await gate(first, slower, { budget: ['http_req_duration: p(95)<+200%'] })).sentence).toBe('no worse than the budget allows');
+    const { sentence } = await gate(first, slower, { budget: ['http_req_duration: p(95)<+50%'] });
+    expect(sentence).toBe('http_req_duration (+50 %) is undecided; these runs cannot decide 1 of 1 budgets');
+  });
+
+  it('admits that there are too few samples, as the rows do', async () => {
+    const tinyRun = (factor: number) => shortRun(1, { seconds: 4, ratePerS: 1, slowerAt: () => factor });
+    const failed = await gate(tinyRun(1), tinyRun(100));
+    expect(comparisonHeadline(failed.comparison)).toBe('these runs cannot tell whether there is a regression');
+    const passed = await gate(tinyRun(100), tinyRun(1), { budget: ['http_req_duration{name:buy}: p(50)<+10%'] });
+    expect([failed.word, passed.word]).toEqual(['FAIL', 'PASS']);
+    for (const { sentence } of [failed, passed]) expect(sentence).toContain('fewer than 10 samples');
+  });
 });
