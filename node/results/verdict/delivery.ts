@@ -50,12 +50,12 @@ function streamText(row: StreamDelivery): string {
   const total = formatCount(streamCount(row));
   const ratio = deliveredRatio(row);
   const losses = [
-    ...(never > 0 ? [`was never usable in ${formatCount(never)} of ${total} streams`] : []),
-    ...(stopped > 0 ? [`stopped and did not recover in ${formatCount(stopped)} of ${total} streams`] : []),
+    ...(never > 0 ? [`${formatCount(never)} of ${total} "${stream}" streams never became usable`] : []),
+    ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} "${stream}" streams stopped and did not recover`] : []),
   ];
-  if (losses.length > 0) return `group ${group}: ${stream} ${losses.join(' and ')}`;
-  if (ratio === null && waiting > 0) return `group ${group}: ${stream} had not been delivered when its sessions ended`;
-  return `group ${group}: ${stream} was delivered for only ${formatPercent(ratio ?? 0)} of the expected time`;
+  if (losses.length > 0) return `group ${group}: ${losses.join(', and ')}`;
+  if (ratio === null && waiting > 0) return `group ${group}: the stream "${stream}" had not been delivered when its sessions ended`;
+  return `group ${group}: the stream "${stream}" was delivered for only ${formatPercent(ratio ?? 0)} of the expected time`;
 }
 
 const listed = (texts: readonly string[]): string =>

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { lostRequestsText, wrongResponseTexts } from '../../../../node/results/verdict/delivery.ts';
+import { lostRequestsText, lostStreamsText, wrongResponseTexts } from '../../../../node/results/verdict/delivery.ts';
 import { CONTENT_FAILED } from '../../../../node/stats/metrics/journey-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 
@@ -27,4 +27,9 @@ it.each([
 ])('blames the INVITE only if no call was answered: setup time %s', (ms, text) => {
   const row = { name: 'INVITE', type: 'sip', group: null, count: 4, failed: 4, ratePerS: 1, p50: ms, p95: ms, p99: ms, max: ms };
   expect(lostRequestsText({ rows: [row], leftOut: 0 })).toBe(text);
+});
+
+it('describes a lost stream whose name is a plural', () => {
+  const row = { group: 'chat', stream: 'messages', expectedMs: 9000, deliveredMs: 0, delivered: 0, waiting: 0, stopped: 0, never: 3 };
+  expect(lostStreamsText([row])).toBe('group chat: 3 of 3 "messages" streams never became usable');
 });

@@ -42,8 +42,9 @@ function clockText({ phase, elapsedMs, totalMs }: DashboardView, isShort = false
 }
 
 /** More users than planned are active while some finish their requests. A fraction such as 4/3 would look like a mistake. */
-function endpointsText({ endpointsActive, endpointsPlanned }: DashboardView): string {
+function endpointsText({ endpointsActive, endpointsPlanned, phase }: DashboardView): string {
   const [active, planned] = [formatCount(endpointsActive), formatCount(endpointsPlanned)];
+  if (endpointsPlanned === 0 && endpointsActive > 0) return phase === 'draining' ? `users ${active} finishing` : `users ${active}`;
   return endpointsActive > endpointsPlanned ? `users ${active} (${planned} planned)` : `users ${active}/${planned}`;
 }
 

@@ -49,6 +49,12 @@ describe('the dashboard', () => {
     expect(renderPlain({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })).toContain('users 4 (3 planned)');
   });
 
+  it('does not compare the last users with a plan that has ended', () => {
+    const view = { ...VIEW, endpointsActive: 3, endpointsPlanned: 0 };
+    expect(renderPlain({ ...view, phase: 'draining' })).toContain('users 3 finishing |');
+    expect(renderPlain(view)).toContain('users 3 |');
+  });
+
   it('shows no total duration before the load starts', () => {
     const forming: DashboardView = { ...VIEW, phase: 'forming' };
     expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +users/);
