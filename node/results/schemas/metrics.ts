@@ -39,6 +39,9 @@ export const thresholdResultSchema = named(
     limit: numeric('The limit, in `unit`.'),
     state: z.enum(['pass', 'fail', 'no-samples']).describe('Current state.'),
     abortOnFail: flag('Whether the run ends when the threshold fails.'),
+    nearestRank: numeric(
+      'For a percentile of a k6 script, which is interpolated as in k6: the value by the method of the tables.',
+    ).optional(),
     why: text('For a threshold on faults or node labels, the reason why no value was observed, such as "never recovered".').optional(),
   }),
 );

@@ -108,7 +108,8 @@ function withK6Rules(result: ThresholdResult, threshold: Threshold, selected: Se
   const isInterpolated = percentile !== null && selected?.kind === 'trend' && result.observed !== null;
   const observed = isInterpolated ? interpolatedPercentile(selected.histogram, percentile) : result.observed;
   const isMet = (observed === null && isRate) || satisfiesThreshold(operator, observed ?? 0, limit);
-  if (observed !== null) return { ...result, observed, limit, state: isMet ? 'pass' : 'fail' };
+  const tableValue = isInterpolated ? { nearestRank: valueAtPercentile(selected.histogram, percentile) } : {};
+  if (observed !== null) return { ...result, ...tableValue, observed, limit, state: isMet ? 'pass' : 'fail' };
   return isMet ? { ...result, limit, state: 'pass', why: 'no samples, which k6 accepts' } : { ...result, limit };
 }
 

@@ -1,6 +1,15 @@
 // The tables and totals that describe a run as a whole: thresholds, load, errors, events, files, artifacts and cost.
 
-import { formatBytes, formatCount, formatMeasured, formatOffset, formatPercent, formatUsd, plural } from '../../../stats/units.ts';
+import {
+  formatBytes,
+  formatCount,
+  formatMeasured,
+  formatOffset,
+  formatPercent,
+  formatUsd,
+  formatValue,
+  plural,
+} from '../../../stats/units.ts';
 import type { ArtifactsSummary, ErrorsSummary, EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import type { KeyMetric } from '../../summary/key-metrics.ts';
 import { latencyText } from './requests.ts';
@@ -17,6 +26,12 @@ export const isMet = ({ state }: ThresholdResult): boolean => state === 'pass';
 export const observedText = ({ observed, limit, unit, why = 'no samples' }: ThresholdResult): string =>
   observed === null ? why : formatMeasured(observed, limit, unit);
 
+/** Explains why a percentile of a k6 script differs from the one in the tables, or returns an empty text. */
+function interpolationText({ observed, nearestRank, unit }: ThresholdResult): string {
+  if (observed === null || nearestRank === undefined) return '';
+  return formatValue(observed, unit) === formatValue(nearestRank, unit) ? '' : 'interpolated as in k6';
+}
+
 /** A threshold without samples fails a finished run. During a run it is only undecided, which `noSamplesTone` can show. */
 export function thresholdTable(thresholds: readonly ThresholdResult[], shown = thresholds, noSamplesTone: CellTone = 'bad'): TableSection {
   const toneOf = ({ state }: ThresholdResult): CellTone => (({ pass: 'good', fail: 'bad', 'no-samples': noSamplesTone }) as const)[state];
@@ -28,6 +43,9 @@ export function thresholdTable(thresholds: readonly ThresholdResult[], shown = t
       { title: 'threshold', short: '', kind: 'text', isFlexible: true, cell: ({ selector }) => selector },
       { title: 'condition', short: '', kind: 'text', tone: 'dim', cell: ({ expression }) => expression },
       { title: 'measured', short: '', isBold: true, cell: (result) => ({ text: observedText(result), tone: toneOf(result) }) },
+      ...(shown.some((result) => interpolationText(result) !== '')
+        ? [{ title: 'method', short: '', kind: 'text', optional: 1, tone: 'dim', cell: interpolationText } as const]
+        : []),
     ]),
   };
 }
