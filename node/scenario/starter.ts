@@ -111,7 +111,7 @@ targets:
 
 const meetingsSection = (
   saved: string,
-): string => `# Meetings are created before the load starts and deleted after it. Saved values are available as \${meeting.NAME}.
+): string => `# Meetings are created before the load starts and deleted after it. Captured values are available as \${meeting.NAME}.
 meetings:
   count: 4
   provision:
@@ -119,7 +119,7 @@ meetings:
     url: \${targets.api}/api/meetings
     json: { title: 'Meeting \${meeting.index}', passcode: '4711' }
     expect: 201
-    save: { ${saved} }
+    captures: { ${saved} }
   teardown:
     method: DELETE
     url: \${targets.api}/api/meetings/\${meeting.id}

@@ -93,6 +93,8 @@ const machinePath = /(?<![\w.$}~-])\/(work|home\/[a-z]\w*|Users\/[A-Za-z]\w*|roo
 
 /** A line with this comment may contain a private word, because a release has published or stored it. */
 const RELEASED_WORDING = '// released wording';
+/** Readers would see that comment in an example, so a page names the released text in a hidden one. */
+const RELEASED_IN_PAGE = /<!-- released wording: (\S+) -->/;
 
 class Findings {
   readonly list: Violation[] = [];
@@ -154,10 +156,11 @@ function checkText(findings: Findings): void {
     if (comment.length < 40) findings.add('opening', 'start the file with a comment that says what it does', 1);
   }
   findings.addMatches('unfinished', text, /\b(TODO|FIXME|XXX)\b/g, (found) => `${found}: finish the work, or file an issue`);
+  const releasedMarker = path.endsWith('.md') ? RELEASED_IN_PAGE.exec(text)?.[1] : RELEASED_WORDING;
   const words = wordsOf(
     text
       .split('\n')
-      .map((line) => (line.includes(RELEASED_WORDING) ? '' : line))
+      .map((line) => (releasedMarker !== undefined && line.includes(releasedMarker) ? '' : line))
       .join('\n'),
   );
   if (!path.startsWith('test/golden/'))
