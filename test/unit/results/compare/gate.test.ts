@@ -120,7 +120,7 @@ describe('the headline', () => {
     const tinyRun = (factor: number) => shortRun(1, { seconds: 4, ratePerS: 1, slowerAt: () => factor });
     const failed = await gate(tinyRun(1), tinyRun(100));
     expect(comparisonHeadline(failed.comparison)).toBe('these runs cannot tell whether there is a regression');
-    const passed = await gate(tinyRun(100), tinyRun(1), { budget: ['http_req_duration{name:buy}: p(50)<+10%'] });
+    const passed = await gate(tinyRun(1), tinyRun(1), { budget: ['http_req_failed{name:buy}: rate<+1%'] });
     expect([failed.word, passed.word]).toEqual(['FAIL', 'PASS']);
     for (const { sentence } of [failed, passed]) expect(sentence).toContain('fewer than 10 samples');
   });
