@@ -44,6 +44,7 @@ import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
+import { checkUnverifiedThresholds, checkVerifiedMeetings, validMeetingsOf } from './validate/verified-meetings.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
 export interface ParseOptions {
@@ -176,6 +177,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
+  if (state.findings.length === 0 && rawSection?.verify) checkVerifiedMeetings(groups, state);
+  else if (state.findings.length === 0) checkUnverifiedThresholds(thresholds, groups, state);
   checkOwnTotal(groups, total ?? {}, state.findings);
   const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
   const run = checkRun(
@@ -196,15 +199,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     variables: inputs.resolved.variables,
     targets: inputs.targets,
     ...(Object.keys(named.values).length > 0 && { values: named.values }),
-    meetings:
-      rawSection === undefined
-        ? null
-        : {
-            count: rawSection.count,
-            provision: rawSection.provision ?? null,
-            teardown: rawSection.teardown ?? null,
-            ...(rawSection.verify && { verify: rawSection.verify }),
-          },
+    meetings: rawSection === undefined ? null : validMeetingsOf(rawSection),
     ...(setup && { setup }),
     ...(teardown && { teardown }),
     groups: withoutUnusedTcpLinks(run.groups, faults),

@@ -40,6 +40,8 @@ export interface SignalingCapabilities {
   readonly publishersMax: number;
   /** Defaults for `publish` and `subscribe`. */
   readonly defaults: { readonly profile: PublishProfileName; readonly publishers: number };
+  /** Its one audio track carries all publishers. */
+  readonly isMixer?: boolean;
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
   /** Where the server is known to send a data message: back to its sender, or to the sender's subscribers. */

@@ -11,6 +11,7 @@ import type { Rng } from '../../base/rng.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
+import { attendMeeting, type MeetingMember } from '../../protocols/meetings/member.ts';
 import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
@@ -22,6 +23,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
+import { meetingCallOf } from './meeting-call.ts';
 import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
@@ -71,6 +73,7 @@ export class Visit implements SignalingHost {
   readonly #messages: DataMessages | null;
   readonly #session: SignalingSession;
   readonly #peers: Peer[] = [];
+  readonly #member: MeetingMember | null;
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'active' | 'leaving' | 'ended' = 'active';
   #closePeersTimer: TimerEntry | null = null;
@@ -105,6 +108,7 @@ export class Visit implements SignalingHost {
     this.#messages =
       options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
     this.#session = group.createSession(this);
+    this.#member = attendMeeting(context, meetingCallOf(group, init.dueMs, this.#peers));
   }
 
   run(): Promise<VisitEnd> {
@@ -215,6 +219,7 @@ export class Visit implements SignalingHost {
       expectations: this.#init.expectations,
       expectsReports: options.expectReports,
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
+      ...(this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       ...(onCandidate && { onCandidate }),
       onConnected: (transport) => {
         this.#hasConnected = true;
@@ -291,6 +296,7 @@ export class Visit implements SignalingHost {
     const { joinedWhen, series, options, clock } = this.#group;
     if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
+    this.#member?.enter();
     this.#group.hasAnyJoined = true;
     series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
@@ -371,6 +377,7 @@ export class Visit implements SignalingHost {
   #tearDown(limitMs: number): void {
     const { client } = this;
     this.#state = 'leaving';
+    this.#member?.close();
     const { clock } = this.#group;
     // Media stops on time, however slowly the server responds.
     this.#closePeersTimer = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
@@ -403,6 +410,7 @@ export class Visit implements SignalingHost {
   #end(latest: VisitFailure | null): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    this.#member?.close();
     const series = this.#group.series.outcomesOf(this.#transportTag);
     const failure = this.#failure ?? latest;
     this.client.close();

@@ -7,7 +7,9 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { attendMeeting, type MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
+import { takeTurns } from './call-turns.ts';
 import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
@@ -62,6 +64,10 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #direction: 'out' | 'in';
   readonly #expectations: CallExpectations;
   readonly #onEnd: (end: CallOutcome) => void;
+  #member: MeetingMember | null = null;
+  #endTurns: (() => void) | null = null;
+  /** The call has just been opened or has sent digits, either of which may lead into its meeting. */
+  #isEntering = true;
   /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
   #mediaTimer: TimerEntry | null = null;
@@ -105,12 +111,37 @@ export class Conversation<C extends Call> implements CallListener {
     const { answerTimeout } = behavior.options;
     this.#startedMs = clock.nowMs();
     call.listen(this);
+    this.#attendMeeting();
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
     this.#answerTimer = clock.at(clock.nowMs() + answerTimeout, () => {
       this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
       call.hangUp();
     });
+  }
+
+  #attendMeeting(): void {
+    const { media } = this.#call;
+    const { clock, behavior } = this.#group;
+    const { turns } = behavior.options;
+    const context = this.#context;
+    let member = attendMeeting(context, {
+      dialedMs: this.#startedMs,
+      isPublisher: true,
+      subscriptions: () => (media.expectsAudio() ? Number.POSITIVE_INFINITY : 0),
+      takesTurns: turns !== undefined,
+    });
+    if (member !== null && !media.setMember(member)) {
+      member.close();
+      member = null;
+    }
+    this.#member = member;
+    if (turns !== undefined) this.#endTurns = takeTurns({ ...turns, clock, context, member, setTalking: (isOn) => media.setTalking(isOn) });
+  }
+
+  #leaveMeeting(): void {
+    this.#member?.close();
+    this.#endTurns?.();
   }
 
   get call(): C {
@@ -162,6 +193,7 @@ export class Conversation<C extends Call> implements CallListener {
   /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
   #hangUp(): void {
     this.#hungUpMs ??= this.#group.clock.nowMs();
+    this.#leaveMeeting();
     this.#call.media.leave();
     this.#call.hangUp();
   }
@@ -236,8 +268,10 @@ export class Conversation<C extends Call> implements CallListener {
   replaced(call: Call, atMs: number): void {
     const { clock, behavior } = this.#group;
     const { media } = call;
+    this.#leaveMeeting();
     this.#call.media.close();
     this.#call = call as C;
+    this.#attendMeeting();
     call.listen(this);
     if (!this.#isOpened) {
       // Another party has picked up the call while it was ringing.
@@ -245,6 +279,7 @@ export class Conversation<C extends Call> implements CallListener {
       return this.opened(atMs);
     }
     this.#expectations.suspend();
+    this.#member?.enter();
     media.setMuted(this.#isMuted);
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
     media.start(atMs, () => this.#join());
@@ -326,6 +361,8 @@ export class Conversation<C extends Call> implements CallListener {
 
   #nextStep(): void {
     const { steps, options } = this.#group.behavior;
+    if (this.#isEntering) this.#member?.enter();
+    this.#isEntering = false;
     this.#command?.done(true);
     this.#command = this.#commands?.shift();
     const remaining = steps.length - this.#stepIndex;
@@ -422,6 +459,7 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   #pressDigits(text: string): void {
+    this.#isEntering = true;
     const { digits, pauseMs, rest } = splitAtPause(text);
     const proceed = (): void => (pauseMs === 0 ? this.#nextStep() : this.#after(pauseMs, () => this.#pressDigits(rest)));
     const endMs = this.#call.media.sendDtmf(digits);
@@ -492,6 +530,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#isOver = true;
     const { series, clock } = this.#group;
     this.#stopTimers();
+    this.#leaveMeeting();
     if (this.#isOpened) for (const reason of this.#call.media.unmeasured()) series.unmeasured(reason).add(1);
     this.#call.media.close();
     if (!Number.isNaN(this.#answeredMs)) {

@@ -3,7 +3,7 @@
 // turns both into the behavior that a `Conversation` executes.
 
 import { z } from 'zod';
-import { durationSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, percentageSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { Call } from './types.ts';
 
@@ -61,6 +61,15 @@ export const callOptions = {
     .describe(
       'The endpoint counts as joined when the call is answered and, in H.323, its channels ' +
         'are open (`answered`), or at the first media packet (`media`).',
+    ),
+  turns: z
+    .strictObject({
+      every: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).describe('Length of a turn.'),
+      percentage: percentageSchema.default(0.25).describe('Fraction of turns in which the endpoint talks, if its group has no meetings.'),
+    })
+    .optional()
+    .describe(
+      'One caller per meeting speaks at a time, across all groups and nodes, and the others send silence. Without it, all speak continuously.',
     ),
   repeat: z.boolean().default(false).describe('Repeats the steps. Otherwise, the endpoint remains in its last state.'),
   redial: z

@@ -14,6 +14,7 @@ import { randomStart, scriptBitsPerSecond, scriptPacketsPerSecond } from '../med
 import { QUALITY_INTERVAL_MS } from '../media/quality.ts';
 import { SendStamps } from '../media/send-stamp.ts';
 import { describeClip, describeExcess } from '../media/sources-clips.ts';
+import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import { describeSilence } from './error-reporting.ts';
 import { type ForwardedLine, ForwardedVideos } from './forwarded-videos.ts';
@@ -106,6 +107,9 @@ export class CallStreams implements CallMedia {
   #closed = NOTHING_RECEIVED;
   #mos: number | null = null;
   #isMuted = false;
+  /** Null unless the caller takes turns. */
+  #isTalking: boolean | null = null;
+  #member: MeetingMember | null = null;
   #isHeld = false;
   #isLost = false;
   #isStarted = false;
@@ -191,6 +195,21 @@ export class CallStreams implements CallMedia {
   setMuted(isMuted: boolean): void {
     this.#isMuted = isMuted;
     this.#applyDirections();
+  }
+
+  setTalking(isTalking: boolean): void {
+    if (isTalking === this.#isTalking) return;
+    this.#isTalking = isTalking;
+    this.#applyDirections();
+  }
+
+  setMember(member: MeetingMember): boolean {
+    if (!this.#isStarted) this.#member = member;
+    return !this.#isStarted;
+  }
+
+  expectsAudio(): boolean {
+    return !this.#isHeld && this.#expects('audio');
   }
 
   get isHeld(): boolean {
@@ -461,6 +480,7 @@ export class CallStreams implements CallMedia {
       srtp,
       series,
       impairedLink,
+      ...(kind === 'audio' && this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       stamps: new SendStamps(this.#group.runId, runStartMs),
       onUsable: (direction, ratio) => {
         if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
@@ -499,10 +519,13 @@ export class CallStreams implements CallMedia {
   /** Applies the negotiated direction, mute and hold to every stream. */
   #applyDirections(): void {
     const { whenMuted = 'nothing' } = this.#group;
+    const sendsSilence = this.#isTalking === false || (this.#isMuted && whenMuted !== 'nothing');
+    if (!this.expectsAudio()) this.#member?.interrupt();
     for (const { stream, negotiated } of this.#streams.values()) {
       stream.setSending(negotiated.isSending && !this.#isSilenced() && !this.#isHeld);
-      if (whenMuted !== 'nothing' && negotiated.kind === 'audio')
-        stream.setSilence(this.#isMuted ? (allowsComfortNoise(negotiated) ? whenMuted : 'silence') : null);
+      const silence = whenMuted === 'comfort-noise' && allowsComfortNoise(negotiated) ? whenMuted : 'silence';
+      if (negotiated.kind === 'audio' && (whenMuted !== 'nothing' || this.#isTalking !== null))
+        stream.setSilence(sendsSilence ? silence : null);
       stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
     }
     this.#applyExpectations();

@@ -7,6 +7,7 @@
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { CallStats } from '../clients/types.ts';
+import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import type { UnmeasuredReason } from './metrics.ts';
 
@@ -85,6 +86,12 @@ export interface CallMedia {
    */
   expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void, isCaller?: boolean): void;
   setMuted(isMuted: boolean): void;
+  /** Between its turns, a caller sends silence, and its video continues. */
+  setTalking(isTalking: boolean): void;
+  /** Connects the audio to a member of a meeting. Returns false if the media has already started. */
+  setMember(member: MeetingMember): boolean;
+  /** Whether incoming audio is negotiated, and neither side holds the call. */
+  expectsAudio(): boolean;
   /**
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
    * not accept them this way.

@@ -6,7 +6,7 @@
 // the sender's RTCP, comfort noise, or `markLost`. An outage counts as loss at the stream's packet rate. Silence that
 // lasts to the end is an outage unless there is evidence of a pause.
 
-import { mosOf, outageMos, PLAYOUT_MS_MAX } from './emodel.ts';
+import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX } from './emodel.ts';
 import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
@@ -36,6 +36,7 @@ export interface QualityInit {
   readonly expectedPacketsPerSecond?: number | undefined;
   /** The packet rate that is assumed until one has been measured. */
   readonly nominalPacketsPerSecond: number;
+  readonly judge?: AudioJudge | undefined;
   readonly onMos: ((mos: number) => void) | undefined;
   /** Called with the usable fraction of each interval, or with null if the interval says nothing about the peer. */
   readonly onUsable: (ratio: number | null) => void;
@@ -368,14 +369,15 @@ export class QualityMeter {
     series.lossRatio.record(received === 0 ? 1 : lost / (received + lost));
     if (codec === null) return;
     const lossRatio = 1 - usableRatioOf(interval, outageMs);
-    this.#recordMos(received === 0 ? outageMos(codec) : mosOf({ codec, lossRatio, oneWayDelayMs: Math.max(delayMs, lagMs), jitterMs }));
+    const input = { codec, lossRatio, oneWayDelayMs: Math.max(delayMs, lagMs), jitterMs };
+    this.#recordMos(received === 0 ? outageMos(codec) : (this.#init.judge ?? PACKETS_ONLY).mosOf(input));
   }
 
   #reportUsable(interval: Interval, outageMs: number): void {
     const ratio = usableRatioOf(interval, outageMs);
     // A short interval is too short to show a recovery.
     this.#usableRatio = interval.isShort ? Math.min(ratio, this.#usableRatio ?? 1) : ratio;
-    this.#init.onUsable(this.#usableRatio);
+    this.#init.onUsable((this.#init.judge ?? PACKETS_ONLY).usableRatio(this.#usableRatio));
   }
 
   #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {

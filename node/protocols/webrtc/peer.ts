@@ -193,6 +193,10 @@ export class PeerConnection implements Peer, LinkListener {
     else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
+  countAudioTracks(): number {
+    return this.#session?.subscriber.countAudioTracks() ?? 0;
+  }
+
   totals(mid?: string): ReceivedTotals {
     if (mid !== undefined) return this.#session?.subscriber.totalsOf(mid) ?? NOTHING_RECEIVED;
     return this.#session?.totals() ?? this.#finalTotals;

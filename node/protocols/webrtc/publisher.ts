@@ -5,7 +5,6 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import type { FeedbackListener } from '../media/codec/rtcp-feedback.ts';
-import type { MediaStreamInit } from '../media/engine/engine-types.ts';
 import { GccEstimator } from './bandwidth-estimator.ts';
 import type { WebrtcLink } from './link/types.ts';
 import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
@@ -32,7 +31,7 @@ export interface PublishPreferences {
 }
 
 export interface MediaPublisherInit {
-  readonly peer: PeerInit & Pick<MediaStreamInit, 'voice' | 'listener'>;
+  readonly peer: PeerInit;
   readonly party: LocalParty;
   readonly preferences: Readonly<PublishPreferences>;
   readonly rng: Rng;

@@ -27,7 +27,7 @@ const LATE_PACKET_MS = 1_000;
 const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface MediaSubscriberInit {
-  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations'>;
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations' | 'judge'>;
   /** Publisher names by MID, as passed to `Peer.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpSender;
@@ -160,6 +160,10 @@ export class MediaSubscriber {
     return mergeTotals([this.#retiredTotals, ...this.#tracks.map((track) => track.totals())]);
   }
 
+  countAudioTracks(): number {
+    return this.#tracks.filter(({ line, ssrc }) => line.kind === 'audio' && ssrc !== null).length;
+  }
+
   totalsOf(mid: string): ReceivedTotals {
     return this.#tracks.find(({ line }) => line.mid === mid)?.totals() ?? NOTHING_RECEIVED;
   }
@@ -250,7 +254,9 @@ export class MediaSubscriber {
     if (track.ssrc === null && !track.isOverdue && !(track.isStartUnchecked && this.#isAnnounced(track)))
       return track.expectation?.suspend();
     track.expectation ??= peer.expectations?.open(`${track.line.kind}-in`, track.sinceMs + peer.timeoutMs - nowMs);
-    const ratio = track.takeUsableRatio(nowMs);
+    const arrivedRatio = track.takeUsableRatio(nowMs);
+    const judge = track.line.kind === 'audio' ? peer.judge : undefined;
+    const ratio = judge === undefined ? arrivedRatio : judge.usableRatio(arrivedRatio);
     if (ratio === null || path.hasDropped()) track.expectation?.suspend();
     else track.expectation?.measure(ratio);
   }
@@ -271,7 +277,7 @@ export class MediaSubscriber {
   #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean): void {
     const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
-    const score = track.endInterval(nowMs, isEnd);
+    const score = track.endInterval(nowMs, isEnd, peer.judge);
     if (score === null) return;
     series[kind].score.record(score);
     peer.onScore?.(kind, score, this.#publisherOf(track));

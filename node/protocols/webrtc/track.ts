@@ -8,7 +8,7 @@ import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
-import { mosOf, outageMos } from '../media/emodel.ts';
+import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
@@ -340,7 +340,7 @@ export class RemoteTrack implements VideoPlaybackListener {
   }
 
   /** Records the interval and returns its score, if any. Expected media that did not arrive gets the worst values. */
-  endInterval(nowMs: number, isEnd: boolean): number | null {
+  endInterval(nowMs: number, isEnd: boolean, judge = PACKETS_ONLY): number | null {
     if (isEnd) this.#closeTap();
     const spanMs = nowMs - this.#spanStartMs;
     if ((this.ssrc === null && !this.isOverdue) || (spanMs < SPAN_MS_MIN && !isEnd) || !(spanMs > 0)) return null;
@@ -364,7 +364,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (this.playback !== null) return this.#scoreVideo(stats, spanMs, rateBps);
     if (spanMs < SPAN_MS_MIN || totalPackets === 0) return null;
     if (direct + repaired === 0) return outageMos(this.#codec.name);
-    return mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
+    return judge.mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
   }
 
   #startInterval(nowMs: number): void {

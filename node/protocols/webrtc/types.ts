@@ -4,6 +4,9 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { AudioJudge } from '../media/emodel.ts';
+import type { AudioListener } from '../media/marks/audio-tap.ts';
+import type { Voice } from '../media/marks/voice.ts';
 import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
@@ -101,6 +104,10 @@ export interface PeerInit
   readonly expectsReports?: boolean | undefined;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
+  readonly judge?: AudioJudge | undefined;
+  /** Connect the audio to a member of a meeting. */
+  readonly voice?: Voice | undefined;
+  readonly listener?: AudioListener | undefined;
   /** Called once, when ICE and DTLS have completed. `transport` is the tag of the connection's series, if they have one. */
   readonly onConnected: (transport: IceTransport | undefined) => void;
   /** Called once, when the first media packet arrives. */
@@ -150,6 +157,8 @@ export interface Peer {
   setLayerWanted(layer: number, isWanted: boolean): void;
   /** Of all received tracks, or of one. After `close`, returns the final values of all. */
   totals(mid?: string): ReceivedTotals;
+  /** Returns the number of received audio tracks that have delivered a packet. */
+  countAudioTracks(): number;
   /** With `endsTracks`, the received tracks are no longer expected, although the participant stays. */
   close(options?: { readonly endsTracks: boolean }): void;
 }

@@ -134,17 +134,16 @@ export class EngineStream implements MediaStream {
   #newMeter(): QualityMeter | null {
     const { receive, script, series, onMos, onUsable } = this.init;
     if (receive === null) return null;
-    const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
+    const { expectedPacketsPerSecond } = receive;
     const { table } = this.#shared;
     const meter = new QualityMeter({
       table,
       row: this.id,
       series,
-      codec,
-      expectedBitsPerSecond,
-      expectedPacketsPerSecond,
+      ...receive,
       nominalPacketsPerSecond: expectedPacketsPerSecond ?? (script === null ? PACKETS_PER_SECOND_DEFAULT : scriptPacketsPerSecond(script)),
       onMos,
+      judge: this.init.judge,
       onUsable: (ratio) => onUsable?.('in', ratio),
     });
     meter.setExpecting(this.#isExpecting, this.#shared.nowMs());

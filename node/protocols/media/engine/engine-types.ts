@@ -4,6 +4,7 @@
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { SrtpKey } from '../codec/srtp.ts';
+import type { AudioJudge } from '../emodel.ts';
 import type { AudioListener } from '../marks/audio-tap.ts';
 import type { Voice } from '../marks/voice.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
@@ -86,6 +87,7 @@ export interface MediaStreamInit {
   readonly impairedLink?: ImpairedLink | undefined;
   /** Writes and reads the send times from which the end-to-end delay is measured. */
   readonly stamps?: SendStamps | undefined;
+  readonly judge?: AudioJudge | undefined;
   /** Inserts speaker marks into the sent audio, and tells how much sound was sent. */
   readonly voice?: Voice | undefined;
   /** Is told about sound and speaker marks in the received audio. */

@@ -48,6 +48,6 @@ export const PLUGIN_CAPABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<S
     dataRoute: 'room',
     hasLayers: true,
   },
-  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 } },
+  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 }, isMixer: true },
   streaming: { sends: [], publishersMax: 1, defaults: { profile: 'viewer', publishers: 1 }, hasLayers: true },
 };
