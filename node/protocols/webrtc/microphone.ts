@@ -17,6 +17,8 @@ import type { AudioProfile } from './types.ts';
 
 export const AUDIO_FRAME_MS = 20;
 const DTX_FRAMES = 20;
+/** The level of a file is measured once in this many frames. */
+const LEVEL_FRAMES = 4;
 const PAYLOAD_BYTES_MAX = 1_275;
 /** The frame count and padding length of a padded Opus packet of any size. */
 const PADDING_HEADER_BYTES_MAX = 7;
@@ -61,6 +63,7 @@ export class Microphone implements VoiceCarrier {
   /** Mirrors `Voice.isBusy`, which would cost each packet a cache miss. */
   #isDiverted = false;
   #soundMs = 0;
+  #isLoopLoud = false;
 
   constructor({ hasDtx, rateBps, loop }: AudioProfile, source: LocalSource, sender: RtpSender, startFraction: number) {
     this.#loop = loop;
@@ -170,7 +173,9 @@ export class Microphone implements VoiceCarrier {
       sender.send(source, at + data.length);
     }
     const durationMs = frameDurationMs(loop, index);
-    if (this.#voice !== undefined && payloadLevel(this.markCodec, data, 0, data.length) === 'loud') this.#soundMs += durationMs;
+    if (this.#voice !== undefined && index % LEVEL_FRAMES === 0)
+      this.#isLoopLoud = payloadLevel(this.markCodec, data, 0, data.length) === 'loud';
+    if (this.#isLoopLoud) this.#soundMs += durationMs;
     return durationMs;
   }
 }

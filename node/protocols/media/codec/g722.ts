@@ -30,7 +30,7 @@ const isNegative = (code: number): boolean => code < 32 || code > 61;
 const limit = (value: number, max: number): number => (value > max ? max : value < -max ? -max : value);
 
 /** Returns the quantizer interval of a byte's lower band, from 0 to 29. */
-export function g722Magnitude(byte: number): number {
+function g722Magnitude(byte: number): number {
   const code = byte & 0x3f;
   if (code < 4) return 0;
   return (code < 32 ? 33 : code < 62 ? 61 : 63) - code;

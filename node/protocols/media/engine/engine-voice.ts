@@ -17,11 +17,11 @@ function packetMsOf({ packets, cycleTicks, clockRateHz }: PacketScript, index: n
   return (ticks * 1000) / clockRateHz;
 }
 
-/** Audio in a codec of unknown level is not certainly audible. */
+/** Audio in a codec of unknown level is not certainly audible, and the Opus pattern decodes to almost nothing. */
 function soundMsOf(script: PacketScript, index: number): number {
   const codec = markCodecOf(script.codec);
   const { payload } = script.packets[index] as ScriptPacket;
-  const isLoud = codec !== undefined && (script.isPattern || payloadLevel(codec, payload, 0, payload.length) === 'loud');
+  const isLoud = codec !== undefined && (script.isPattern ? codec !== 'opus' : payloadLevel(codec, payload, 0, payload.length) === 'loud');
   return isLoud ? packetMsOf(script, index) : 0;
 }
 

@@ -28,6 +28,8 @@ interface HeldPacket {
 
 /** The packets whose level is not looked at after one with sound. */
 const SOUND_SKIP_PACKETS = 11;
+/** The same after silence. More could miss a word. */
+const SILENCE_SKIP_PACKETS = 2;
 /** How long packets wait for an earlier one, as in a playout buffer. */
 const REORDER_MS = 60;
 const HELD_PACKETS_MAX = 16;
@@ -87,7 +89,7 @@ export class AudioTap {
   }
 
   #checkLevel(bytes: Uint8Array, start: number, end: number, atMs: number): number {
-    if (this.#codec !== undefined && payloadLevel(this.#codec, bytes, start, end) === 'silent') return 0;
+    if (this.#codec !== undefined && payloadLevel(this.#codec, bytes, start, end) === 'silent') return SILENCE_SKIP_PACKETS;
     this.#listener.onSound(atMs);
     return SOUND_SKIP_PACKETS;
   }

@@ -28,14 +28,15 @@ const ALONE_SHARE_MIN = 0.6;
 /** Overlapping marks offer many tones to choose from, so each of their symbols must have this share of the median one. */
 const OVERLAPPED_SYMBOL_MIN = 0.7;
 const OVERLAPPED_SHARE_MIN = 0.22;
-/** The tones of a mark are equally loud, unlike those of speech and music. All but one must have this share of the median. */
+/** The tones of a mark are equally loud, unlike those of speech and music. This limits the ratio to the median, but one may be lost. */
 const SYMBOL_PEAK_MIN = 0.3;
-/** A block below this share of its tone's level has a dropout. A lost packet can leave half of each of two blocks. */
-const INTACT_SHARE_MIN = 0.6;
+/** A dropout takes this much of one block, or of two adjacent ones together. Speech codecs take less from the start of a tone. */
+const DROPOUT_BLOCKS_MIN = 0.8;
 
 let sharedCodebook: Codebook | undefined;
 const symbolSums = new Int32Array(TONE_COUNT);
 const toneSets = new Uint16Array(SYMBOL_COUNT);
+const deficits = new Float64Array(MARK_BLOCKS);
 const perSymbol = new Float64Array(SYMBOL_COUNT);
 
 export class MarkDetector {
@@ -146,51 +147,55 @@ export class MarkDetector {
     for (let symbol = 0; symbol < SYMBOL_COUNT; symbol++)
       perSymbol[symbol] = this.#symbolPeak(first + symbol * SYMBOL_BLOCKS, this.#tone(mark, symbol));
     const level = perSymbol.sort()[SYMBOL_COUNT / 2] as number;
-    if ((perSymbol[1] as number) < SYMBOL_PEAK_MIN * level) return;
+    if ((perSymbol[1] as number) < SYMBOL_PEAK_MIN * level || level < SYMBOL_PEAK_MIN * (perSymbol[SYMBOL_COUNT - 1] as number)) return;
     const share = this.#energyShare(mark, first);
     const dropoutRatio = this.#dropoutRatio(mark, first, level);
-    if (share < ALONE_SHARE_MIN && (share < OVERLAPPED_SHARE_MIN || !this.#isEven(mark, first))) return;
+    if (share < ALONE_SHARE_MIN && (share < OVERLAPPED_SHARE_MIN || !this.#isComplete(mark, first, level))) return;
     this.#reported = this.#reported.filter((each) => first - each.first <= SYMBOL_BLOCKS);
     this.#reported.push({ mark, first });
     const { meeting, slot } = markAt(mark);
     this.#onMark({ meeting, slot, onsetMs: this.#onsetMs(mark, first), dropoutRatio });
   }
 
+  /** Each symbol has the same weight, so that a few loud ones cannot carry the others. */
   #energyShare(mark: number, first: number): number {
-    let own = 0;
-    let total = 0;
+    let shares = 0;
     for (let symbol = 0; symbol < SYMBOL_COUNT; symbol++) {
       const block = first + symbol * SYMBOL_BLOCKS;
-      const ownTone = this.#tone(mark, symbol);
+      const own = this.#symbolSum(block, this.#tone(mark, symbol));
+      let total = 1;
       for (let tone = 0; tone < TONE_COUNT; tone++) {
         const sum = this.#symbolSum(block, tone);
         total += sum * sum;
-        if (tone === ownTone) own += sum * sum;
       }
+      shares += (own * own) / total;
     }
-    return own / total;
+    return shares / SYMBOL_COUNT;
   }
 
-  #isEven(mark: number, first: number): boolean {
+  /** At any alignment, the middle block of a symbol holds nothing but its tone. */
+  #isComplete(mark: number, first: number, level: number): boolean {
     for (let symbol = 0; symbol < SYMBOL_COUNT; symbol++)
-      perSymbol[symbol] = this.#symbolSum(first + symbol * SYMBOL_BLOCKS, this.#tone(mark, symbol));
-    perSymbol.sort();
-    return (perSymbol[0] as number) >= OVERLAPPED_SYMBOL_MIN * (perSymbol[SYMBOL_COUNT / 2] as number);
+      if (this.#amplitude(first + symbol * SYMBOL_BLOCKS + 1, this.#tone(mark, symbol)) < OVERLAPPED_SYMBOL_MIN * level) return false;
+    return true;
   }
 
   /** A block at the edge of a symbol may hold the adjacent tone instead. The outermost blocks may hold the guard tone. */
   #dropoutRatio(mark: number, first: number, markLevel: number): number {
-    let missing = 0;
     for (let index = 1; index < MARK_BLOCKS - 1; index++) {
       const symbol = Math.floor(index / SYMBOL_BLOCKS);
       const tone = this.#tone(mark, symbol);
       const adjacent = this.#tone(mark, symbol + (index % SYMBOL_BLOCKS) - 1);
       const amplitude = this.#amplitude(first + index, tone) + (adjacent === tone ? 0 : this.#amplitude(first + index, adjacent));
-      if (amplitude >= INTACT_SHARE_MIN * markLevel) continue;
       // A filter or a codec may weaken one tone as a whole.
       const peak = this.#symbolPeak(first + symbol * SYMBOL_BLOCKS, tone);
       const level = peak < SYMBOL_PEAK_MIN * markLevel ? markLevel : Math.min(peak, markLevel);
-      if (amplitude < INTACT_SHARE_MIN * level) missing += 1 - amplitude / level;
+      deficits[index] = Math.max(0, 1 - amplitude / level);
+    }
+    let missing = 0;
+    for (let index = 1; index < MARK_BLOCKS - 1; index++) {
+      const deficit = deficits[index] as number;
+      if (deficit + Math.max(deficits[index - 1] as number, deficits[index + 1] as number) >= DROPOUT_BLOCKS_MIN) missing += deficit;
     }
     return missing / (MARK_BLOCKS - 2);
   }

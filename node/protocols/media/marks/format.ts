@@ -29,8 +29,8 @@ export const isMarkCodec = (name: string): boolean => markCodecOf(name) !== unde
 export const TONES_HZ: readonly number[] = [1000, 1300, 1400, 1700, 1800, 1900, 2200, 2300, 2500, 2700, 2900, 3000, 3100];
 export const TONE_COUNT = TONES_HZ.length;
 export const GUARD_HZ = 500;
-/** About 11 dB above speech, so that its speaker is the loudest. Two marks together still do not clip. */
-export const MARK_AMPLITUDE = 12_000;
+/** About 6 dB above loud speech, so that its speaker is the loudest. Two marks together still do not clip. */
+export const MARK_AMPLITUDE = 16_000;
 /** Marks are generated and detected at 8 kHz. */
 export const SAMPLES_PER_MS = 8;
 

@@ -2,47 +2,51 @@
 // does not count as sound and a listener does not count as silence, so that doubt never accuses the target.
 
 import { G711_SAMPLES } from '../codec/g711.ts';
-import { g722Magnitude } from '../codec/g722.ts';
+import { G722LowBand } from '../codec/g722.ts';
 import type { MarkCodec } from './format.ts';
 
 export type AudioLevel = 'silent' | 'faint' | 'loud';
 
 /** Mean magnitudes of 16-bit samples: about -56 dBov, which exceeds a send stamp in silence, and -38 dBov, which opens noise gates. */
 const LINEAR_LIMITS = { silent: 48, loud: 400 };
-/** Mean quantizer intervals. The step size adapts to any signal, so only near silence keeps them this small. */
-const G722_LIMITS = { silent: 4.5, loud: 6 };
 /** Enough samples for a level. The stride is prime, so that it does not follow the zero crossings of a tone. */
 const STRIDE = 7;
 
-const levelBy = (mean: number, { silent, loud }: typeof LINEAR_LIMITS): AudioLevel =>
-  mean < silent ? 'silent' : mean < loud ? 'faint' : 'loud';
+const levelBy = (mean: number, { silent, loud } = LINEAR_LIMITS): AudioLevel => (mean < silent ? 'silent' : mean < loud ? 'faint' : 'loud');
 
 /** Returns the level of the payload in bytes[start, end). */
 export function payloadLevel(codec: MarkCodec, bytes: Uint8Array, start: number, end: number): AudioLevel {
   if (end <= start) return 'silent';
   if (codec === 'opus') return opusLevel(bytes, start, end);
+  if (codec === 'G722') return g722Level(bytes, start, end);
   let sum = 0;
-  if (codec === 'G722') {
-    for (let at = start; at < end; at++) sum += g722Magnitude(bytes[at] as number);
-    return levelBy(sum / (end - start), G722_LIMITS);
-  }
   const samples = G711_SAMPLES[codec];
   for (let at = start; at < end; at += STRIDE) sum += Math.abs(samples[bytes[at] as number] as number);
-  return levelBy((sum * STRIDE) / (end - start), LINEAR_LIMITS);
+  return levelBy((sum * STRIDE) / (end - start));
 }
 
 /** Returns the level of decoded samples on the 16-bit scale. */
 export function sampleLevel(samples: Int16Array, count: number): AudioLevel {
   let sum = 0;
   for (let at = 0; at < count; at += STRIDE) sum += Math.abs(samples[at] as number);
-  return levelBy((sum * STRIDE) / Math.max(1, count), LINEAR_LIMITS);
+  return levelBy((sum * STRIDE) / Math.max(1, count));
+}
+
+/** A new decoder begins with its smallest step and no prediction, so its output is far below the true level. */
+const G722_LIMITS = { silent: 12, loud: 32 };
+
+function g722Level(bytes: Uint8Array, start: number, end: number): AudioLevel {
+  const decoder = new G722LowBand();
+  let sum = 0;
+  for (let at = start; at < end; at++) sum += Math.abs(decoder.decode(bytes[at] as number));
+  return levelBy(sum / (end - start), G722_LIMITS);
 }
 
 const FIRST_HYBRID_CONFIGURATION = 12;
 const FIRST_CELT_CONFIGURATION = 16;
 const OPUS_IS_STEREO = 4;
 /** An inactive stereo SILK frame of at most this size has no room for a signal. */
-const STEREO_SILENCE_BYTES_MAX = 16;
+const STEREO_SILENCE_BYTES_MAX = 24;
 /** The probabilities of the first inactive frame type and of the lowest gains (RFC 6716, tables 9 and 11). */
 const LOW_OFFSET_SHARE = 26 / 256;
 const LOWEST_GAIN_SHARE = 32 / 256;

@@ -131,12 +131,13 @@ function tonePacket(codec: 'opus' | 'G722', packetMs: number, bytes: number): Pi
 
 const toneScripts = new WeakMap<PacketScript, PacketScript>();
 
-/** Replaces a byte pattern with the default tone, because a mixer decodes the pattern to noise that could drown marks. */
+/** Replaces a byte pattern with the default tone, because a mixer decodes the pattern to noise of an arbitrary level. */
 export function withoutNoise(script: PacketScript): PacketScript {
   const { codec, cycleMs, isPattern } = script;
   if (!isPattern || (codec !== 'opus' && codec !== 'G722') || !canCarryMark(codec, cycleMs)) return script;
   const toneScript = toneScripts.get(script) ?? {
     ...script,
+    isPattern: false,
     packets: script.packets.map((packet) => ({ ...packet, ...tonePacket(codec, cycleMs, packet.payload.length) })),
   };
   toneScripts.set(script, toneScript);
