@@ -9,6 +9,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { builtinFileName } from '../../protocols/media/clip/builtin.ts';
 import { BUILTIN_CLIP } from '../../protocols/media/clip/options.ts';
 import { encodeG711 } from '../../protocols/media/codec/g711.ts';
+import { G722LowBand } from '../../protocols/media/codec/g722.ts';
 import { needsConversion } from '../../protocols/media/sources-files.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import { entryPaths } from '../entry-paths.ts';
@@ -20,17 +21,19 @@ const HEAD_BYTES = 16_384;
 
 let builtinSamples: Result<Int16Array> | undefined;
 
-function builtinSpeech(codec: SpeechCodec, convert: FileConverter): Result<Uint8Array> {
+function builtinSpeech(codec: SpeechCodec): Result<Uint8Array> {
   const localPath = join(entryPaths().clips, builtinFileName('opus'));
-  if (codec === 'G722') return convert({ file: BUILTIN_CLIP, localPath, codec });
   if (!builtinSamples?.ok) builtinSamples = runDemuxer<Int16Array>(readFileSync(localPath), 'samples');
-  return builtinSamples.ok ? ok(encodeG711(codec, builtinSamples.value)) : builtinSamples;
+  if (!builtinSamples.ok) return builtinSamples;
+  if (codec !== 'G722') return ok(encodeG711(codec, builtinSamples.value));
+  const encoder = new G722LowBand();
+  return ok(Uint8Array.from(builtinSamples.value, (sample) => encoder.encode(sample)));
 }
 
 /** Implements `DeriveContext.importSpeech`. */
 export function importSpeech(file: string, codec: SpeechCodec, localPath: string, convert: FileConverter): Result<Uint8Array> {
   const source = openFileRanges(localPath, file, Number.POSITIVE_INFINITY);
-  if (!source.ok) return file === BUILTIN_CLIP ? builtinSpeech(codec, convert) : source;
+  if (!source.ok) return file === BUILTIN_CLIP ? builtinSpeech(codec) : source;
   const isTooLarge = source.value.length > BUNDLE_BYTES_MAX && !/^(\.\/)?extras\//.test(file);
   return isTooLarge || needsConversion(file, source.value.subarray(0, HEAD_BYTES), codec) ? convert({ file, localPath, codec }) : fail();
 }

@@ -87,6 +87,14 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('with ffmpeg'), { timeout: 60_000
     expect(sent.map(pitchHzOf)).toEqual([300, 700, 300]);
   });
 
+  it('decodes the built-in speech in G.722 at the level of G.711', async () => {
+    const { options, nodeFolder } = await onNode('sip', { audio: { file: 'builtin', accept: ['G722'] } });
+    const scriptFor = loadScripts(options.media.audio, nodeFolder);
+    const decoded = read(make('speech.ulaw', `-i ${write('speech.g722', bytesOf(scriptFor('G722', null)))} -ar 8000 -f mulaw`));
+    const levelOf = (bytes: Uint8Array): number => decodeG711('PCMU', bytes).reduce((sum, sample) => sum + Math.abs(sample), 0);
+    expect(levelOf(decoded) / levelOf(bytesOf(scriptFor('PCMU', null)))).toBeCloseTo(1, 1);
+  });
+
   it('says why a conversion failed', async () => {
     const result = await readScenario({ ...scenarioOf('sip', { audio: { file: write('page.wav', '<html>') } }), folder });
     expect(result).toMatchObject({ problems: [{ message: expect.stringContaining('ffmpeg could not convert page.wav to PCMU: ') }] });
