@@ -100,6 +100,7 @@ export class SdpMedia {
         cname,
         srtp: isSecure ? randomKey(rng) : null,
         dtmf: kind === 'audio' && dtmf === 'rfc4733',
+        retransmits: true,
         bandwidthKbps: kind === 'video' && clip !== undefined ? Math.ceil(clipBitsPerSecond(clip) / 1000) : undefined,
         comfortNoise: kind === 'audio' && group.whenMuted === 'comfort-noise',
       });

@@ -15,7 +15,7 @@ import { framePackets } from './sources.ts';
 const MS_PER_PACKET_MAX = 2;
 
 /** Returns null if single NAL unit mode is requested and a unit does not fit a packet. */
-export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | null {
+export function clipScript(clip: Clip, isSingleNalUnit = false, hasPictureIds = false): PacketScript | null {
   const { codec, frames, clockRateHz, cycleTicks, width, height } = clip;
   const msOf = (ticks: number): number => (ticks * 1000) / clockRateHz;
   const common = { codec, clockRateHz, cycleTicks, cycleMs: msOf(cycleTicks), isClip: true };
@@ -23,7 +23,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | 
     const packets = frames.map(({ data, ticks }) => ({ dueMs: msOf(ticks), timestamp: ticks, marker: false, payload: data }));
     return { kind: 'audio', packets, ...common };
   }
-  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: false };
+  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: hasPictureIds };
   const packets: ScriptPacket[] = [];
   const keyIndexes: number[] = [];
   for (const [index, frame] of frames.entries()) {
@@ -33,7 +33,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | 
     const intervalMs = msOf((frames[index + 1]?.ticks ?? cycleTicks) - frame.ticks);
     packets.push(...framePackets(payloads, frame.ticks, msOf(frame.ticks), Math.min(intervalMs, MS_PER_PACKET_MAX * payloads.length)));
   }
-  return { kind: 'video', packets, keyIndexes, ...common };
+  return { kind: 'video', packets, keyIndexes, hasPictureIds, ...common };
 }
 
 /** An estimate for video: the last packet of a frame is half full on average. */

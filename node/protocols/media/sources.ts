@@ -30,6 +30,7 @@ export interface VideoInit {
   readonly gop: number;
   /** Maximum RTP payload size, from 400 to 1,400. */
   readonly packetBytesMax: number;
+  readonly hasPictureIds?: boolean | undefined;
 }
 
 export const RTP_PROFILES = ['audio-80k', 'video-150k'] as const;
@@ -131,6 +132,7 @@ export function videoScript(init: VideoInit): PacketScript {
     cycleMs: (gop * 1000) / framesPerSecond,
     cycleTicks,
     keyIndexes: [0],
+    hasPictureIds: init.hasPictureIds === true,
   };
 }
 
@@ -157,8 +159,13 @@ function framePayloads(init: VideoInit, frame: number, targetBytes: number): Uin
   }
   return fitFrame(targetBytes, (bytes) => {
     if (codec === 'H263') return h263Payloads({ isKeyframe: isKey, frameNumber: frame, bytes }, packetBytesMax);
-    // Stored payloads cannot have picture IDs, which would jump when the cycle repeats.
-    const options = { codec, width: frameWidthOf(height), height, payloadBytesMax: packetBytesMax, hasPictureId: false };
+    const options = {
+      codec,
+      width: frameWidthOf(height),
+      height,
+      payloadBytesMax: packetBytesMax,
+      hasPictureId: init.hasPictureIds === true,
+    };
     return packetizeFrame({ data: stillFrame(codec, height, isKey, bytes), isKey }, options);
   });
 }

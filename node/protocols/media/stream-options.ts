@@ -83,13 +83,19 @@ export const fileVideoSchemaOf = (codecs: readonly [ClipVideoCodec, ...ClipVideo
     pcap: notForFiles,
   });
 
+const pictureIds = z
+  .boolean()
+  .optional()
+  .describe('VP8 and VP9 only: numbers the pictures, as browsers do. Some forwarding servers need that. It costs a copy of each packet.');
+
 export const videoSchema = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
-  fileVideoSchemaOf(CLIP_VIDEO_CODECS),
+  fileVideoSchemaOf(CLIP_VIDEO_CODECS).extend({ pictureIds }),
   z.strictObject({
     codec: z.enum(['VP8', 'H264', 'VP9', 'AV1']).default('VP8').describe('Without `file`, the codec of the synthetic video.'),
     ...videoKeys,
+    pictureIds,
   }),
 ]);
 
@@ -102,6 +108,7 @@ export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>
 export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
   codec: VideoCodec;
   accept?: VideoCodec[] | undefined;
+  pictureIds?: boolean | undefined;
 };
 export type FileVideoOptions = z.output<ReturnType<typeof fileVideoSchemaOf>>;
 /** `resolveStream` adds `clip` to the options of a stream that sends a media file. */

@@ -67,6 +67,7 @@ type EnabledStreamOptions = Exclude<StreamOptions, false>;
 export type GeneratedOptions = Exclude<EnabledStreamOptions, FileVideoOptions>;
 const isVideo = (configured: AudioOptions | VideoOptions): configured is VideoOptions => 'framesPerSecond' in configured;
 
+const wantsPictureIds = (configured: EnabledStreamOptions): boolean => (configured as VideoOptions).pictureIds === true;
 const endpointFilesOf = (configured: EnabledStreamOptions): AudioOptions['byEndpoint'] => (configured as AudioOptions).byEndpoint;
 
 /** Returns the stream's clip, or else its options. */
@@ -128,12 +129,12 @@ export function loadScripts(configured: EnabledStreamOptions, scenarioFolder: st
     return (codec, packetTimeMs, _isSingleNalUnit, endpointIndex = 0) =>
       (selectors[endpointIndex % selectors.length] as ScriptSelector)(codec, packetTimeMs);
   const { clip, options } = sourceOf(configured);
-  if (clip !== undefined) return createClipSelector(loadClip(clip, scenarioFolder));
+  if (clip !== undefined) return createClipSelector(loadClip(clip, scenarioFolder), wantsPictureIds(configured));
   return createScriptSelector(options, (path) => readFileSync(join(scenarioFolder, path)));
 }
 
-function createClipSelector(clip: Clip): ScriptSelector {
-  const script = clipScript(clip);
+function createClipSelector(clip: Clip, hasPictureIds: boolean): ScriptSelector {
+  const script = clipScript(clip, false, hasPictureIds);
   const singleNalUnitScript = clip.codec === 'H264' ? clipScript(clip, true) : script;
   return (_codec, _packetTimeMs, isSingleNalUnit) => (isSingleNalUnit ? singleNalUnitScript : script);
 }
@@ -189,13 +190,14 @@ const readCapture = (configured: AudioOptions | VideoOptions, bytes: Uint8Array)
 const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
   codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
 
-const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery }: VideoOptions): PacketScript =>
+const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, pictureIds }: VideoOptions): PacketScript =>
   videoScript({
     codec,
     bitsPerSecond: bitrate,
     framesPerSecond,
     gop: Math.max(1, Math.round((framesPerSecond * keyframeEvery) / 1000)),
     packetBytesMax: VIDEO_PACKET_BYTES,
+    hasPictureIds: pictureIds,
   });
 
 function unwrapScript(path: string, result: ScriptResult): PacketScript {
@@ -242,6 +244,9 @@ export function checkStream(stream: StreamOptions, key: string, files: MediaFile
   if (stream === false) return [];
   const endpointFiles = endpointFilesOf(stream);
   if (endpointFiles !== undefined) return endpointFiles.flatMap((each) => checkStream(each, key, files));
+  const canNumberPictures = codecsOf(stream)[0]?.name.startsWith('VP') && (stream as VideoOptions).pcap === undefined;
+  if (wantsPictureIds(stream) && !canNumberPictures)
+    return fileProblem(`${key}.pictureIds`, 'pictureIds applies only to VP8 and VP9, and not to a capture', 'remove pictureIds');
   const configured = sourceOf(stream).options;
   if (typeof configured !== 'object') return [];
   return streamProblems(configured, files).map((problem) => ({ ...problem, key: `${key}.${problem.key}` }));
@@ -274,7 +279,7 @@ function audioFileProblems(configured: AudioOptions, files: MediaFileAccess): Pr
   if (codecs.includes('opus'))
     return fileProblem('file', `${file} cannot be sent both as opus and in other codecs`, 'remove opus from accept');
   if (file === BUILTIN_CLIP && !files.fileExists(file))
-    return fileProblem('file', `${file} cannot be sent as ${codecs[0]}`, 'use PCMU, PCMA or opus, or G722 if ffmpeg is installed');
+    return fileProblem('file', `${file} cannot be sent as ${codecs[0]}`, 'use PCMU, PCMA, G722 or opus');
   if (new Set(codecs.map((codec) => (codec === 'PCMA' ? 'PCMU' : codec))).size > 1) {
     const hint = 'remove the codecs that do not match the file from accept';
     return fileProblem('file', 'a file is either a WAV for G.711 or raw frames of one other codec', hint);

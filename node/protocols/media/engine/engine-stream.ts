@@ -2,11 +2,10 @@
 // the controls for its owner. Pacing, receive statistics, demultiplexing and periodic timers are shared, and come from
 // the engine.
 
-import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
-import { keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
+import { keyframeRequestsOf, nackOf } from '../codec/rtcp-feedback.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
@@ -21,6 +20,7 @@ import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session
 import { NO_DELAY, STAMP_INTERVAL_MS } from '../send-stamp.ts';
 import type { SeriesCounts } from '../series-counts.ts';
 import type { NetAddress } from '../udp/udp.ts';
+import { CopySender } from './copy-sender.ts';
 import type { EngineShared } from './engine-context.ts';
 import { StreamImpairment } from './engine-impairment.ts';
 import type { EnginePort } from './engine-port.ts';
@@ -40,8 +40,9 @@ import {
 import { EngineTap } from './engine-tap.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
 import { EngineVoice } from './engine-voice.ts';
-import { copyPacket, scratch } from './packet-copy.ts';
+import { scratch } from './packet-copy.ts';
 import { SentDelivery } from './sent-delivery.ts';
+import { SentHistory } from './sent-history.ts';
 import { Silence, type SilenceMode } from './silence.ts';
 
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
@@ -61,6 +62,9 @@ export class EngineStream implements MediaStream {
   readonly ssrc: number;
   readonly srtpSender: SrtpSender | null;
   readonly srtpReceiver: SrtpReceiver | null;
+  /** Video only. */
+  readonly history: SentHistory | null;
+  readonly #copies: CopySender;
   readonly #shared: EngineShared;
   #quality: QualityMeter | null = null;
   readonly #dtmfReceiver: DtmfDetector | null;
@@ -101,9 +105,11 @@ export class EngineStream implements MediaStream {
     this.port = port as EnginePort;
     this.counts = counts;
     this.#shared = shared;
+    this.#copies = new CopySender(this, shared);
     this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
+    this.history = init.script?.kind === 'video' ? new SentHistory(init.script) : null;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
     this.srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
     this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
@@ -194,27 +200,11 @@ export class EngineStream implements MediaStream {
 
   // ---- sending ----
 
-  /** Sends a script packet that cannot use the stored payload directly, because of a send time, or of SRTP on an impaired link. */
+  /** Sends a script packet that cannot use the stored payload directly, because of a send time, a picture ID, or SRTP on an impaired link. */
   sendCopy(markerAndType: number, sequence: number, timestamp: number, packet: number, dueMs: number, isStamped: boolean): void {
     const script = this.init.script as PacketScript;
     if (isStamped) this.#shared.rows.set(this.id, PACKETS_TO_STAMP, (scriptPacketsPerSecond(script) * STAMP_INTERVAL_MS) / 1000 - 1);
-    this.#sendCopied(markerAndType, sequence, timestamp, (script.packets[packet] as ScriptPacket).payload, dueMs, isStamped);
-  }
-
-  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number, isStamped = false): void {
-    const { bytes } = scratch;
-    let length = copyPacket(markerAndType, sequence, timestamp, this.ssrc, payload);
-    const impairment = this.#impairment;
-    // The generator's lateness is no delay of the target. An impaired link counts its delay from the due time.
-    if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
-    if (this.srtpSender !== null) length = this.#shared.srtpSenders.protect(this.id, bytes, 0, length);
-    if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
-    else this.port.rtpSocket.send(scratch.head(length), this.remote, this.id);
-    const { rows } = this.#shared;
-    rows.add(this.id, PACKETS_SENT, 1);
-    rows.add(this.id, OCTETS_SENT, payload.length);
-    this.counts.packetsSent += 1;
-    this.counts.bytesSent += length + IP_UDP_BYTES;
+    this.#copies.send(markerAndType, sequence, timestamp, (script.packets[packet] as ScriptPacket).payload, dueMs, isStamped);
   }
 
   /** Handles a script packet that a mute or a speaker mark may replace. */
@@ -222,7 +212,7 @@ export class EngineStream implements MediaStream {
     if (this.#voice === null || this.#silence?.isActive) return this.#sendMuted(packet, timestamp, dueMs);
     this.counts.series.sendLatenessMs.record(lateMs);
     const payload = this.#voice.payloadFor(packet, dueMs, lateMs);
-    this.#sendCopied(this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
+    this.#copies.send(this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
   }
 
   #updateVoice(): void {
@@ -235,7 +225,7 @@ export class EngineStream implements MediaStream {
     const next = (this.#silence as Silence).next(dueMs);
     if (next === null) return;
     const sequence = pacer.takeSequence(this.id);
-    if (next !== 'talkspurt') return this.#sendCopied(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
+    if (next !== 'talkspurt') return this.#copies.send(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
     pacer.setDiverted(this.id, this.init.voice?.isBusy === true && this.#voice !== null);
     this.sendCopy(0x80 | this.sendPayloadType, sequence, timestamp, packet, dueMs, false);
   }
@@ -268,7 +258,7 @@ export class EngineStream implements MediaStream {
     const { pacer } = this.#shared;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
       const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType ?? this.sendPayloadType);
-      this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
+      this.#copies.send(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
       this.#voice?.excludePacket();
     }
     pacer.wakeAt(this.id, this.#digits.nextMs);
@@ -337,6 +327,9 @@ export class EngineStream implements MediaStream {
     }
     const { ownSsrc, remoteSsrc } = this.demuxStream;
     if (packet.type === 'unknown' && keyframeRequestsOf(packet).includes(ownSsrc)) this.sendKeyframe();
+    const nack = nackOf(packet);
+    if (nack?.ssrc === ownSsrc && this.#isSending && !this.#hasSentBye)
+      for (const sequence of nack.sequences) this.#copies.resend(sequence);
     if (packet.type !== 'sr' && packet.type !== 'rr') return;
     if (this.#isSending) this.#peerReports.record(atMs);
     if (packet.ssrc === ownSsrc) return this.#recordRoundTrip(packet.type === 'sr' ? this.rtcp.onEchoedReport(packet, atMs) : null);

@@ -7,7 +7,7 @@
 
 import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
-import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
+import { isFeedback, keyframeRequestsOf, nackOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
@@ -49,6 +49,7 @@ import { EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
+import type { SentHistory } from './sent-history.ts';
 import { COMFORT_NOISE } from './silence.ts';
 import { SrtpTable } from './srtp-table.ts';
 import { IndexedTimerWheel } from './wheel.ts';
@@ -91,6 +92,7 @@ class Engine implements MediaEngine, PacketSink {
   /** By stream, so that a protected packet does not have to fetch its stream from memory. */
   readonly #srtpSenders = new SrtpTable<SrtpSender>();
   readonly #srtpReceivers = new SrtpTable<SrtpReceiver>();
+  readonly #histories: (SentHistory | null)[] = [];
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
@@ -184,6 +186,7 @@ class Engine implements MediaEngine, PacketSink {
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
     const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
+    this.#histories[id] = stream.history;
     this.#srtpSenders.set(id, stream.srtpSender);
     this.#srtpReceivers.set(id, stream.srtpReceiver);
     this.#streamCount += 1;
@@ -207,6 +210,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#tasks.remove(id * 2 + 1);
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
+    this.#histories[id] = null;
     this.#impairments[id] = null;
     this.#srtpSenders.set(id, null);
     this.#srtpReceivers.set(id, null);
@@ -245,7 +249,8 @@ class Engine implements MediaEngine, PacketSink {
     if (packetsToStamp >= 0) row[at + PACKETS_TO_STAMP] = packetsToStamp;
     const isStamped = packetsToStamp < 0 && script.packets[packet]?.hasFiller === true;
     const isProtected = row[at + IS_PROTECTED] === 1;
-    if (isStamped || (isProtected && row[at + IS_UP_IMPAIRED] === 1))
+    if (script.kind === 'video') this.#histories[id]?.add(sequence, packet, timestamp, markers[packet] !== 0);
+    if (isStamped || script.hasPictureIds === true || (isProtected && row[at + IS_UP_IMPAIRED] === 1))
       return (this.#streams[id] as EngineStream).sendCopy(markerAndType, sequence, timestamp, packet, this.#nowMs - lateMs, isStamped);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
@@ -418,7 +423,9 @@ class Engine implements MediaEngine, PacketSink {
     const affectedStreams = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
     for (const packet of parsed.packets) {
       const isReport = packet.type === 'sr' || packet.type === 'rr';
-      for (const ssrc of isReport ? packet.reports.map((block) => block.ssrc) : keyframeRequestsOf(packet)) {
+      for (const ssrc of isReport
+        ? packet.reports.map((block) => block.ssrc)
+        : keyframeRequestsOf(packet).concat(nackOf(packet)?.ssrc ?? [])) {
         const reported = this.#demux.byOwnSsrc(port.id, ssrc);
         if (reported !== undefined) affectedStreams.add(reported);
       }
