@@ -30,14 +30,35 @@ const OVERLAPPED_SYMBOL_MIN = 0.7;
 const OVERLAPPED_SHARE_MIN = 0.22;
 /** The tones of a mark are equally loud, unlike those of speech and music. This limits the ratio to the median, but one may be lost. */
 const SYMBOL_PEAK_MIN = 0.3;
-/** A dropout takes this much of one block, or of two adjacent ones together. Speech codecs take less from the start of a tone. */
-const DROPOUT_BLOCKS_MIN = 0.8;
+/** A dropout takes at least this much of one block, or of two adjacent ones together. */
+const DROPOUT_BLOCKS = { min: 0.7, max: 1.1 };
+/** Speech codecs at low bitrates make all tones waver. Deficits up to `deficitMax` measure that, and raise the limit. */
+const WAVERING = { deficitMax: 0.45, weight: 4 };
 
 let sharedCodebook: Codebook | undefined;
 const symbolSums = new Int32Array(TONE_COUNT);
 const toneSets = new Uint16Array(SYMBOL_COUNT);
+/** The fraction of its tone that each block of a mark lacks. */
 const deficits = new Float64Array(MARK_BLOCKS);
 const perSymbol = new Float64Array(SYMBOL_COUNT);
+
+function missingBlocks(): number {
+  let wavering = 0;
+  for (const deficit of deficits) if (deficit <= WAVERING.deficitMax) wavering += deficit / MARK_BLOCKS;
+  const limit = Math.min(DROPOUT_BLOCKS.max, DROPOUT_BLOCKS.min + WAVERING.weight * wavering);
+  let missing = 0;
+  let dropout = 0;
+  for (let index = 1; index < MARK_BLOCKS; index++) {
+    const deficit = deficits[index] as number;
+    if (deficit > 0 && deficit + Math.max(deficits[index - 1] as number, deficits[index + 1] as number) >= limit) dropout += deficit;
+    else if (dropout > 0) {
+      // Mixers lose whole frames, and other speakers fill a part of the gap.
+      missing += Math.max(1, dropout);
+      dropout = 0;
+    }
+  }
+  return missing;
+}
 
 export class MarkDetector {
   readonly #onMark: (mark: HeardMark) => void;
@@ -192,12 +213,7 @@ export class MarkDetector {
       const level = peak < SYMBOL_PEAK_MIN * markLevel ? markLevel : Math.min(peak, markLevel);
       deficits[index] = Math.max(0, 1 - amplitude / level);
     }
-    let missing = 0;
-    for (let index = 1; index < MARK_BLOCKS - 1; index++) {
-      const deficit = deficits[index] as number;
-      if (deficit + Math.max(deficits[index - 1] as number, deficits[index + 1] as number) >= DROPOUT_BLOCKS_MIN) missing += deficit;
-    }
-    return missing / (MARK_BLOCKS - 2);
+    return missingBlocks() / (MARK_BLOCKS - 2);
   }
 
   /** The score is a triangle around the true alignment, and the median arrival disregards jitter. */

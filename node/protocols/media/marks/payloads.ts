@@ -18,7 +18,8 @@ const OPUS_TOC = 0xf3;
 const OPUS_HAS_PADDING = 0x40;
 const OPUS_HEADER_BYTES_MAX = 8;
 const OPUS_SILENT_FRAME = OPUS_SILENCE.subarray(1);
-const SILENT_BYTES = { PCMU: 0xff, PCMA: 0xd5, G722: 0xfa } as const;
+/** Any larger G.722 code, if it is repeated, makes the predictor drift to a constant offset. */
+const SILENT_BYTES = { PCMU: 0xff, PCMA: 0xd5, G722: 0xff } as const;
 /** The G.722 predictor has settled on a tone after this many samples. */
 const SETTLING_SAMPLES = 50 * FRAME_SAMPLES;
 
