@@ -44,6 +44,7 @@ import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
+import { withVerificationCost } from './validate/verification-cost.ts';
 import { checkUnverifiedThresholds, checkVerifiedMeetings, validMeetingsOf } from './validate/verified-meetings.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
@@ -182,7 +183,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   checkOwnTotal(groups, total ?? {}, state.findings);
   const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
   const run = checkRun(
-    withTotal(groups, total ?? {}, state.findings),
+    withTotal(withVerificationCost(groups, (rawSection?.verify || undefined)?.sample), total ?? {}, state.findings),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown, iteratingTypes },
     state.findings,
   );

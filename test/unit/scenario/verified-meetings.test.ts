@@ -28,3 +28,12 @@ it('refuses what could never be measured', () => {
     /error: .*only in verified meetings/,
   );
 });
+
+it('adds the cost of listening to the estimate of a member, according to the sample', () => {
+  const costs = ['{ count: 2 }', VERIFIED, '{ count: 2, verify: { sample: 100% } }'].map((meetings) => {
+    const parsed = parseMeetings(meetings, undefined, '{ audio: { codec: opus } }');
+    return parsed.ok ? parsed.value.groups[0]!.costMillicores : Number.NaN;
+  });
+  expect(costs[1]).toBeGreaterThan(costs[0]!);
+  expect(costs[2]).toBeGreaterThan(2 * costs[1]!);
+});
