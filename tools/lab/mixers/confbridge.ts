@@ -6,6 +6,8 @@ import { debianFolder } from '../boot/debian.ts';
 import { freePort } from '../ports.ts';
 
 export const CONFBRIDGE_PIN = '4711';
+/** The first and last port, below those that `freePort` returns. */
+export const CONFBRIDGE_RTP_PORTS = [12_000, 19_999] as const;
 
 const join = (user = '', bridge = ''): string => `ConfBridge(\${EXTEN:2},${bridge},${user})`;
 const delayed = (delayMs: number): string[] => [`Set(JITTERBUFFER(fixed)=${delayMs},5000)`, join()];
@@ -53,8 +55,7 @@ const PROFILES = [
   userProfile('denoised', 'denoise=yes', 'dsp_drop_silence=yes'),
 ].flat();
 
-/** `sipMediaHost` is the loopback address to which SIP callers send their media. */
-export async function startConfBridge(sipMediaHost = '127.0.0.1'): Promise<ConfBridge> {
+export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [number, number] = CONFBRIDGE_RTP_PORTS): Promise<ConfBridge> {
   const sipPort = await freePort();
   const h323Port = await freePort();
   const answer = [`Set(CHANNEL(language)=${VOICE})`, 'Answer()'];
@@ -66,12 +67,11 @@ export async function startConfBridge(sipMediaHost = '127.0.0.1'): Promise<ConfB
       confbridge: PROFILES,
       // The image has no music, so callers on hold hear its recorded announcements.
       musiconhold: ['[default]', 'mode=files', `directory=${debianFolder(ASTERISK_IMAGE)}/usr/share/asterisk/sounds/${VOICE}`],
-      // These ports are below those that `freePort` returns.
-      rtp: ['[general]', 'rtpstart=10000', 'rtpend=19999'],
+      rtp: ['[general]', `rtpstart=${firstRtpPort}`, `rtpend=${lastRtpPort}`],
       pjsip: [
         ['[udp]', 'type=transport', 'protocol=udp', `bind=127.0.0.1:${sipPort}`],
         ['[anonymous]', 'type=endpoint', 'context=default', 'allow=ulaw,alaw,g722,opus,vp8,h264', 'direct_media=no', 'max_video_streams=8'],
-        [`media_address=${sipMediaHost}`, 'bind_rtp_to_media_address=yes'],
+        ['media_address=127.0.0.1', 'bind_rtp_to_media_address=yes'],
       ].flat(),
     },
   });
