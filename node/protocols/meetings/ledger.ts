@@ -79,8 +79,9 @@ export class ListenerLedger {
     return this.#delay.value;
   }
 
+  /** One lost packet is 4 % of a mark, so occasional dropouts would overstate the loss. */
   get dropoutRatio(): number {
-    return this.#dropouts.value;
+    return this.#dropouts.sustainedValue;
   }
 
   /** The speakers whose next mark will confirm a fault or end it. */
@@ -142,7 +143,7 @@ export class ListenerLedger {
     const isMissing = speakers.length > this.#unsubscribed;
     if (isMissing || this.#unsubscribed === 0) this.#init.events.missed(missed.takeMisses(speakers));
     if (!isMissing) return null;
-    const hearsNobody = isUnheard || (this.#heardSpeakers.size === 0 && suspects.length >= this.#otherSpeakers);
+    const hearsNobody = isUnheard || (this.#heardSpeakers.size === 0 && suspects.length >= Math.min(2, this.#otherSpeakers));
     return hearsNobody ? { cause: 'meeting-unheard' } : { cause: 'speaker-missing', speakers };
   }
 

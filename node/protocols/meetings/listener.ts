@@ -83,7 +83,12 @@ export class MeetingListener implements AudioJudge {
     }
     if (slot >= this.#firstSlot) this.#watchSilence(slot, publishersMax);
     if (this.#outcome !== 'verified') this.#outcome = obstacle ?? (impairment === 'none' ? 'no-speaker' : 'impaired');
-    if (ledger === null || obstacle !== null) return this.#report([]);
+    if (ledger === null || obstacle !== null) {
+      // The codec is known only from the first packet on.
+      this.#closeExpectation();
+      this.suspects = [];
+      return this.#report([]);
+    }
     if (impairment !== 'none') {
       this.#firstMarkSlot = Math.ceil(nowMs() / SLOT_MS) + 1;
       ledger.interrupt();
@@ -116,7 +121,7 @@ export class MeetingListener implements AudioJudge {
   mosOf(input: QualityInput): number | null {
     const hasAny = (causes: readonly MeetingCause[]): boolean => this.#causes.some((cause) => causes.includes(cause));
     if (hasAny(NO_SPEAKERS)) return outageMos(input.codec);
-    const isUnproven = this.#silence.isInDoubt || (!this.hasHeard && this.suspects.length > 0);
+    const isUnproven = this.#silence.isInDoubt || (!this.hasHeard && this.suspects.length > 0 && !this.#mayLackSpeakers());
     if (isUnproven && 1 - input.lossRatio >= DELIVERY_LIMITS.usableRatioMin) return null;
     const mos = mosOf({
       ...input,
@@ -144,6 +149,10 @@ export class MeetingListener implements AudioJudge {
     return allowsSilence(this.#membership.session.streamPolicy?.('audio-in'), Number.isFinite(this.lastSoundMs));
   }
 
+  #mayLackSpeakers(): boolean {
+    return this.#mayBeSilent() || allowsSilence(this.#membership.session.streamPolicy?.(SPEAKERS_STREAM), this.hasHeard);
+  }
+
   #judgeActiveSpeakers(ledger: ListenerLedger, slot: number): Finding[] {
     const { slotAt } = this.#membership;
     const hadFault = ledger.judge(false).length > 0;
@@ -162,7 +171,7 @@ export class MeetingListener implements AudioJudge {
     const silence = this.#silence;
     if (ofMarks.length + this.#causes.length === 0 && !silence.isSilent) return;
     const isAbsence = ({ cause }: Finding): boolean => cause === 'meeting-unheard' || cause === 'speaker-missing';
-    const mayBeAbsent = this.#mayBeSilent() || allowsSilence(session.streamPolicy?.(SPEAKERS_STREAM), this.hasHeard);
+    const mayBeAbsent = this.#mayLackSpeakers();
     const isUnheard = !mayBeAbsent && ofMarks.some(({ cause }) => cause === 'meeting-unheard');
     const isSilent = silence.isSilent || (isUnheard && silence.isInDoubt);
     const findings = ofMarks.filter((finding) => !(isAbsence(finding) && (isSilent || mayBeAbsent)));

@@ -27,6 +27,11 @@ export class MarkQuality {
     return this.fault?.value ?? this.#median();
   }
 
+  /** The value of a fault, or else the value that all recent marks reached. */
+  get sustainedValue(): number {
+    return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#recent));
+  }
+
   /** `speaker` is null if the fault affects the whole mix. */
   get fault(): { readonly speaker: MemberId | null; readonly value: number } | null {
     if (this.#isMixBad) return { speaker: null, value: this.#median() };

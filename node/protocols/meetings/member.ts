@@ -59,6 +59,7 @@ export class MeetingMember implements AudioListener {
   #obstacle: ListeningSlot['obstacle'] = null;
   /** The mark of the current slot. */
   #mark: SentMark | null = null;
+  #isYielding = false;
 
   constructor(membership: Membership, voice: Voice, onClose: () => void) {
     this.voice = voice;
@@ -107,6 +108,7 @@ export class MeetingMember implements AudioListener {
       report.suspects.push(...this.#listener.suspects);
       if (call.isPublisher) this.#addActivity(report);
     }
+    this.#isYielding = false;
     if (verify !== null && this.voice.canMark) this.#speak(start, !isLate && this.#state === 'entered');
   }
 
@@ -155,7 +157,7 @@ export class MeetingMember implements AudioListener {
     const { id, call, session } = this.#membership;
     const { impairment } = session;
     const mark = this.#mark;
-    const hasSentSound = this.voice.takeSentSoundMs() >= SOUND_MS_MIN || mark?.isIntact === true;
+    const hasSentSound = (this.voice.takeSentSoundMs() >= SOUND_MS_MIN && !this.#isYielding) || mark?.isIntact === true;
     const flags =
       (this.voice.canMark ? ACTIVITY.speaks : 0) |
       (hasSentSound && !this.#isMenuAudio(report.slot) ? ACTIVITY.sentSound : 0) |
@@ -176,8 +178,9 @@ export class MeetingMember implements AudioListener {
     const known = slotAt(knownSlot);
     const atMs = session.runStartMs + slot * SLOT_MS + MARK_OFFSET_MS;
     if (!mayMark || !isMarkDue(id, meeting, slot, known)) {
+      this.#isYielding = mustYield(id, slot, known);
       // Two pauses cover the whole slot, because the members' audio reaches the mixer with different delays.
-      if (mustYield(id, slot, known)) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
+      if (this.#isYielding) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
       return;
     }
     const mark = { speaker: id, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: session.impairment !== 'none' };

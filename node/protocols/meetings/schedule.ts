@@ -42,12 +42,15 @@ const precedes = (left: MemberId, right: MemberId): boolean => (endpointIndexOf(
 const rankAmong = (members: readonly MemberId[], member: MemberId): number =>
   members.reduce((rank, other) => rank + Number(precedes(other, member)), 0);
 
-/** `known` is the latest slot whose reports have reached everyone. */
-export function isMarkDue(member: MemberId, meeting: number, slot: number, { speakers, suspects }: MeetingSlot): boolean {
+/** The last argument is the latest slot whose reports have reached everyone. */
+export function isMarkDue(member: MemberId, meeting: number, slot: number, { speakers, suspects, turnTakers }: MeetingSlot): boolean {
   const block = Math.floor(slot / BLOCK_SLOTS);
   const position = slot % BLOCK_SLOTS;
   const idlePosition = hashInts(meeting, block) % BLOCK_SLOTS;
   if (position === idlePosition) return false;
+  const markNumber = slot - block - Number(position > idlePosition);
+  // Whoever has the turn is the only speaker, even before the reports show it.
+  if (speakers.length <= 1 && [member, ...speakers].every((each) => turnTakers.includes(each))) return markNumber % 2 === 0;
   // The others do not know of a new speaker yet. It risks a collision, because its turn may be over before they do.
   if (!speakers.includes(member)) return hashOf(member, slot) % (ROUND_MARKS_MIN * Math.max(1, speakers.length)) === 0;
   // A suspect marks again soon, because a round of a large meeting takes a minute.
@@ -55,7 +58,6 @@ export function isMarkDue(member: MemberId, meeting: number, slot: number, { spe
     const repeaters = speakers.filter((speaker) => suspects.includes(speaker));
     if (repeaters.length > 0) return repeaters.includes(member) && rankAmong(repeaters, member) === block % repeaters.length;
   }
-  const markNumber = slot - block - Number(position > idlePosition);
   return markNumber % Math.max(ROUND_MARKS_MIN, speakers.length) === rankAmong(speakers, member);
 }
 

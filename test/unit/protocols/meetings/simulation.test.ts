@@ -135,9 +135,10 @@ it.each<[string, MeetingOptions]>([
   ['no-speaker', { size: 1 }],
   ['no-speaker', { route: nothing, act: (caller, { workers }) => workers[caller.index % workers.length]?.noteDroppedPackets() }],
   ['codec', { codec: 'G729' }],
+  ['codec', { size: 1, act: ({ member }, { clock }) => void (clock.nowMs() > 3000 && member.decodes('G729')) }],
   ['impaired', { act: (caller) => void Object.assign(caller, { impairment: 'degraded' }) }],
 ])('reports listeners without evidence as %s, and never as delivered (%#)', async (outcome, options) => {
-  for (const run of await simulate(20, options)) {
+  for (const run of await simulate(40, options)) {
     expect(run.total('meeting_listeners', outcome)).toBe(run.scores.length);
     expect([run.errors, run.lostStreams, run.total('ep_delivered', 'true'), run.total('ep_streams', 'waiting')]).toEqual([[], 0, 0, 0]);
   }
