@@ -10,7 +10,6 @@ import { DELIVERY_INTERVAL_MS } from '../../protocols/webrtc/expectations.ts';
 import type { DataChannel } from '../../protocols/webrtc/link/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import type { VisitContext } from './speaker-turns.ts';
-import type { SignalingCapabilities } from './types.ts';
 
 /** The framing that a signaling protocol adds to user messages. */
 export interface DataEnvelope {
@@ -20,7 +19,7 @@ export interface DataEnvelope {
 }
 
 export interface DataSenders {
-  readonly route: SignalingCapabilities['dataRoute'];
+  readonly route: 'echo' | 'room' | undefined;
   /** Messages per second, for the groups of this worker. */
   readonly ratesByGroup: ReadonlyMap<string, number>;
 }

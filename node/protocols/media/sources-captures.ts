@@ -1,9 +1,9 @@
 // Builds the packet script of a capture: selects the RTP stream that has the configured codec, and replays it with its
 // original timing. Whatever is sent differently from how it was captured is described for `validate`.
 
-import { DTMF, followsFormat, hasConstantRate, identifyCodec } from './codec/identify-codec.ts';
 import { type CapturedRtp, type CapturedStream, type RtpStreamFilter, readRtpStream } from './codec/pcap-rtp.ts';
 import { silentPayloadOf } from './engine/silence.ts';
+import { DTMF, followsFormat, hasConstantRate, identifyCodec } from './identify-codec.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket } from './packet-script.ts';
 import { type ScriptNote, type ScriptResult, scriptFailure } from './sources-files.ts';
 

@@ -1,10 +1,10 @@
 // Identifies the codec of a captured RTP stream. A dynamic payload type says nothing without the call's SDP, which captures
 // often lack, so the payloads are compared with the rules of each payload format.
 
-import { bufferOf } from '../../../base/byte-source.ts';
-import { opusTicks } from '../clip/read/opus.ts';
-import type { CapturedRtp, CapturedStream } from './pcap-rtp.ts';
-import { vp8 } from './video/vp8.ts';
+import { bufferOf } from '../../base/byte-source.ts';
+import { opusTicks } from './clip/read/opus.ts';
+import type { CapturedRtp, CapturedStream } from './codec/pcap-rtp.ts';
+import { vp8 } from './codec/video/vp8.ts';
 
 export const DTMF = 'DTMF';
 
