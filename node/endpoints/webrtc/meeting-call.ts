@@ -13,8 +13,9 @@ export function meetingCallOf({ options, sends }: WebrtcGroup, dialedMs: number,
   const requested = receiveCountsOf(subscription).audio;
   const subscriptions = (isVerified: boolean): number => {
     if (capabilities.isMixer && requested > 0) return Number.POSITIVE_INFINITY;
+    const tracks = sum(peers.map((peer) => peer.countAudioTracks()));
     // A script chooses its tracks itself, and the members of an unverified meeting need not share a room.
-    return isVerified && options.ortc === undefined ? requested : sum(peers.map((peer) => peer.countAudioTracks()));
+    return isVerified && options.ortc === undefined ? Math.max(requested, tracks) : tracks;
   };
   return { dialedMs, isPublisher: publishedKindsOf(sends).length > 0, subscriptions, takesTurns: options.turns !== undefined };
 }

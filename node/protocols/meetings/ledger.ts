@@ -69,6 +69,7 @@ export class ListenerLedger {
   /** The number of publishers that the listener may miss because it does not subscribe to them. */
   #unsubscribed = 0;
   #receivesMix = false;
+  #hasHadSeveralTracks = false;
 
   constructor(init: LedgerInit) {
     this.#init = init;
@@ -179,7 +180,8 @@ export class ListenerLedger {
     if (this.#heardSpeakers.size > Math.min(publishersMax, publishers.length))
       for (const speaker of this.#heardSpeakers) if (!publishers.includes(speaker)) this.#heardSpeakers.delete(speaker);
     // Signaling does not tell whether a subscribed track is one publisher or the mix of all.
-    this.#receivesMix ||= publishersMax === 1 && this.#heardSpeakers.size > 1;
+    this.#hasHadSeveralTracks ||= publishersMax !== 1;
+    this.#receivesMix = !this.#hasHadSeveralTracks && (this.#receivesMix || this.#heardSpeakers.size > 1);
     const unsubscribed = this.#receivesMix ? 0 : Math.max(0, countOthers(publishers) - publishersMax);
     // When a publisher leaves, the listener subscribes to another, whose earlier marks it was not meant to hear.
     if (unsubscribed < this.#unsubscribed) this.#missed.forget(() => true);

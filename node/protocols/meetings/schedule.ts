@@ -49,7 +49,7 @@ export function isMarkDue(member: MemberId, meeting: number, slot: number, { spe
   const idlePosition = hashInts(meeting, block) % BLOCK_SLOTS;
   if (position === idlePosition) return false;
   const markNumber = slot - block - Number(position > idlePosition);
-  // Whoever has the turn is the only speaker, even before the reports show it.
+  // The member that has the turn is the only speaker, even before the reports show it.
   if (speakers.length <= 1 && [member, ...speakers].every((each) => turnTakers.includes(each))) return markNumber % 2 === 0;
   // The others do not know of a new speaker yet. It risks a collision, because its turn may be over before they do.
   if (!speakers.includes(member)) return hashOf(member, slot) % (ROUND_MARKS_MIN * Math.max(1, speakers.length)) === 0;

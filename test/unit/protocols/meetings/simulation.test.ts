@@ -95,6 +95,7 @@ describe('a broken bridge', () => {
     ['hold music for limited subscriptions', 'meeting-unheard', 30, { size: 8, subscriptions: 2, route: nothing, hasMusic: true }],
     ['a missing speaker', 'speaker-missing', 15, { route: withoutFirst }],
     ['a missing speaker of four', 'speaker-missing', 15, { size: 4, route: withoutFirst }],
+    ['a missing speaker in one subscribed mix', 'speaker-missing', 30, { size: 5, subscriptions: 1, route: withoutFirst }],
     ['a missing speaker of 50', 'speaker-missing', 70, { ...FIFTY, route: withoutFirst }],
     ['a missing speaker who leaves first', 'speaker-missing', 40, { route: withoutFirst, act: rampDown }],
     ['a missing speaker who takes turns', 'speaker-missing', 70, { route: withoutFirst, turnMs: 4000, hasMusic: true }],
