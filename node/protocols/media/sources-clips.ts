@@ -23,7 +23,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false, hasPictureIds = 
     const packets = frames.map(({ data, ticks }) => ({ dueMs: msOf(ticks), timestamp: ticks, marker: false, payload: data }));
     return { kind: 'audio', packets, ...common };
   }
-  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: hasPictureIds };
+  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: hasPictureIds, omitsLayers: true };
   const packets: ScriptPacket[] = [];
   const keyIndexes: number[] = [];
   for (const [index, frame] of frames.entries()) {

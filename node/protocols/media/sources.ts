@@ -165,6 +165,7 @@ function framePayloads(init: VideoInit, frame: number, targetBytes: number): Uin
       height,
       payloadBytesMax: packetBytesMax,
       hasPictureId: init.hasPictureIds === true,
+      omitsLayers: true,
     };
     return packetizeFrame({ data: stillFrame(codec, height, isKey, bytes), isKey }, options);
   });
