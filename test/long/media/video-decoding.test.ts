@@ -48,7 +48,10 @@ const viaFfmpeg: Decoder = async (codec, port, test) => {
   return async () => {
     const code = await ffmpeg.ended;
     expect([code, ffmpeg.output().match(/^[^#0].*/gm)]).toEqual([0, null]);
-    return ffmpeg.output().match(/\b[0-9a-f]{32}$/gm) ?? [];
+    // The last lines can arrive after the process has exited.
+    const pictures = (): string[] => ffmpeg.output().match(/\b[0-9a-f]{32}$/gm) ?? [];
+    await test.expect.poll(pictures).toHaveLength(FRAMES);
+    return pictures();
   };
 };
 
