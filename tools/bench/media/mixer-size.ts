@@ -1,6 +1,6 @@
-// mixer-size: runs `size` against Asterisk ConfBridge under a CPU limit, with meetings of G.711 callers and no thresholds.
-// The search must end because the callers stop hearing each other properly. The baseline is the same search without
-// `verify`, at the same time against a second Asterisk. It needs root and cgroup v1.
+// mixer-size: runs `size` against Asterisk ConfBridge under a CPU limit, with meetings of four G.711 callers. The only
+// threshold is on packet loss. The baseline is the same search without `verify`, at the same time against a second
+// Asterisk. It needs root and cgroup v1.
 
 import { rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const LIMIT_CORES = 0.15;
 const MEETINGS = 40;
 const CALLERS_PER_MEETING = 4;
 const FULL_SEARCH = ['--from', '12', '--precision', '20', '--for', '330s'];
-const QUICK_SEARCH = ['--from', '12', '--precision', '50', '--hold', '5s', '--for', '150s'];
+const QUICK_SEARCH = ['--from', '20', '--precision', '50', '--hold', '3s', '--for', '80s'];
 
 function scenarioOf(sipPort: number, verify: boolean): object {
   const behavior = { server: `sip:127.0.0.1:${sipPort}`, call: `sip:${CONFBRIDGE_MODES.healthy.prefix}\${meeting.index}@127.0.0.1` };
@@ -27,6 +27,7 @@ function scenarioOf(sipPort: number, verify: boolean): object {
     name: 'mixer-size',
     meetings: { count: MEETINGS, verify },
     groups: { phones: { type: 'sip', perMeeting: CALLERS_PER_MEETING, meetings: 'fill', load, behavior } },
+    thresholds: { call_rtp_lost: 'rate<1%' },
   };
 }
 

@@ -1,5 +1,5 @@
 // mouth-to-ear: compares the median of `meeting_delay` with a packet capture. Two G.711 callers on two nodes meet in
-// Asterisk ConfBridge, whose jitter buffer adds 0, 200 or 2,000 ms. They send random noise, which a mix of one speaker
+// Asterisk ConfBridge, whose jitter buffer is set to 0, 200 or 2,000 ms. They send random noise, which a mix of one speaker
 // leaves unchanged. The capture therefore shows when each payload entered and left the bridge, without the speaker marks
 // or the swarm's clock. It needs root and tshark.
 
@@ -71,7 +71,7 @@ async function measure(harness: SwarmHarness, { sipPort }: ConfBridge, addedMs: 
   const delaysMs = capturedDelaysMs(datagrams, Buffer.concat(noises));
   const capturedMs = quantile(delaysMs, 0.5);
   publish(
-    `Median delay with ${amount(addedMs, 'ms')} added`,
+    `Median delay with a jitter buffer of ${amount(addedMs, 'ms')}`,
     `${amount(Math.round(reported.p50), 'ms')}, from ${reported.count} marks`,
     `capture: ${amount(Math.round(capturedMs), 'ms')}, from ${amount(delaysMs.length, 'packets')}`,
   );

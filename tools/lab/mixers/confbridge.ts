@@ -25,7 +25,8 @@ export const CONFBRIDGE_MODES = {
   videoOfTalker: { prefix: '20', steps: [join('', 'talker')] },
   videoForwarded: { prefix: '23', steps: [join('', 'sfu')] },
   late200: { prefix: '26', steps: delayed(200) },
-  echo: { prefix: '27', steps: ['Echo()'] },
+  // The # after a PIN ends the first Echo.
+  echo: { prefix: '27', steps: ['Echo()', 'Echo()'] },
 } as const;
 
 export type ConfBridgeMode = keyof typeof CONFBRIDGE_MODES;
