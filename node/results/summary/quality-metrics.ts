@@ -4,6 +4,9 @@
 import type { MetricUnit } from '../../stats/stats-types.ts';
 import type { MetricValues, QualityValue } from '../schemas/summary-types.ts';
 
+/** The summary's category for the metrics of verified meetings. */
+export const CONVERSATION_CATEGORY = 'conversation';
+
 type Statistic = 'avg' | 'p5' | 'p95' | 'rate';
 
 /** Shown only if there is any, because it is rare and the line is short of space. */
@@ -11,6 +14,8 @@ const SENT_LOSS = /^(sip_rtp|h323_rtp|rtp|webrtc)_sent_loss$/;
 
 /** In display order. Each trend shows its bad end: p5 where more is better, p95 where less is. */
 const QUALITY: readonly (readonly [name: RegExp, label: string, statistic: Statistic])[] = [
+  [/^meeting_heard$/, 'speakers heard', 'rate'],
+  [/^meeting_delay$/, 'mouth-to-ear p95', 'p95'],
   [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS avg', 'avg'],
   [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS p5', 'p5'],
   [/^webrtc_video_score$/, 'video score p5', 'p5'],

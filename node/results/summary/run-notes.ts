@@ -15,6 +15,7 @@ import { callNotes } from './call-notes.ts';
 import { httpNotes } from './http-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
+import { pictureNotes } from './summary-pictures.ts';
 
 const FRACTION_MIN = 0.01;
 
@@ -76,6 +77,7 @@ export function runNotesOf(
       ...undecidedStepNotes(aggregate, group),
       ...iterationNotes(aggregate, group),
       ...callNotes(aggregate, group),
+      ...pictureNotes(aggregate, group),
       ...unexpectedNotes(aggregate, group),
     ];
   });

@@ -4,6 +4,7 @@
 
 import type { MetricDeclaration, Series } from '../stats-types.ts';
 import { SPEAKERS_STREAM } from './meeting-metrics.ts';
+import { PICTURES_STREAM } from './picture-metrics.ts';
 
 export const METRIC = {
   /** Recorded by the worker. */
@@ -67,6 +68,7 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
 const STREAMS = [
   ...['response', 'messages', 'playback', 'registration', 'call', 'connection', 'data', 'conversation', 'transfer', 'keep-alive'],
   SPEAKERS_STREAM,
+  PICTURES_STREAM,
   ...['audio', 'video', 'content'].flatMap((media) => [`${media}-in`, `${media}-out`]),
 ];
 
