@@ -12,6 +12,7 @@ import { callOnce } from '../../protocols/calls/once.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { parseCallee, parseDialedAlias } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';
@@ -107,6 +108,7 @@ export const endpointType: EndpointType<H323Options> = {
     ...requestMetrics('h323'),
     ...mediaMetrics('h323'),
     ...MEETING_METRICS,
+    ...PICTURE_METRICS,
   ],
   costMillicores: (options) => callMillicores(h323StreamsOf(options)),
   uplinkBps: (options) => callUplinkBps(h323StreamsOf(options)),

@@ -13,6 +13,7 @@ import type { ClientFactory, PhoneControls } from '../../protocols/clients/types
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { codecsOf } from '../../protocols/media/stream-scripts.ts';
 import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { sipSignalingMetrics } from './metrics.ts';
@@ -91,7 +92,7 @@ export const endpointType: EndpointType<SipOptions> = {
   check,
   warnings: ({ media }, _rawOptions, files) => callMediaWarnings(media, files),
   targets: targetsOf,
-  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS],
+  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS, ...PICTURE_METRICS],
   costMillicores: ({ media }) => callMillicores(media),
   uplinkBps: ({ media }) => callUplinkBps(media),
   prepare,

@@ -13,6 +13,7 @@ import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
+import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
@@ -38,6 +39,7 @@ export interface WebrtcGroup extends SignalingClientGroup {
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
   readonly dataSenders: DataSenders;
   readonly peers: Peers;
+  readonly pictures: PictureSample;
   readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template> & Pick<IceServer, 'serverName'>>[];
   readonly transportOf: (endpointIndex: number) => IceTransport | undefined;
   readonly createSession: SignalingSessionFactory;
@@ -110,6 +112,7 @@ export async function prepareWebrtcGroup(
     // The clients of one script share their name, but not their options.
     dataSenders: registerDataSenders(context, isClient(context) ? 0 : (data?.rate ?? 0), capabilities.dataRoute),
     peers,
+    pictures: new PictureSample(context, options.pictures),
     createSession,
     before,
     after,

@@ -9,6 +9,7 @@ import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
 import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { VisitControls } from './controls.ts';
@@ -89,7 +90,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   clientOnlyKey: ({ ortc }) => (ortc === undefined ? undefined : 'ortc'),
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
-  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics, ...MEETING_METRICS],
+  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics, ...MEETING_METRICS, ...PICTURE_METRICS],
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,

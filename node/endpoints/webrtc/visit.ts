@@ -218,6 +218,7 @@ export class Visit implements SignalingHost {
       timeoutMs,
       expectations: this.#init.expectations,
       expectsReports: options.expectReports,
+      sampleVideo: this.#group.pictures.of(this.#init.context),
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
       ...(this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       ...(onCandidate && { onCandidate }),

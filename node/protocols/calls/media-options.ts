@@ -5,6 +5,7 @@ import { z } from 'zod';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import { picturesSchema } from '../media/pictures/options.ts';
 import { resolveStream, streamWarnings, type VideoSupport } from '../media/resolve-stream.ts';
 import { audioSchema, expectReportsSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
 import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
@@ -44,6 +45,7 @@ export const callMediaOptions = {
         'Opus DTX frame every 400 ms, or else `silence` if the peer accepts neither.',
     ),
   expectReports: expectReportsSchema,
+  pictures: picturesSchema,
 };
 
 /** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */

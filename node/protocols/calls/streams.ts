@@ -59,7 +59,7 @@ const REQUESTED_KINDS = ['audio', 'video'] as const;
 const UNREPORTED_PACKETS_MAX = 500;
 
 /** The endpoint that owns the call. */
-export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy'> &
+export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy' | 'expect' | 'fail'> &
   Partial<Pick<EndpointContext, 'endpointIndex'>>;
 
 interface OpenStream {
@@ -453,6 +453,7 @@ export class CallStreams implements CallMedia {
       payloadTypes: receivePayloadTypes,
       clockRateHz,
       codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
+      videoCodec: kind === 'video' ? name : undefined,
       // An Opus sender chooses its own bitrate.
       expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
       expectedPacketsPerSecond: script !== null && kind === 'audio' ? scriptPacketsPerSecond(script) : undefined,
@@ -482,6 +483,7 @@ export class CallStreams implements CallMedia {
       impairedLink,
       ...(kind === 'audio' && this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       stamps: new SendStamps(this.#group.runId, runStartMs),
+      sampleVideo: kind === 'video' ? this.#group.pictures?.of(this.#owner) : undefined,
       onUsable: (direction, ratio) => {
         if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
       },

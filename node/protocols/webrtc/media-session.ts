@@ -6,6 +6,7 @@ import type { ReceivedTotals } from '../clients/call-stats.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import { AUDIO_FRAME_MS } from './microphone.ts';
@@ -37,6 +38,7 @@ export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
   readonly stamps: SendStamps | undefined;
   readonly listener: AudioListener | undefined;
+  readonly sampleVideo: SampleVideo | undefined;
   readonly #init: MediaSessionInit;
   readonly #publisher: SendingSide;
   readonly #rtcp: RtcpSender;
@@ -61,6 +63,7 @@ export class MediaSession implements ScheduledPeer {
     this.#init = init;
     this.stamps = peer.stamps;
     this.listener = peer.listener;
+    this.sampleVideo = peer.sampleVideo;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
     this.#schedule = init.schedule;

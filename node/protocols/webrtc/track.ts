@@ -10,6 +10,8 @@ import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts'
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
+import type { PictureCheck } from '../media/pictures/picture-check.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
@@ -50,6 +52,7 @@ const keySize = { width: 0 };
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
   readonly listener?: AudioListener | undefined;
+  readonly sampleVideo?: SampleVideo | undefined;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
@@ -82,6 +85,10 @@ export class RemoteTrack implements VideoPlaybackListener {
   #tap: AudioTap | null = null;
   /** Counts down to the next packet that the tap needs. 0 without a listener. */
   #packetsToTap: number;
+  /** Undefined before the first packet of a source, and null if its video is not in the sample. */
+  #pictures: PictureCheck | null | undefined;
+  /** The picture check waits for a keyframe, although playback does not. */
+  #wantsKeyFrame = false;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -171,13 +178,23 @@ export class RemoteTrack implements VideoPlaybackListener {
       if (this.playback === null || markerAndType >= 0x80) this.#readStamp(bytes, payloadAt, to, atMs);
     }
     if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
-    this.playback?.onPacket(
-      sequence,
-      timestamp,
-      markerAndType >= 0x80,
-      isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD,
-      atMs,
-    );
+    if (this.playback === null) return;
+    const keyHeight = isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD;
+    this.playback.onPacket(sequence, timestamp, markerAndType >= 0x80, keyHeight, atMs);
+    this.#pictureCheck()?.onPacket(sequence, timestamp, bytes.subarray(payloadAt, isMedia ? to : payloadAt), atMs);
+  }
+
+  #pictureCheck(): PictureCheck | null {
+    if (this.#pictures === undefined) this.#pictures = this.#network.sampleVideo?.(this.#codec.name, this.#wantKeyFrame.bind(this)) ?? null;
+    return this.#pictures;
+  }
+
+  #wantKeyFrame(): void {
+    this.#wantsKeyFrame = true;
+  }
+
+  get #needsKeyFrame(): boolean {
+    return this.#wantsKeyFrame || this.playback?.needsKeyFrame === true;
   }
 
   #listen(bytes: Uint8Array, from: number, to: number, sequence: number, timestamp: number): void {
@@ -186,10 +203,12 @@ export class RemoteTrack implements VideoPlaybackListener {
     this.#packetsToTap = 1 + this.#tap.packet(bytes, from, to, sequence, timestamp, this.lastMs);
   }
 
-  /** Releases the audio decoder. */
+  /** Releases the audio decoder, or the place in the video sample. */
   #closeTap(): void {
     this.#tap?.close();
     this.#tap = null;
+    this.#pictures?.close();
+    this.#pictures = undefined;
   }
 
   #skipPause(silentMs: number): void {
@@ -251,7 +270,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   /** Whether there is something to request or to give up on. A sender that has stopped gets no keyframe requests. */
   get needsRepair(): boolean {
-    return this.nackTracker.isWaiting || (this.playback?.needsKeyFrame === true && this.lastMs > this.#keyRequestedMs);
+    return this.nackTracker.isWaiting || (this.#needsKeyFrame && this.lastMs > this.#keyRequestedMs);
   }
 
   requestRepairs(rtcp: RtcpSender, nowMs: number): void {
@@ -267,8 +286,9 @@ export class RemoteTrack implements VideoPlaybackListener {
       this.#series.nacks.us.add(sequences.length);
       rtcp.send(writeNacks(rtcp.out, begin(), feedbackSsrcs, sequences));
     }
-    if (this.playback?.needsKeyFrame !== true || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
+    if (!this.#needsKeyFrame || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
     this.#keyRequestedMs = nowMs;
+    this.#wantsKeyFrame = false;
     this.#series.keyRequests.us.add(1);
     const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
     rtcp.send(isFir ? writeFir(rtcp.out, begin(), feedbackSsrcs, this.#firSequence++) : writePli(rtcp.out, begin(), feedbackSsrcs));
@@ -341,6 +361,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   /** Records the interval and returns its score, if any. Expected media that did not arrive gets the worst values. */
   endInterval(nowMs: number, isEnd: boolean, judge = PACKETS_ONLY): number | null {
+    const hasBadPicture = this.#pictures?.isFaulty === true;
     if (isEnd) this.#closeTap();
     const spanMs = nowMs - this.#spanStartMs;
     if ((this.ssrc === null && !this.isOverdue) || (spanMs < SPAN_MS_MIN && !isEnd) || !(spanMs > 0)) return null;
@@ -361,7 +382,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     addRatio(series.unrepaired, unrecovered, totalPackets);
     if (direct > 0 && spanMs >= SPAN_MS_MIN) series.jitterMs.record(jitterMs);
     if (spanMs >= SPAN_MS_MIN && !isPaused) series.rateBps.record(rateBps);
-    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, rateBps);
+    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, hasBadPicture ? 0 : rateBps);
     if (spanMs < SPAN_MS_MIN || totalPackets === 0) return null;
     if (direct + repaired === 0) return outageMos(this.#codec.name);
     return judge.mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
@@ -381,7 +402,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (nowMs - this.lastMs > OUTAGE_MS) this.#silentMs = 0;
   }
 
-  /** `shown` is null if no frame was ever shown. */
+  /** `shown` is null if no frame was ever shown. `rateBps` counts only bits that carry a usable picture. */
   #scoreVideo(shown: PlaybackStats | null, spanMs: number, rateBps: number): number | null {
     if (shown === null && !this.isOverdue) return null;
     const stats = shown ?? { spanMs, frames: 0, meanHeight: 0, frozenMs: spanMs };

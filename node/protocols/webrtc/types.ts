@@ -7,6 +7,7 @@ import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { AudioJudge } from '../media/emodel.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
 import type { Voice } from '../media/marks/voice.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
@@ -104,6 +105,8 @@ export interface PeerInit
   readonly expectsReports?: boolean | undefined;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
+  /** Offers each received video for decoding. */
+  readonly sampleVideo?: SampleVideo;
   readonly judge?: AudioJudge | undefined;
   /** Connect the audio to a member of a meeting. */
   readonly voice?: Voice | undefined;

@@ -37,6 +37,7 @@ import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
@@ -359,6 +360,7 @@ const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: Summ
 const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<typeof webrtcSummary>): string[] => [
   ...warmUpNotes(facts.warmUpMs),
   ...browserNotes(webrtc),
+  ...listenerNotes(aggregate),
   ...lookupNotes(aggregate),
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];

@@ -187,3 +187,10 @@ export function writeTransportFeedback(
   }
   return finishPacket(into, at, end, RTPFB, TRANSPORT_CC, feedbackSsrcs);
 }
+
+/** Returns a picture loss indication as a packet of its own, which is a header and two SSRCs. */
+export function pliOf(ssrcs: FeedbackSsrcs): Uint8Array {
+  const bytes = new Uint8Array(BODY_OFFSET);
+  writePli(bytes, 0, ssrcs);
+  return bytes;
+}

@@ -5,7 +5,7 @@
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
-import { keyframeRequestsOf, nackOf } from '../codec/rtcp-feedback.ts';
+import { keyframeRequestsOf, nackOf, pliOf } from '../codec/rtcp-feedback.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
@@ -44,6 +44,7 @@ import { scratch } from './packet-copy.ts';
 import { SentDelivery } from './sent-delivery.ts';
 import { SentHistory } from './sent-history.ts';
 import { Silence, type SilenceMode } from './silence.ts';
+import { VideoTap } from './video-tap.ts';
 
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
@@ -77,7 +78,7 @@ export class EngineStream implements MediaStream {
   readonly #digits = new DigitQueue();
   #silence: Silence | null = null;
   readonly #voice: EngineVoice | null;
-  readonly tap: EngineTap | null;
+  readonly tap: EngineTap | VideoTap | null;
   #isOpen = true;
   #hasSentBye = false;
   #hasReceivedFirst = false;
@@ -133,6 +134,7 @@ export class EngineStream implements MediaStream {
     };
     this.#voice = init.voice !== undefined && init.script?.kind === 'audio' ? new EngineVoice(init.voice, id, init.script, shared) : null;
     this.tap = init.listener !== undefined && receive?.codec ? new EngineTap(init.listener, receive) : null;
+    if (init.sampleVideo && receive) this.tap = new VideoTap(init.sampleVideo, receive, () => this.#requestKeyframe());
     this.#peerReports = new SentDelivery(init);
     this.#start(compiled, countsIndex);
   }
@@ -401,6 +403,11 @@ export class EngineStream implements MediaStream {
     this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
     this.#scheduleReport(nowMs, false);
     this.#peerReports.checkTimeout(nowMs);
+  }
+
+  #requestKeyframe(): void {
+    const pli = pliOf({ from: this.ssrc, about: this.demuxStream.remoteSsrc ?? 0 });
+    if (!this.#hasSentBye) this.#sendRtcp(Buffer.concat([this.rtcp.report(this.#reportInputs(this.#shared.nowMs())), pli]));
   }
 
   #scheduleReport(nowMs: number, isFirst: boolean): void {

@@ -9,6 +9,7 @@ import type { AudioListener } from '../marks/audio-tap.ts';
 import type { Voice } from '../marks/voice.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
+import type { SampleVideo } from '../pictures/picture-sample.ts';
 import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
 import type { SilenceMode } from './silence.ts';
@@ -71,6 +72,7 @@ export interface MediaStreamInit {
     readonly clockRateHz: number;
     /** Selects the E-model's Ie and Bpl. Null disables MOS (video). */
     readonly codec: string | null;
+    readonly videoCodec?: string | undefined;
     /** Expected incoming bitrate on the wire, or null if unknown. */
     readonly expectedBitsPerSecond: number | null;
     /**
@@ -87,6 +89,8 @@ export interface MediaStreamInit {
   readonly impairedLink?: ImpairedLink | undefined;
   /** Writes and reads the send times from which the end-to-end delay is measured. */
   readonly stamps?: SendStamps | undefined;
+  /** Offers the received video for decoding. It needs `receive.videoCodec`. */
+  readonly sampleVideo?: SampleVideo | undefined;
   readonly judge?: AudioJudge | undefined;
   /** Inserts speaker marks into the sent audio, and tells how much sound was sent. */
   readonly voice?: Voice | undefined;

@@ -47,7 +47,13 @@ async function call(
   });
   const kinds = { audio: resources('audio-80k'), video: resources('video-150k'), content: null };
   const group = { ...kinds, engine, host: HOST, nowMs: () => nowMs, admitTarget() {} } as unknown as MediaGroup;
-  const owner = { rng: createRng(1), runStartMs: 0, streamPolicy: (stream: string) => policies[stream] };
+  const owner = {
+    rng: createRng(1),
+    runStartMs: 0,
+    expect: () => expect.unreachable(),
+    fail: () => expect.unreachable(),
+    streamPolicy: (stream: string) => policies[stream],
+  };
   const sdp = new SdpMedia({ group, ports, owner, isMuxed: true, isSecure });
   const { streams } = sdp;
   sdp.offer();
