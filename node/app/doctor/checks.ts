@@ -301,7 +301,8 @@ export const doctorChecks: readonly DoctorCheck[] = [
   {
     name: 'ffmpeg',
     isRequired: false,
-    cost: 'received pictures are not checked, and media files are not converted',
+    isForTests: true,
+    cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
     debianPackage: 'ffmpeg',
     probe: () => probeProgram('ffmpeg', '-version'),
   },
