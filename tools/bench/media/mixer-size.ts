@@ -18,7 +18,7 @@ const LIMIT_CORES = 0.15;
 const MEETINGS = 40;
 const CALLERS_PER_MEETING = 4;
 const FULL_SEARCH = ['--from', '12', '--precision', '20', '--for', '330s'];
-const QUICK_SEARCH = ['--from', '20', '--precision', '50', '--hold', '3s', '--for', '80s'];
+const QUICK_SEARCH = ['--from', '20', '--precision', '50', '--hold', '4s', '--for', '85s'];
 
 function scenarioOf(sipPort: number, verify: boolean): object {
   const behavior = { server: `sip:127.0.0.1:${sipPort}`, call: `sip:${CONFBRIDGE_MODES.healthy.prefix}\${meeting.index}@127.0.0.1` };
