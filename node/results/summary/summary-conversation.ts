@@ -23,14 +23,17 @@ export function conversationSummary(aggregate: Aggregate, groups: readonly Pick<
     const found = selectMetric(aggregate, metric, tags);
     return found?.kind === 'trend' && found.histogram.count > 0 ? valueAtPercentile(found.histogram, percentile) : null;
   };
+  // A counter that stayed at zero has no series, which is good news only if someone listened.
+  const strayMarksOf = (metric: string, group: string): number | null =>
+    countOf(metric, { group }) ?? (ratioOf(MEETING_METRIC.heard, { group }) === null ? null : 0);
   const rows = groups
     .map(({ group }) => ({
       group,
       listeners: countOf(MEETING_METRIC.listeners, { group }) ?? 0,
       verified: countOf(MEETING_METRIC.listeners, { group, outcome: 'verified' }) ?? 0,
       heardRatio: ratioOf(MEETING_METRIC.heard, { group }),
-      crosstalk: countOf(MEETING_METRIC.crosstalk, { group }),
-      echo: countOf(MEETING_METRIC.echo, { group }),
+      crosstalk: strayMarksOf(MEETING_METRIC.crosstalk, group),
+      echo: strayMarksOf(MEETING_METRIC.echo, group),
       delayMsP50: percentileOf(MEETING_METRIC.delay, { group }, 50),
       delayMsP95: percentileOf(MEETING_METRIC.delay, { group }, 95),
       dropoutRatio: ratioOf(MEETING_METRIC.dropouts, { group }),

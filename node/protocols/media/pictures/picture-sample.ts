@@ -4,7 +4,7 @@
 import type { GroupContext } from '../../../api/endpoint.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { findExecutable } from '../../../base/programs/find-executable.ts';
-import { PICTURE_CONTENTS, PICTURE_METRIC, type PictureContent, type UncheckedReason } from '../../../stats/metrics/picture-metrics.ts';
+import { PICTURE_METRIC, type UncheckedReason } from '../../../stats/metrics/picture-metrics.ts';
 import { isDecodableCodec } from '../codec/video/depacketize.ts';
 import { DecoderQueue } from './decoder-queue.ts';
 import { decodeWithFfmpeg } from './ffmpeg.ts';
@@ -60,18 +60,12 @@ export class PictureSample {
       requestKeyframe,
       required: this.#required,
       nowMs: this.#context.clock.nowMs,
-      onContent: (content) => this.#countExcerpt(content),
+      onContent: (picture) => this.#context.recorder.counter(PICTURE_METRIC.excerpts, { picture }).add(1),
       onClosed: (unchecked) => {
         this.#sampled--;
         if (unchecked !== null) this.#countUnchecked(unchecked);
       },
     });
-  }
-
-  /** The zeros give a threshold such as `count==0` a value. */
-  #countExcerpt(content: PictureContent): void {
-    for (const picture of PICTURE_CONTENTS)
-      this.#context.recorder.counter(PICTURE_METRIC.excerpts, { picture }).add(picture === content ? 1 : 0);
   }
 
   #countUnchecked(reason: UncheckedReason): void {

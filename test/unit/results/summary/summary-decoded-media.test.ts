@@ -40,7 +40,7 @@ it('shows what each group heard, and no value for listeners that were not verifi
     legacy: (recorder) => recorder.counter('meeting_listeners', { outcome: 'codec' }).add(2),
   });
   expect(text).toContain('clock uncertainty 4.00 ms');
-  expect(text).toContain('phones 4 of 4 75.0 % 7 - 200 ms');
+  expect(text).toContain('phones 4 of 4 75.0 % 7 0 200 ms');
   expect(text).toContain('legacy 0 of 2 - - - -');
   expect(text).toContain('the audio of 2 of 6 listeners is unverified');
   expect(summary.categories[0]?.category).toBe('conversation');
