@@ -5,7 +5,7 @@ import type { MetricUnit } from '../../stats/stats-types.ts';
 import type { MetricValues, QualityValue } from '../schemas/summary-types.ts';
 
 /** The summary's category for the metrics of verified meetings. */
-export const CONVERSATION_CATEGORY = 'conversation';
+export const CONVERSATION_CATEGORY = 'meetings';
 
 type Statistic = 'avg' | 'p5' | 'p95' | 'rate';
 

@@ -33,7 +33,7 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
 ];
 
 /** The metrics that several endpoint types record under one name, by category. */
-const SHARED_METRICS = { [CONVERSATION_CATEGORY]: MEETING_METRICS, pictures: PICTURE_METRICS };
+const SHARED_METRICS = { [CONVERSATION_CATEGORY]: MEETING_METRICS, video: PICTURE_METRICS };
 
 /** Returns the statistics of a selection, or null if nothing was recorded. */
 export function metricValuesOf(selected: SelectedValues | null, durationMs: number, hasLow = false): MetricValues | null {

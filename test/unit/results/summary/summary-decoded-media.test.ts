@@ -43,7 +43,7 @@ it('shows what each group heard, and no value for listeners that were not verifi
   expect(text).toContain('phones 4 of 4 75.0 % 7 0 200 ms');
   expect(text).toContain('legacy 0 of 2 - - - -');
   expect(text).toContain('the audio of 2 of 6 listeners is unverified');
-  expect(summary.categories[0]?.category).toBe('conversation');
+  expect(summary.categories[0]?.category).toBe('meetings');
 });
 
 it('notes black video, says what was not checked, and leaves out the synthetic image', () => {
