@@ -15,8 +15,6 @@ export interface TargetMeeting {
   id: string;
   title: string;
   passcode: string;
-  /** The meeting was created with `mix: true`. */
-  wantsMix?: boolean;
   participants: Map<string, TargetParticipant>;
 }
 

@@ -74,7 +74,6 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     if (this.#state === 'unregistered' || this.#state === 'unregistering') return;
     if (this.#pending !== null) {
       this.#isLeaving = true;
-      this.#stopKeepAlive();
       return;
     }
     this.#state = 'unregistering';
@@ -88,19 +87,9 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #disarm(): void {
-    this.#cancelRefresh();
-    this.#bindTo(null);
-    this.#stopKeepAlive();
-  }
-
-  #cancelRefresh(): void {
     if (this.#timer !== null) this.#identity.core.clock.cancel(this.#timer);
     this.#timer = null;
-  }
-
-  #stopKeepAlive(): void {
-    this.#keepAlive?.stop();
-    this.#keepAlive = null;
+    this.#bindTo(null);
   }
 
   #bindTo(path: SipPath | null): void {
@@ -115,13 +104,14 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
       }
     }
     this.#path = path;
+    this.#keepAlive?.stop();
+    this.#keepAlive = null;
     if (path === null) return;
-    if (path !== this.#keepAlive?.path) this.#stopKeepAlive();
     const pathBindings = bindings.get(path);
     if (pathBindings === undefined) bindings.set(path, new Set([this]));
     else pathBindings.add(this);
     const { keepAlive, registrar } = this.#init;
-    if (keepAlive !== undefined) this.#keepAlive ??= new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
+    if (keepAlive !== undefined) this.#keepAlive = new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
     else if (!path.isReliable && !core.keepAlives.has(path)) startKeepAlive(core, path);
   }
 
@@ -133,7 +123,6 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #refreshAt(atMs: number): void {
-    this.#cancelRefresh();
     this.#timer = this.#identity.core.clock.at(atMs, () => {
       this.#timer = null;
       this.refresh();
@@ -141,11 +130,8 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #start(startedAtMs: number): void {
-    this.#cancelRefresh();
-    this.#bindTo(null);
-    // Keep-alives continue during a refresh. Otherwise, frequent refreshes would cancel each one before its timeout.
-    if (this.#state === 'unregistering') this.#stopKeepAlive();
-    else this.#state = 'registering';
+    this.#disarm();
+    if (this.#state !== 'unregistering') this.#state = 'registering';
     this.#retriesLeft = RETRIES_MAX;
     this.#send(startedAtMs, 0);
   }
@@ -229,7 +215,6 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   #fail(failure: SipFailure): void {
     const isRefresh = this.#isRefresh;
     this.#state = 'failed';
-    this.#disarm();
     this.#init.onState({ kind: 'failed', isRefresh, ...failure });
   }
 

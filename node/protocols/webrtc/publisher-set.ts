@@ -91,10 +91,6 @@ export class PublisherSet implements SendingSide {
     return dueMs;
   }
 
-  stopAudio(): void {
-    for (const { publisher } of this.#entries) publisher?.stopAudio();
-  }
-
   endInterval(): void {
     for (const { publisher } of this.#entries) publisher?.endInterval();
   }

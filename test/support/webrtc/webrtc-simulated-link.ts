@@ -9,8 +9,7 @@ import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { PeerScheduler } from '../../../node/protocols/webrtc/scheduler.ts';
 import { createPeerSeries } from '../../../node/protocols/webrtc/series.ts';
-import type { PairQuality, PeerInit, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
-import type { StreamPolicies } from '../../../node/stats/delivery-account.ts';
+import type { PairQuality, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
 import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
@@ -36,13 +35,7 @@ function createMetricLog() {
   return { recorder, values, of: valuesOf, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
-export function createSimulatedLink(
-  sends: PublishProfile,
-  expectsReports?: boolean,
-  seed = 0,
-  policies: StreamPolicies = {},
-  audio: Pick<PeerInit, 'voice' | 'listener'> = {},
-) {
+export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean, seed = 0) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
   let receiveDelayMs = Number.NaN;
@@ -76,7 +69,7 @@ export function createSimulatedLink(
   function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
     const metricLog = createMetricLog();
     const series = createPeerSeries(metricLog.recorder);
-    const account = createSessionAccount(clock.nowMs, policies);
+    const account = createSessionAccount(clock.nowMs);
     const reported = {
       troubles: [] as string[],
       failures: [] as string[],
@@ -120,10 +113,9 @@ export function createSimulatedLink(
         ports: 'own',
         channels: null,
         timeoutMs: 4_000,
-        expectations: new TrackExpectations({ ...account, streamPolicy: (stream) => policies[stream] }),
+        expectations: new TrackExpectations(account),
         expectsReports,
         stamps: new SendStamps('run', 0),
-        ...audio,
         onConnected() {},
         onProblem: (cause, detail, side = 'target') => {
           reported.troubles.push(cause);
