@@ -28,9 +28,10 @@ function roleCell(node: NodeSummary): TableCell {
 }
 
 /** The delay includes that of the node's main process, which generates no load and therefore taints no window. */
-function loopDelayText({ loopDelayMsMax, windowsTainted }: NodeSummary): string {
+function loopDelayCell({ loopDelayMsMax, windowsTainted }: NodeSummary): TableCell {
   const isDelayedWithoutTaint = loopDelayMsMax > WORKER_LOOP_DELAY_MS_MAX && windowsTainted === 0;
-  return `${formatMs(loopDelayMsMax)}${isDelayedWithoutTaint ? ' (main process)' : ''}`;
+  const delay = formatMs(loopDelayMsMax);
+  return isDelayedWithoutTaint ? { text: `${delay} (main process)`, short: delay } : { text: delay };
 }
 
 /** A node without load records no windows. Its values are unknown, not zero. */
@@ -61,7 +62,7 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   { title: 'cores avg/max', optional: 1, cell: ifMeasured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
   { title: 'cores', kind: 'text', isNote: true, only: 'document', cell: ({ windows, cores }) => (windows === 0 ? '' : `of ${cores}`) },
   { title: 'memory', optional: 3, tone: 'dim', cell: ifMeasured(({ memoryMbMax }) => `${formatCount(memoryMbMax)} MB`) },
-  { title: 'loop delay', optional: 2, cell: ifMeasured(loopDelayText) },
+  { title: 'loop delay', optional: 2, cell: ifMeasured(loopDelayCell) },
   { title: 'lateness p99', optional: 0, cell: ifMeasured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
   { title: 'UDP drops', cell: ifMeasured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
   { title: 'tainted windows', short: 'tainted', cell: ifMeasured(taintedCell) },
