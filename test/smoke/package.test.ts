@@ -5,6 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -42,10 +43,11 @@ const onRequest = needFor(isRequested ? '' : 'npm run test:install runs it');
 if (isRequested) declarePrograms('curl', 'git');
 
 const children: ChildProcess[] = [];
-afterAll(() => {
+// Deleting several installations can take minutes on a busy machine.
+afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
-  rmSync(scratchPath, { recursive: true, force: true });
-});
+  await rm(scratchPath, { recursive: true, force: true, maxRetries: 3 });
+}, 2 * TIMEOUT_MS);
 
 /** Returns a folder that contains only this Node, because its own folder may hold all system programs. */
 function folderWithNode(node: string): string {

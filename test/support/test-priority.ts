@@ -14,5 +14,5 @@ const TEST_MS_MAX = 240_000;
  */
 export function lowerTestPriority(nice = 10): void {
   setPriority(nice);
-  vi.setConfig({ testTimeout: TEST_MS_MAX });
+  vi.setConfig({ testTimeout: TEST_MS_MAX, hookTimeout: TEST_MS_MAX });
 }
