@@ -49,7 +49,9 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
   const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256 }) =>
     guarded(key, signal, async (): Promise<StoreResult<PutReceipt>> => {
       const expectedSha256 = sha256 ?? (await hashFile(path, signal)).sha256;
-      const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), expectedSha256);
+      // If the process dies before it has written the new hash, the old one would make the new content look corrupt.
+      const removeOldHash = (): Promise<void> => rm(metaPathOf(key), { force: true });
+      const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), expectedSha256, removeOldHash);
       if (!received.ok) return received;
       await writeMeta(metaPathOf(key), received.value.sha256);
       return storeOk({ key, ...received.value, resumedBytes: 0 });

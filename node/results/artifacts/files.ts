@@ -40,11 +40,15 @@ export async function makeFolders(path: string): Promise<void> {
 
 const isFolder = async (path: string): Promise<boolean> => (await stat(path).catch(() => null))?.isDirectory() === true;
 
-/** Writes `source` to `path` and verifies it against `sha256`, unless that is null. Throws errors from the source and the file system. */
+/**
+ * Writes `source` to `path` and verifies it against `sha256`, unless that is null. `beforeReplace` runs when the verified
+ * data is about to replace `path`. Throws errors from the source and the file system.
+ */
 export async function receiveFile(
   source: AsyncIterable<Uint8Array>,
   path: string,
   sha256: string | null,
+  beforeReplace?: () => Promise<void>,
 ): Promise<StoreResult<HashedFile>> {
   await makeFolders(dirname(path));
   // The leading dot avoids collisions, because no store key begins with a dot.
@@ -74,6 +78,7 @@ export async function receiveFile(
       'download it again; if the error persists, the object was modified in the store',
     );
   }
+  await beforeReplace?.();
   await rename(partPath, path);
   return storeOk(received);
 }
