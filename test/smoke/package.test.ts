@@ -17,8 +17,7 @@ import type { RunResult } from '../../node/library/index.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { linkedFiles, read } from '../support/docs/pages.ts';
 import { createPluginProject } from '../support/plugin-project.ts';
-import { needFor } from '../support/prerequisites.ts';
-import { declarePrograms } from '../support/program-gate.ts';
+import { needFor, needs } from '../support/prerequisites.ts';
 import { expectPassed, readSummaryText } from '../support/results/verdicts.ts';
 import { linkProgram } from '../support/shared-build.ts';
 import { findOlderNode } from '../support/swarm/older-node.ts';
@@ -36,11 +35,9 @@ const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
 const TIMEOUT_MS = 300_000;
 
-const isRequested = process.env.QUILT_TEST_INSTALL !== undefined;
-
 /** The most expensive tests run only on request. */
-const onRequest = needFor(isRequested ? '' : 'npm run test:install runs it');
-if (isRequested) declarePrograms('curl', 'git');
+const onRequest = process.env.QUILT_TEST_INSTALL === undefined ? needFor('npm run test:install runs it') : needs('curl', 'git');
+const isRequested = !onRequest.isMissing;
 
 const children: ChildProcess[] = [];
 // Deleting several installations can take minutes on a busy machine.
