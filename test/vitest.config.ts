@@ -26,7 +26,12 @@ export default defineConfig({
   resolve: { tsconfigPaths: true },
   test: {
     pool: 'forks',
-    setupFiles: ['test/support/hang-guard.ts', 'test/support/cpu-time.ts', 'test/support/program-gate-setup.ts'],
+    setupFiles: [
+      'test/support/hang-guard.ts',
+      'test/support/cpu-share-setup.ts',
+      'test/support/cpu-time.ts',
+      'test/support/program-gate-setup.ts',
+    ],
     globalSetup: ['test/support/run-setup.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,

@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeCpuShares } from './cpu-share.ts';
 import { linkBasePrograms } from './program-gate.ts';
 import { BUILD_FOLDER_VARIABLE, buildPathsOf } from './shared-build.ts';
 
@@ -63,6 +64,7 @@ export default function setup(): (() => void) | undefined {
   const stopBuilding = buildOnDemand(folder);
   return () => {
     stopBuilding();
+    removeCpuShares(folder);
     delete process.env[BUILD_FOLDER_VARIABLE];
     rmSync(folder, { recursive: true, force: true });
   };

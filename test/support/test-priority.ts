@@ -4,6 +4,8 @@
 
 import { setPriority } from 'node:os';
 import { vi } from 'vitest';
+import { setCpuShare } from './cpu-share.ts';
+import { buildFolder } from './shared-build.ts';
 
 /** A low-priority test can take long, however little it does. */
 const TEST_MS_MAX = 240_000;
@@ -13,6 +15,7 @@ const TEST_MS_MAX = 240_000;
  * fixes a test's timeout when the test is declared.
  */
 export function lowerTestPriority(nice = 10): void {
-  setPriority(nice);
+  // A nice value counts only between the processes of one cgroup.
+  if (!setCpuShare(buildFolder(), 0.5)) setPriority(nice);
   vi.setConfig({ testTimeout: TEST_MS_MAX, hookTimeout: TEST_MS_MAX });
 }

@@ -1,0 +1,51 @@
+// Gives the test files that run side by side equal shares of the CPU, by putting each test process into its own cgroup.
+// Without that, Linux divides the CPU between sessions (autogroups, sched(7)). All test processes share one session, and
+// every supervised program, browser and local instance starts another, so a file with forty programs starves the rest.
+//
+// This needs root and cgroup v1. Under v2, a cgroup that has processes cannot pass its controllers on.
+
+import { accessSync, constants, globSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+
+/** The kernel's default for `cpu.shares`. */
+const FULL_SHARE = 1024;
+
+/** The scout has a parser for this, but a test cannot mock the modules that a setup file has loaded. */
+function writableCgroup(): string | null {
+  try {
+    const path = /^\d+:cpu(?:,cpuacct)?:(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
+    if (path === undefined) return null;
+    const folder = join('/sys/fs/cgroup/cpu', path);
+    accessSync(join(folder, 'cpu.shares'), constants.W_OK);
+    return folder;
+  } catch {
+    return null;
+  }
+}
+
+/** Sets the share of this process and its future children. Returns false on a machine where that is impossible. */
+export function setCpuShare(runFolder: string, fraction = 1): boolean {
+  const current = writableCgroup();
+  if (current === null) return false;
+  const name = `${basename(runFolder)}-${process.pid}`;
+  const own = basename(current) === name ? current : join(current, name);
+  mkdirSync(own, { recursive: true });
+  writeFileSync(join(own, 'cpu.shares'), String(FULL_SHARE * fraction));
+  if (own !== current) writeFileSync(join(own, 'cgroup.procs'), String(process.pid));
+  return true;
+}
+
+/** Removes the cgroups of a test run. A process that is still exiting moves to the parent cgroup first. */
+export function removeCpuShares(runFolder: string): void {
+  const parent = writableCgroup();
+  if (parent === null) return;
+  for (const cgroup of globSync(join(parent, `${basename(runFolder)}-*`))) {
+    try {
+      const pids = readFileSync(join(cgroup, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? [];
+      for (const pid of pids) writeFileSync(join(parent, 'cgroup.procs'), pid);
+      rmdirSync(cgroup);
+    } catch {
+      // A process started or ended meanwhile. The cgroup that remains limits nothing.
+    }
+  }
+}
