@@ -36,6 +36,7 @@ export const ALONE = [
   'test/integration/run.test.ts',
   'test/integration/web/hls-oracle.test.ts',
   'test/long/faults/network-queues.test.ts',
+  'test/long/media/{meeting-members,mixers}.test.ts',
   'test/long/web/{browser-degradation,recipes,script}.test.ts',
   'test/long/webrtc/webrtc-chromium.test.ts',
 ];

@@ -29,7 +29,12 @@ export interface MediaSource {
   readonly kind: 'video' | 'audio';
   /** For a stream that does not state its frame rate. */
   readonly framesPerSecond?: number | undefined;
+  /** The track is converted to this codec first. Without ffmpeg, that fails without a problem. */
+  readonly convertTo?: 'H264' | 'VP8' | 'VP9' | 'AV1' | 'opus';
 }
+
+/** The telephony codecs that ffmpeg can encode. */
+export type SpeechCodec = 'PCMU' | 'PCMA' | 'G722';
 
 export interface DeriveContext {
   /** The scenario's folder on the operator's machine. */
@@ -38,6 +43,8 @@ export interface DeriveContext {
   readonly pathOf: (path: string) => string;
   /** Returns the track as a frame table (protocols/media/clip). */
   readonly importClip: (source: MediaSource) => Result<Uint8Array>;
+  /** Returns the file's audio as raw frames. Fails without a problem if the file needs no conversion, or if ffmpeg is missing. */
+  readonly importSpeech: (file: string, codec: SpeechCodec) => Result<Uint8Array>;
 }
 
 export interface DerivedFiles {

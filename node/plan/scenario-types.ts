@@ -163,7 +163,17 @@ export type MeetingCall = HttpCallOptions &
     readonly rate: number;
   };
 
+/** Durations are in milliseconds. */
+export interface VerifyOptions {
+  /** The fraction of the Opus listeners whose audio is decoded. */
+  readonly sample: number;
+  readonly maxDelay: number;
+  readonly joinWithin: number;
+}
+
 export interface ValidMeetings {
+  /** Absent if it is off, so that the plan hash of such a scenario does not depend on this field. */
+  readonly verify?: VerifyOptions;
   readonly count: number;
   readonly provision: MeetingCall | readonly MeetingCall[] | null;
   readonly teardown: MeetingCall | readonly MeetingCall[] | null;

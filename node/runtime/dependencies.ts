@@ -27,7 +27,7 @@ export interface RuntimeLog {
   readonly tail: () => readonly string[];
 }
 
-export type MeshTopic = 'entries' | 'heartbeats';
+export type MeshTopic = 'entries' | 'heartbeats' | 'activity';
 export type MeshProtocol = 'control' | 'blob';
 
 export interface RuntimeMeshHandlers {

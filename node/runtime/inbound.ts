@@ -13,6 +13,8 @@ export interface InboundInit {
   /** Verifies the author's signature. */
   readonly verifyEntry: (entry: Entry) => boolean;
   readonly receive: NodeLoop['receive'];
+  /** Takes the activity of meetings, which the core does not see. Returns false if it is rejected. */
+  readonly onActivity?: (from: NodeId, bytes: Uint8Array) => boolean;
 }
 
 export interface Inbound {
@@ -56,6 +58,7 @@ export function createInbound(init: InboundInit): Inbound {
   };
 
   const decodeGossip = (from: NodeId, topic: MeshTopic, bytes: Uint8Array): EventDraft | null => {
+    if (topic === 'activity') return init.onActivity?.(from, bytes) ? null : reject(from, 'bad-activity');
     const decoded = init.codec.decodeGossip(bytes);
     if (!decoded.ok) return reject(from, 'malformed-gossip');
     const { message: gossip, rejectedEntries } = decoded.value;

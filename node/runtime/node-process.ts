@@ -15,9 +15,9 @@ import type { NodeState } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
-import { usedTypeNames } from '../plan/scenario-types.ts';
 import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
+import { ActivityRelay, activityBatchMs } from './activity-relay.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
 import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
@@ -52,6 +52,7 @@ import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-ti
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { createValueCipher, type ValueCipher } from './value-cipher.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
+import { workerSetupOf } from './worker-setup.ts';
 
 /** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
 const TIME_LIMIT_SLACK_MS = 120_000;
@@ -91,6 +92,7 @@ class RunningNode {
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #relay: ProvisioningRelay | null = null;
+  #activity: ActivityRelay | null = null;
   #run: LoadedRun | null = null;
   #pendingAdoption: Promise<void> = Promise.resolve();
   readonly #reportServer: ReportServer;
@@ -128,7 +130,12 @@ class RunningNode {
       isRelaxed: () => needsFewTicks(this.#state),
       onInternalError: (error) => this.#onInternalError(error),
     });
-    this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
+    this.#inbound = createInbound({
+      codec,
+      verifyEntry: init.verifyEntry,
+      receive: this.#loop.receive,
+      onActivity: (from, bytes) => this.#state.chain.roster.get(from)?.role === 'load' && this.#activity?.fromNode(bytes) !== false,
+    });
     this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
     this.#leftMeetings = new LeftMeetings({ state: this.#state, clock, cipher: this.#cipher, run });
@@ -336,27 +343,22 @@ class RunningNode {
     return config.role !== 'scout' || middleSwarmMs >= (this.#state.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY) ? series : [];
   }
 
-  #startWorkers({ bundle, folder, plan, manifest, scenario }: LoadedRun): void {
-    const { clock, spawnWorker, workerCount, openFilesMax, log, dataFolder, config } = this.#init;
+  #startWorkers(run: LoadedRun): void {
+    const { plan, scenario } = run;
+    const { clock, spawnWorker, workerCount, openFilesMax, log, config } = this.#init;
     if (this.#pool !== null || this.#isEnding) return;
-    const connections = plan.shards.reduce((sum, shard) => sum + connectionsOf(scenario, shard), 0);
+    this.#activity = new ActivityRelay({
+      clock,
+      batchMs: activityBatchMs(config.expectNodes),
+      publish: (bytes) => void this.#init.mesh.publish('activity', bytes),
+      toWorkers: (reports) => this.#pool?.shareActivity(reports),
+    });
     this.#pool = createWorkerPool({
       count: workerCount,
       grantUntilMs: Math.max(0, this.#state.owner.grantUntilMs),
       spawn: spawnWorker,
       clock,
-      setup: {
-        scenarioText: bundle.scenarioText,
-        scenarioFile: bundle.scenarioFile,
-        scenarioFolder: folder,
-        variables: bundle.variables,
-        targets: manifest.targets,
-        runId: manifest.runId,
-        workFolder: `${dataFolder}/work`,
-        connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
-        types: usedTypeNames(scenario),
-        windowDueAtMs: this.#windows.dueAtMs(),
-      },
+      setup: { ...workerSetupOf(run, this.#init), windowDueAtMs: this.#windows.dueAtMs() },
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),
       connectionsMax: connectionsPerWorker(openFilesMax),
@@ -380,6 +382,7 @@ class RunningNode {
           this.#windows.addError({ side: 'generator', group, cause: 'worker-died', count: active, example: description });
         }
       },
+      onActivity: (report) => this.#activity?.fromWorker(report),
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });

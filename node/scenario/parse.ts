@@ -44,6 +44,8 @@ import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
+import { withVerificationCost } from './validate/verification-cost.ts';
+import { checkUnverifiedThresholds, checkVerifiedMeetings, validMeetingsOf } from './validate/verified-meetings.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
 export interface ParseOptions {
@@ -176,10 +178,12 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
+  if (state.findings.length === 0 && rawSection?.verify) checkVerifiedMeetings(groups, state);
+  else if (state.findings.length === 0) checkUnverifiedThresholds(thresholds, groups, state);
   checkOwnTotal(groups, total ?? {}, state.findings);
   const iteratingTypes = context.kinds.flatMap(({ type, iterates }) => (iterates ? type : []));
   const run = checkRun(
-    withTotal(groups, total ?? {}, state.findings),
+    withTotal(withVerificationCost(groups, (rawSection?.verify || undefined)?.sample), total ?? {}, state.findings),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0, teardown, iteratingTypes },
     state.findings,
   );
@@ -196,10 +200,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     variables: inputs.resolved.variables,
     targets: inputs.targets,
     ...(Object.keys(named.values).length > 0 && { values: named.values }),
-    meetings:
-      rawSection === undefined
-        ? null
-        : { count: rawSection.count, provision: rawSection.provision ?? null, teardown: rawSection.teardown ?? null },
+    meetings: rawSection === undefined ? null : validMeetingsOf(rawSection),
     ...(setup && { setup }),
     ...(teardown && { teardown }),
     groups: withoutUnusedTcpLinks(run.groups, faults),

@@ -12,6 +12,7 @@ import {
   type DurationDistribution,
   durationSchema,
   headersSchema,
+  percentageSchema,
   secretSchema,
   statusesSchema,
   thinkSchema,
@@ -135,8 +136,32 @@ const hookSchema = z.union([
   }),
 ]);
 
+const verifySchema = z.strictObject({
+  sample: percentageSchema
+    .default(0.05)
+    .describe(
+      'Fraction of the listeners with Opus whose audio is decoded, in addition to the first 10 endpoints of each group. ' +
+        'The others are checked only for silence. G.711 and G.722 are always decoded.',
+    ),
+  maxDelay: positiveDurationSchema
+    .refine((ms) => ms <= 8000, { message: 'must be at most 8s' })
+    .default(1000)
+    .describe('Limit of the mouth-to-ear delay, at most 8s. Exceeding it repeatedly is the error `audio-late`.'),
+  joinWithin: durationSchema
+    .default(5000)
+    .describe('Time for prompts after the answer or the PIN, in which a member need not hear or be heard.'),
+});
+
 export const meetingsSchema = z.strictObject({
   count: z.int().min(1).max(1_000_000).describe('Number of meetings. They are numbered from 0.'),
+  verify: z
+    .union([z.boolean(), verifySchema])
+    .transform((value) => (value === true ? verifySchema.parse({}) : value))
+    .optional()
+    .describe(
+      'Verifies who hears whom, and how late. The `sip`, `h323` and `webrtc` members of each meeting ' +
+        'take turns to send a short tone sequence, the speaker mark, which the others must hear.',
+    ),
   provision: oneOrMore(provisionSchema)
     .optional()
     .describe(

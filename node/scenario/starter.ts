@@ -109,15 +109,18 @@ targets:
   api: \${vars.target}
 `;
 
+const VERIFY_LINE = '\n  verify: true                 # checks who hears whom, and how late; remove it for an echo service';
+
 const meetingsSection = (
   saved: string,
+  { isVerified = false } = {},
 ): string => `# Meetings are created before the load starts and deleted after it. Captured values are available as \${meeting.NAME}.
 meetings:
-  count: 4
+  count: 4${isVerified ? VERIFY_LINE : ''}
   provision:
     method: POST
     url: \${targets.api}/api/meetings
-    json: { title: 'Meeting \${meeting.index}', passcode: '4711' }
+    json: { title: 'Meeting \${meeting.index}', passcode: '4711'${isVerified ? ', mix: true' : ''} }
     expect: 201
     captures: { ${saved} }
   teardown:
@@ -229,7 +232,7 @@ const BODIES: Readonly<Record<StarterType, string>> = {
         reconnect: { attempts: 20, wait: 1s, max: 30s, jitter: 0.5, resets: true }
 `,
   webrtc: `meetings:
-  count: 2                     # streams
+  count: 2                     # streams${VERIFY_LINE}
 
 groups:
   presenters:
@@ -254,10 +257,11 @@ groups:
     behavior:
       whep:
         url: \${targets.api}/whep/stage-\${meeting.index}
+      pictures: visible        # with ffmpeg, black or undecodable video fails the run; moving also finds a frozen picture
       # ice: { servers: [{ url: 'turn:10.0.0.9:3478', username: load, credential: secret }], relayOnly: true }
       # reconnect: { attempts: 3, wait: 1s }
 `,
-  sip: `${meetingsSection('id: $.id, passcode: $.passcode, uri: $.sipUri')}# The target takes calls with --sip-port 5060.
+  sip: `${meetingsSection('id: $.id, passcode: $.passcode, uri: $.sipUri', { isVerified: true })}# The target takes calls with --sip-port 5060.
 groups:
   callers:
     type: sip
@@ -285,7 +289,7 @@ groups:
         # - hold: 5s           # hold and resume with re-INVITE
       repeat: true
 `,
-  h323: `${meetingsSection('id: $.id, passcode: $.passcode')}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
+  h323: `${meetingsSection('id: $.id, passcode: $.passcode', { isVerified: true })}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
 groups:
   rooms:
     type: h323

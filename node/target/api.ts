@@ -30,7 +30,7 @@ const REJECTIONS: Record<MeetingError, { status: number; message: string }> = {
 const text = (minLength: number, maxLength: number) => ({ type: 'string', minLength, maxLength }) as const;
 const object = (properties: object, required: string[]) => ({ type: 'object', properties, required }) as const;
 
-const MEETING_BODY = object({ title: text(1, 200), passcode: text(1, 32) }, ['title']);
+const MEETING_BODY = object({ title: text(1, 200), passcode: text(1, 32), mix: { type: 'boolean' } }, ['title']);
 const PARTICIPANT_BODY = object({ name: text(1, 200), passcode: text(1, 32) }, ['name', 'passcode']);
 const LOGIN_BODY = object({ user: text(1, 200), password: text(1, 200) }, ['user', 'password']);
 const PAGE_QUERY = object(
@@ -56,11 +56,18 @@ function roomUrlOf(request: FastifyRequest, meetingId: string): string {
   return `ws://${request.host}/rooms/${meetingId}`;
 }
 
+interface MeetingBody {
+  readonly title: string;
+  readonly passcode?: string;
+  readonly mix?: boolean;
+}
+
 function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void {
-  scope.post<{ Body: { title: string; passcode?: string } }>('/api/meetings', { schema: { body: MEETING_BODY } }, (request, reply) => {
+  scope.post<{ Body: MeetingBody }>('/api/meetings', { schema: { body: MEETING_BODY } }, (request, reply) => {
     const created = createMeeting(service.meetings, service.options, request.body.title, request.body.passcode);
     if (!created.ok) return reject(reply, created.error);
     countStart(service.counters.meetings);
+    created.value.wantsMix = request.body.mix === true;
     const { id, title, passcode } = created.value;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
     const sipUri = meetingUri(service, 'sip', id, request.hostname);

@@ -19,7 +19,7 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
         rows: [
           ['`GET /`', "200 `{meetings, echo, stream}`, the service's entry points", ''],
           [
-            '`POST /api/meetings` `{title, passcode?}`',
+            '`POST /api/meetings` `{title, passcode?, mix?}`',
             '201 `{id, title, passcode, joinUrl, roomUrl, sipUri, h323Uri}`. The last two are present if their protocol is enabled.',
             '409 `too_many_meetings`',
           ],
@@ -158,6 +158,27 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
       'that would share a port with another from the same address ends with `no-port`. H.239 content is forwarded ' +
       "to the meeting's other H.323 callers unless `sipMedia` is `none`.",
     tables: [],
+  },
+  {
+    title: 'Mixed meetings',
+    description:
+      '`--sip-media mix` mixes all meetings. By default, only those that were created with `mix: true` are mixed. SIP and H.323 ' +
+      'callers and the participants of `ws://HOST/sfu/MEETING` then hear the three loudest speakers in one narrowband stream. ' +
+      'The mixer supports G.711, Opus and, over H.323, G.722. Callers get their video and any other audio codec echoed.',
+    tables: [
+      {
+        columns: ['`--mix-fault`', 'What the participants hear'],
+        rows: [
+          ['`silence`', 'Digital silence.'],
+          ['`music`', 'Hold music.'],
+          ['`shared-room`', 'The speakers of all mixed meetings.'],
+          ['`missing-speaker`', 'Everyone except the participant who has been in the meeting longest.'],
+          ['`echo`', 'The meeting and their own voice.'],
+          ['`late`', 'The meeting, 2 s late.'],
+          ['`choppy`', "The meeting, without 20% of each speaker's frames."],
+        ],
+      },
+    ],
   },
   {
     title: 'HLS streams',

@@ -15,6 +15,8 @@ export interface TargetMeeting {
   id: string;
   title: string;
   passcode: string;
+  /** The meeting was created with `mix: true`. */
+  wantsMix?: boolean;
   participants: Map<string, TargetParticipant>;
 }
 

@@ -19,6 +19,7 @@ export const RANDOM_STREAMS = {
   webrtcLoss: 13,
   h323Fate: 14,
   h323Stack: 15,
+  mixLoss: 16,
 } as const;
 export type RandomStream = (typeof RANDOM_STREAMS)[keyof typeof RANDOM_STREAMS];
 

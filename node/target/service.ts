@@ -14,6 +14,7 @@ import {
   removeParticipant,
   type TargetMeeting,
 } from './meetings.ts';
+import { AudioMixer } from './mixer/mixer.ts';
 import { type TargetOptions, type TargetSettings, targetSettingsOf } from './options.ts';
 import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
@@ -26,6 +27,7 @@ export interface TargetService {
   readonly gate: RequestGate;
   readonly meetings: MeetingStore;
   readonly rooms: Rooms;
+  readonly mixer: AudioMixer;
   readonly startedAtMs: number;
   settings: TargetSettings;
   /** True if the target depends on a store and has no connection to it. */
@@ -44,13 +46,14 @@ export interface TargetService {
 
 export function createTargetService(options: TargetOptions, clock: TargetClock): TargetService {
   let viewerCount = 0;
-  return {
+  const service: TargetService = {
     options,
     clock,
     counters: createCounters(),
     gate: createGate(),
     meetings: createMeetingStore(),
     rooms: createRooms(),
+    mixer: new AudioMixer(clock, options.seed, () => service.settings.mixFault),
     startedAtMs: clock.nowMs(),
     settings: targetSettingsOf(options),
     isStoreDown: false,
@@ -63,6 +66,12 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
       return viewerCount;
     },
   };
+  return service;
+}
+
+/** A meeting's own request for a mix replaces only the default, so that the other modes apply to all meetings. */
+export function isMixed({ settings: { sipMedia }, meetings }: TargetService, meetingId: string): boolean {
+  return sipMedia === 'mix' || (sipMedia === 'echo' && meetings.byId.get(meetingId)?.wantsMix === true);
 }
 
 /** Returns the URI that callers dial for a meeting. `host` is the name that the client used. */

@@ -10,7 +10,8 @@ import { readPcap } from '../../node/protocols/media/codec/pcap.ts';
 import { datagramOf } from '../../node/protocols/media/codec/pcap-udp.ts';
 import { SRTP_MALFORMED } from '../../node/protocols/media/codec/srtp.ts';
 import { readWav } from '../../node/protocols/media/codec/wav.ts';
-import { pcapScript, wavScript } from '../../node/protocols/media/sources-files.ts';
+import { pcapScript } from '../../node/protocols/media/sources-captures.ts';
+import { wavScript } from '../../node/protocols/media/sources-files.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 

@@ -34,6 +34,12 @@ const STREAMS = [
     "The peer's RTCP reports confirm the packets. It is expected only if the peer sends reports.",
   ],
   ['`content-in`', '`h323`', "The presentation's packets arrive without loss. A static slide may send nothing."],
+  [
+    '`speakers`',
+    '`sip`, `h323`, `webrtc`',
+    'With `meetings.verify`, the listener hears every speaker of its meeting, clearly and in time, and nobody else.',
+  ],
+  ['`pictures`', '`sip`, `h323`, `webrtc`', 'With the option `pictures`, a sampled video shows what the option requires.'],
   ['`registration`', '`sip`, `h323`', 'The endpoint is registered.'],
   ['`call`', '`sipp`', "The recent calls of the endpoint's SIPp process were answered and did not fail or hang."],
   ['`response`', '`k6`', 'The last HTTP request of the execution segment got an expected response.'],

@@ -18,11 +18,19 @@ function fromGitHub(repository: string, details: Details): Component {
 }
 
 const nodeAddonApi = fromGitHub('nodejs/node-addon-api', { license: 'MIT', copyright: 'Copyright (c) 2017 Node.js API collaborators' });
+const emscripten = fromGitHub('emscripten-core/emscripten', { license: 'MIT', copyright: 'Copyright the Emscripten authors' });
+
+const OPUS_HOLDERS = [
+  'Xiph.Org, Skype Limited, Octasic, Jean-Marc Valin, Timothy B. Terriberry, CSIRO, Gregory Maxwell, Mark Borgerding',
+  'Erik de Castro Lopo, Mozilla and Amazon',
+].join(', ');
 
 const USRSCTP_HOLDERS = [
   'Randall Stewart, Michael Tuexen, Cisco Systems, Inc., The Regents of the University of California, The FreeBSD Foundation',
   'Robert N. M. Watson, Brad Penoff, Humaira Kamal, Irene Ruengeler and Felix Weinrank',
 ].join(', ');
+
+const libopus = fromGitHub('xiph/opus', { license: 'BSD-3-Clause', copyright: `Copyright ${OPUS_HOLDERS}` });
 
 /** Playwright lists the packages in its bundle at the top of the file that holds their licenses. */
 function inlinedByPlaywright(folder: string): Component[] {
@@ -46,11 +54,9 @@ export const EMBEDDED: Readonly<Record<string, (folder: string) => Component[]>>
     fromGitHub('mafintosh/napi-macros', { license: 'MIT', texts: [readText(folder, '../napi-macros/LICENSE')] }),
   ],
   esbuild: () => [fromGitHub('golang/go', { version: 'go1.26.5', license: 'BSD-3-Clause', copyright: 'Copyright 2009 The Go Authors' })],
-  highs: (folder) => [
-    fromGitHub('ERGO-Code/HiGHS', { license: 'MIT', texts: [readText(folder, 'LICENSE')] }),
-    fromGitHub('emscripten-core/emscripten', { license: 'MIT', copyright: 'Copyright the Emscripten authors' }),
-  ],
+  highs: (folder) => [fromGitHub('ERGO-Code/HiGHS', { license: 'MIT', texts: [readText(folder, 'LICENSE')] }), emscripten],
   koffi: () => [nodeAddonApi],
+  'libopus-wasm': () => [libopus, emscripten],
   'node-datachannel': () => [
     fromGitHub('paullouisageneau/libdatachannel', { version: 'v0.24.5', license: 'MPL-2.0' }),
     fromGitHub('paullouisageneau/libjuice', { license: 'MPL-2.0' }),

@@ -6,7 +6,7 @@
 import type { Problem, Result } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
 
-export const GOSSIP_TOPICS = ['entries', 'heartbeats'] as const;
+export const GOSSIP_TOPICS = ['entries', 'heartbeats', 'activity'] as const;
 export type GossipTopic = (typeof GOSSIP_TOPICS)[number];
 
 /** `control` carries small requests from operator commands. `blob` carries content-addressed bulk data (the scenario bundle). */

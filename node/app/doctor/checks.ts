@@ -3,14 +3,15 @@
 // change nothing except for a temporary file. doctor.ts prints the findings and installs packages.
 
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
-import { environmentVariable, systemPath } from '../../adapters/environment.ts';
+import { systemPath } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
+import { findExecutable } from '../../base/programs/find-executable.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
 import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
@@ -59,19 +60,7 @@ const RELEASE_WALL_MS = Date.UTC(2026, 0, 1);
 /** Debian keeps nft and servers off the PATH of ordinary users. Scouts and tests find them nevertheless. */
 const ADMIN_PATH = '/usr/local/sbin:/usr/sbin:/sbin';
 
-/** Returns the full path of a program in PATH, or undefined. */
-export function findExecutable(name: string, searchPath = environmentVariable('PATH') ?? ''): string | undefined {
-  for (const folder of searchPath.split(delimiter)) {
-    const path = join(folder, name);
-    try {
-      accessSync(path, constants.X_OK);
-      if (folder !== '' && statSync(path).isFile()) return path;
-    } catch {
-      // Not in this folder; try the next.
-    }
-  }
-  return undefined;
-}
+export { findExecutable };
 
 /** Prefers the headless shell, which uses half the CPU. */
 export const chromiumProgram = (): string =>
@@ -313,7 +302,7 @@ export const doctorChecks: readonly DoctorCheck[] = [
     name: 'ffmpeg',
     isRequired: false,
     isForTests: true,
-    cost: "the tests of viewers against a real web server are skipped, and the target's streams are not verified",
+    cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
     debianPackage: 'ffmpeg',
     probe: () => probeProgram('ffmpeg', '-version'),
   },

@@ -1,5 +1,6 @@
 // The child process of import-clip.ts, and the only code that loads mediabunny. It reads an MP4, Matroska or Ogg file from
-// standard input, and writes the primary track of the kind that its argument names, as a serialized Result<Track>.
+// standard input, and writes the primary track of the kind that its argument names, as a serialized Result<Track>. With the
+// argument `samples`, it decodes an Opus track to 8 kHz instead.
 
 import { buffer } from 'node:stream/consumers';
 import { serialize } from 'node:v8';
@@ -49,7 +50,17 @@ async function demux(bytes: Uint8Array, kind: ClipKind): Promise<Result<Track>> 
   });
 }
 
-const result = await demux(await buffer(process.stdin), process.argv[2] === 'video' ? 'video' : 'audio').catch((error: unknown) =>
+async function decodeSamples(bytes: Uint8Array): Promise<Result<Int16Array>> {
+  const track = await demux(bytes, 'audio');
+  if (!track.ok) return track;
+  const { createDecoder } = await import('libopus-wasm');
+  const decoder = await createDecoder({ channels: 1, sampleRate: 8000 });
+  return ok(Int16Array.from(track.value.packets.flatMap(({ data }) => [...decoder.decode(data)])));
+}
+
+const kind = process.argv[2] as ClipKind | 'samples';
+const input = await buffer(process.stdin);
+const result = await (kind === 'samples' ? decodeSamples(input) : demux(input, kind)).catch((error: unknown) =>
   damaged(`could not be read: ${error instanceof Error ? error.message : String(error)}`),
 );
 process.stdout.write(serialize(result));

@@ -15,12 +15,14 @@ import type { Demuxer } from '../../protocols/media/clip/read/containers.ts';
 import { readClip } from '../../protocols/media/clip/read/read-clip.ts';
 import { CLIP_BYTES_MAX, damaged } from '../../protocols/media/clip/read/track.ts';
 import { entryPaths } from '../entry-paths.ts';
+import type { FileConverter } from './convert-file.ts';
 
 /** A file at the size limit takes about a second. */
 const DEMUXER_MS_MAX = 30_000;
 const DEMUXER_HEAP_MB = 512;
 
-export const demuxInChild: Demuxer = (bytes, kind) => {
+/** demuxer-main.ts describes the output for each `kind`. */
+export function runDemuxer<Output>(bytes: Uint8Array, kind: MediaSource['kind'] | 'samples'): Result<Output> {
   const [command = '', ...args] = killedWithParent([
     process.execPath,
     `--max-old-space-size=${DEMUXER_HEAP_MB}`,
@@ -30,7 +32,9 @@ export const demuxInChild: Demuxer = (bytes, kind) => {
   const child = spawnSync(command, args, { input: bytes, timeout: DEMUXER_MS_MAX, killSignal: 'SIGKILL', maxBuffer: 2 * CLIP_BYTES_MAX });
   if (child.status === 0) return deserialize(child.stdout);
   return damaged(`could not be read: ${child.error?.message ?? `its reader ended with ${child.signal ?? `exit code ${child.status}`}`}`);
-};
+}
+
+export const demuxInChild: Demuxer = runDemuxer;
 
 const CACHE_SIZE_MAX = 8;
 
@@ -38,8 +42,10 @@ const CACHE_SIZE_MAX = 8;
 const cache = new Map<string, Uint8Array>();
 
 /** `localPath` is where a file of the scenario is on this machine. */
-export function importClip({ file, isBuiltin, ...request }: MediaSource, localPath: string): Result<Uint8Array> {
-  const bytes = readWholeFile(isBuiltin ? join(entryPaths().clips, file) : localPath, file, CLIP_BYTES_MAX);
+export function importClip(source: MediaSource, localPath: string, convert: FileConverter): Result<Uint8Array> {
+  const { file, isBuiltin, convertTo, ...request } = source;
+  const path = isBuiltin ? join(entryPaths().clips, file) : localPath;
+  const bytes = convertTo === undefined ? readWholeFile(path, file, CLIP_BYTES_MAX) : convert({ file, localPath: path, codec: convertTo });
   if (!bytes.ok) return bytes;
   const key = createHash('sha256').update(JSON.stringify(request)).update(bytes.value).digest('hex');
   const cached = cache.get(key);

@@ -32,7 +32,9 @@ import { pluginKindOf } from '../../scenario/validate/plugins.ts';
 import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { mergedMetrics } from '../../stats/metrics/merged-metrics.ts';
 import { compileModule } from '../compile/compile-module.ts';
+import { convertWithFfmpeg } from '../media/convert-file.ts';
 import { importClip } from '../media/import-clip.ts';
+import { importSpeech } from '../media/import-speech.ts';
 import { type K6Flags, totalWithK6Flags } from '../options/k6-flags.ts';
 import { missingScenarioHint } from '../options/scenario-argument.ts';
 import { givenVariableNames, readVariables, type VariableFlags } from '../options/variable-sources.ts';
@@ -78,11 +80,12 @@ function localPathOf(path: string, folder: string, extrasFolder: string | null):
     : join(folder, path);
 }
 
-export const builderIn = (folder: string, extrasFolder: string | null): Builder => ({
+export const builderIn = (folder: string, extrasFolder: string | null, convert = convertWithFfmpeg): Builder => ({
   folder,
   pathOf: (path) => localPathOf(path, folder, extrasFolder),
   compile: (request) => compileModule(folder, request),
-  importClip: (source) => importClip(source, localPathOf(source.file, folder, extrasFolder)),
+  importClip: (source) => importClip(source, localPathOf(source.file, folder, extrasFolder), convert),
+  importSpeech: (file, codec) => importSpeech(file, codec, localPathOf(file, folder, extrasFolder), convert),
   built: new Map(),
 });
 

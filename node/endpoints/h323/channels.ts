@@ -9,6 +9,7 @@ import type { NegotiatedStream } from '../../protocols/calls/streams.ts';
 import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
 import { parseProfileLevelId } from '../../protocols/media/codec/video/h264-levels.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
+import { exceedsRates } from '../../protocols/media/sources-clips.ts';
 import { clipOfStream, type StreamOptions } from '../../protocols/media/stream-options.ts';
 import { codecsOf, streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import type { H323Options } from './options.ts';
@@ -57,8 +58,11 @@ export function createOffers(options: H323Options, streams: Required<CallStreamO
   const offersByPorts = new WeakMap<MediaPorts, H323LocalMedia>();
   return {
     bitsPerSecond: options.bandwidth ?? Math.ceil((audio.bitsPerSecond + video.bitsPerSecond) / RATE_STEP_BPS) * RATE_STEP_BPS,
-    isAboveLimit: ({ kind, bitsPerSecondMax = 0 }) =>
-      kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond,
+    isAboveLimit({ kind, bitsPerSecondMax = 0, macroblocksPerSecondMax }) {
+      const clip = clipOfStream(options.media[kind]);
+      if (clip !== undefined && exceedsRates(clip, { macroblocksPerSecondMax })) return true;
+      return kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond;
+    },
     forPorts(ports) {
       const offer = offersByPorts.get(ports) ?? {
         audio: toLocalStream(audio, ports.audio),

@@ -30,4 +30,7 @@ export const ERROR_CAUSES: ErrorCauses = {
     'again at once, and `h323_register_recovery` measures how long that took.',
   'drq-rejected, urq-timeout, ...': 'The gatekeeper rejected or ignored a disengage, bandwidth or unregistration request.',
   'listen-port': 'A generator error. Choose a `listenPort` that is free.',
+  'media-declined':
+    'The peer has not agreed to send the audio or video that the caller asked for, or has removed it. The call continues, and ' +
+    'the stream is undelivered unless `streams` allows that.',
 };

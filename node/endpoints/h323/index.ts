@@ -9,12 +9,10 @@ import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resolveCallMedia } from '../../protocols/calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
-import { conversionCommand } from '../../protocols/media/clip/conversion.ts';
-import { parseProfileLevelId } from '../../protocols/media/codec/video/h264-levels.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
-import { BASELINE_PROFILE_IDC } from '../../protocols/media/sources-clips.ts';
-import { clipOfStream } from '../../protocols/media/stream-options.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { parseCallee, parseDialedAlias } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';
@@ -59,15 +57,6 @@ function check(options: H323Options, environment: ValidationEnvironment): Proble
     addProblem('do', 'the content step needs a content stream', 'add content: video-150k under media');
   if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
     addProblem('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
-  for (const kind of ['video', 'content'] as const) {
-    const { file = '', profileLevelId } = clipOfStream(media[kind]) ?? {};
-    if (profileLevelId !== undefined && parseProfileLevelId(profileLevelId).profile !== BASELINE_PROFILE_IDC)
-      addProblem(
-        `media.${kind}.file`,
-        `${file} is not in the Baseline profile, which h323 signals`,
-        `convert it: ${conversionCommand(file, 'H264')}`,
-      );
-  }
   return [...problems, ...checkCallMedia(h323StreamsOf(options), environment, 'QUILT_H323_OPTION')];
 }
 
@@ -106,9 +95,9 @@ export const endpointType: EndpointType<H323Options> = {
   clientFaults: ['cut', 'impairment'],
   options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
-  resolve: (options, environment) => resolveCallMedia(options, environment, ['H264']),
+  resolve: (options, environment) => resolveCallMedia(options, environment, { codecs: ['H264'], isBaselineOnly: true }),
   check,
-  warnings: (options) => [...bandwidthWarnings(options), ...callMediaWarnings(options.media)],
+  warnings: (options, _rawOptions, files) => [...bandwidthWarnings(options), ...callMediaWarnings(options.media, files)],
   connections,
   targets: targetsOf,
   metrics: [
@@ -118,6 +107,8 @@ export const endpointType: EndpointType<H323Options> = {
     ...registerMetrics('h323', { answer: 'its confirmation, discovery included', request: 'RRQ' }),
     ...requestMetrics('h323'),
     ...mediaMetrics('h323'),
+    ...MEETING_METRICS,
+    ...PICTURE_METRICS,
   ],
   costMillicores: (options) => callMillicores(h323StreamsOf(options)),
   uplinkBps: (options) => callUplinkBps(h323StreamsOf(options)),

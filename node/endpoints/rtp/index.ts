@@ -10,15 +10,14 @@ import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
+import { resolveStream, streamWarnings } from '../../protocols/media/resolve-stream.ts';
 import {
   checkStream,
   codecsOf,
   loadScripts,
   type MediaFileAccess,
-  resolveStream,
   streamBitsPerSecond,
   streamPacketsPerSecond,
-  streamWarnings,
 } from '../../protocols/media/stream-scripts.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
@@ -112,16 +111,16 @@ async function prepare({
 function compileStream(stream: RtpStreamOptions, scenarioFolder: string, recorder: GroupContext<RtpOptions>['recorder']): CompiledStream {
   const configured = configuredMediaOf(stream);
   const codec = codecsOf(configured)[0]!;
-  const script = loadScripts(configured, scenarioFolder)(codec.name, null)!;
+  const scriptFor = loadScripts(configured, scenarioFolder);
   const { to, rtcpTo, payloadType, receive, srtp } = stream;
   return {
     to: compileTemplate(to),
     rtcpTo: rtcpTo === undefined ? null : compileTemplate(rtcpTo),
-    script,
+    scriptOf: (endpointIndex) => scriptFor(codec.name, null, false, endpointIndex)!,
     payloadType: payloadType ?? codec.payloadType,
     isReceiving: receive,
     srtp: srtp === undefined ? null : { send: compileTemplate(srtp.send), receive: compileTemplate(srtp.receive) },
-    series: createMediaSeries(recorder, 'rtp', script.kind),
+    series: createMediaSeries(recorder, 'rtp', kindOf(stream)),
   };
 }
 
@@ -133,8 +132,8 @@ export const endpointType: EndpointType<RtpOptions> = {
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   resolve: resolveFiles,
   check,
-  warnings: ({ streams }) =>
-    streams.flatMap((stream, index) => streamWarnings(configuredMediaOf(stream), `streams[${index}].${kindOf(stream)}`)),
+  warnings: ({ streams }, _rawOptions, files) =>
+    streams.flatMap((stream, index) => streamWarnings(configuredMediaOf(stream), `streams[${index}].${kindOf(stream)}`, files)),
   targets: ({ streams }) => streams.map(({ to }) => to),
   metrics: [{ name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] }, ...mediaMetrics('rtp')],
   costMillicores: ({ streams }) =>

@@ -17,7 +17,7 @@ import type { RtpOptions } from './options.ts';
 export interface CompiledStream {
   readonly to: Template;
   readonly rtcpTo: Template | null;
-  readonly script: PacketScript;
+  readonly scriptOf: (endpointIndex: number) => PacketScript;
   readonly payloadType: number;
   readonly isReceiving: boolean;
   readonly srtp: { readonly send: Template; readonly receive: Template } | null;
@@ -84,7 +84,8 @@ export class RtpParticipant implements Endpoint {
       const port = await openPort();
       this.#ports.push(port);
       if (signal.aborted) return false;
-      const { script, payloadType, isReceiving, series } = compiled;
+      const { payloadType, isReceiving, series } = compiled;
+      const script = compiled.scriptOf(this.#context.endpointIndex);
       const expectations = new CallExpectations(this.#context, options.firstPacketTimeout);
       const stream = engine.openStream({
         port,

@@ -1,6 +1,7 @@
 // Adapts a SIP call to the protocol-independent `Call` interface. Stack events become listener calls, hold is a
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
+import { UNANSWERED_MS } from '../../protocols/calls/error-reporting.ts';
 import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
 import type { CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import type {
@@ -8,6 +9,7 @@ import type {
   SipCall,
   SipCallEvent,
   SipEventListener as SipCallListener,
+  SipOutgoingCall,
 } from '../../protocols/sip/types.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
@@ -26,13 +28,15 @@ export class SipCallAdapter implements TransferCall {
   readonly #call: SipCall;
   readonly #sdp: SdpMedia;
   readonly #series: SipSeries;
-  /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
+  /** Whether the peer's SDP is an answer. True for an outgoing INVITE with SDP, and for an incoming one without. */
   readonly #isLocalOffer: boolean;
   #listener: CallListener | null = null;
   #isOpened = false;
   #earlySdp: string | null = null;
-  /** Called on the final response to the pending request. */
-  #onRequestDone: (() => void) | null = null;
+  /** The pending request of a step. `done` is called on its final response. */
+  #request: { readonly method: string; readonly sentMs: number; readonly done: () => void } | null = null;
+  #hasFailedRequest = false;
+  #byeSentMs: number | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
   constructor(host: TransferHost, sdp: SdpMedia, isLocalOffer: boolean, connect: (onEvent: SipCallListener) => SipCall) {
@@ -67,7 +71,7 @@ export class SipCallAdapter implements TransferCall {
   }
 
   hold(isHeld: boolean, done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('re-INVITE', done);
     this.#sdp.streams.setHeld(isHeld);
     this.#call.reinvite(this.#sdp.offer());
   }
@@ -77,13 +81,39 @@ export class SipCallAdapter implements TransferCall {
   }
 
   info(type: string, body: string, done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('INFO', done);
     this.#call.info(type, body);
   }
 
   options(done: () => void): void {
-    this.#onRequestDone = done;
+    this.#beginRequest('OPTIONS', done);
     this.#call.options();
+  }
+
+  #beginRequest(method: string, done: () => void): void {
+    this.#request = { method, sentMs: this.#host.group.clock.nowMs(), done };
+  }
+
+  failOverdueRequest(): string | null {
+    if (this.#request === null) return null;
+    const { method, sentMs } = this.#request;
+    const detail = this.#failIfOverdue(method, method === 're-INVITE' ? this.#call.pendingOfferSentMs() : sentMs);
+    this.#hasFailedRequest = detail !== null;
+    return detail;
+  }
+
+  /** The phone is closing, so the transaction of the BYE will never time out. */
+  failOverdueBye(): void {
+    const detail = this.#failIfOverdue('BYE', this.#byeSentMs);
+    if (detail !== null) this.#listener?.hangUpUnanswered(detail);
+  }
+
+  #failIfOverdue(method: string, sentMs: number | null): string | null {
+    if (sentMs === null) return null;
+    const waitedMs = this.#host.group.clock.nowMs() - sentMs;
+    if (waitedMs <= UNANSWERED_MS) return null;
+    this.#series.requestFailed(method).add(true);
+    return `no response to ${method} within ${Math.round(waitedMs)} ms`;
   }
 
   transfer(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void {
@@ -103,7 +133,7 @@ export class SipCallAdapter implements TransferCall {
     const listener = this.#listener;
     this.#listener = null;
     listener?.replaced?.(next, atMs);
-    this.#onRequestDone?.();
+    this.#request?.done();
   }
 
   /** Ends a call that belongs to no conversation. */
@@ -116,9 +146,13 @@ export class SipCallAdapter implements TransferCall {
   hangUp(): void {
     this.activeTransfer?.abort();
     this.#call.hangUp();
+    if (this.#call.state() !== 'ending') return;
+    this.#byeSentMs ??= this.#host.group.clock.nowMs();
+    this.#host.endingCalls.add(this);
   }
 
   #onEvent(event: SipCallEvent): void {
+    if (event.kind === 'ended' || event.kind === 'failed') this.#host.endingCalls.delete(this);
     const listener = this.#listener;
     if (listener === null) return event.kind === 'replace' ? event.call.reject(603) : undefined;
     if (this.activeTransfer?.intercept(event) === true) return;
@@ -158,13 +192,13 @@ export class SipCallAdapter implements TransferCall {
         return this.#reportIncompatibleMedia('offer', answer, listener);
       }
       case 'response':
-        return this.#onResponse(event, listener);
+        return this.#hasFailedRequest ? undefined : this.#onResponse(event, listener);
     }
   }
 
   /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
   #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
-    if (sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
+    if (!this.#isLocalOffer || sdp === null || sdp === this.#earlySdp || findSdpHostName(sdp) !== null) return;
     this.#earlySdp = sdp;
     if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
   }
@@ -179,20 +213,31 @@ export class SipCallAdapter implements TransferCall {
   }
 
   #completeOpen(sdp: string, atMs: number, listener: CallListener): void {
-    const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
+    const rejection = this.#negotiate(sdp);
     this.#isOpened = rejection === null;
     // The call may have been released while its media host was resolved.
     if (this.#listener !== listener) return;
     if (rejection !== null) {
-      const { cause, detail, side } = errorOfRejection('sdp', rejection);
+      const { cause, detail, side } = errorOfRejection(this.#isLocalOffer ? 'sdp' : 'offer', rejection);
       return listener.unusable(cause, detail, side);
     }
+    if (this.#sdp.isAboveLimit) this.#series.unexpected('rate-above-limit', 1);
     for (const kind of this.#isLocalOffer ? this.#sdp.declined : []) {
       this.#series.unexpected(kind, 1);
       const detail = kind === 'video-declined' ? this.media.describeDeclined('video') : null;
       if (detail !== null) listener.requestRejected(DECLINED_FILE, detail);
     }
     listener.opened(atMs);
+  }
+
+  #negotiate(sdp: string): MediaRejection | null {
+    if (this.#isLocalOffer) return this.#sdp.applyAnswer(sdp);
+    // The offer of an incoming INVITE was answered before the call rang.
+    if (this.direction === 'in') return null;
+    const answer = this.#sdp.answerTo(sdp);
+    if (!answer.ok) return answer;
+    (this.#call as SipOutgoingCall).answerOffer(answer.sdp);
+    return null;
   }
 
   /** Reports a renegotiation to unsupported media. The call continues unchanged, unless the generator is at fault. */
@@ -216,9 +261,9 @@ export class SipCallAdapter implements TransferCall {
       listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
     }
     if (method === 'REFER') return isAccepted ? undefined : this.activeTransfer?.onReferRejected();
-    const done = this.#onRequestDone;
-    this.#onRequestDone = null;
-    done?.();
+    const request = this.#request;
+    this.#request = null;
+    request?.done();
   }
 }
 

@@ -4,7 +4,7 @@ import type { ErrorCauses } from '../../api/error-causes.ts';
 
 export const ERROR_CAUSES: ErrorCauses = {
   timeout: 'No response arrived within 64 × T1 (32 s). The server is unreachable or is dropping requests.',
-  unanswered: 'No response of any kind had arrived when the endpoint left, more than 2 s after it placed the call.',
+  unanswered: 'When the call ended, its INVITE or an in-call request, such as the INFO of a PIN, had had no response for more than 2 s.',
   'no-answer': 'The call rang but was not answered within `answerTimeout`, or within 95% of it when the endpoint left.',
   'status-486, status-503, ...': 'The call was rejected with this final response. `redial` honors `Retry-After`.',
   'auth-rejected': 'The credentials were rejected, or the server kept challenging them. The endpoint does not retry in a loop.',
@@ -16,9 +16,13 @@ export const ERROR_CAUSES: ErrorCauses = {
   'media-silent, media-lost':
     'The call is established, but a negotiated stream never arrived or stopped arriving. The call ends, unless its ' +
     'audio continues. If RTP arrived from an unannounced port, try `media: { ports: own }`.',
+  'media-declined':
+    'The peer has not agreed to send the audio or video that the caller asked for, or has removed it. The call continues, and ' +
+    'the stream is undelivered unless `streams` allows that.',
   'media-timeout': "The peer's RTCP shows that it does not receive a stream. The call continues.",
   'sdp-codec, sdp-missing, ...': 'The SDP answer is missing or unusable.',
-  'offer-codec, offer-media-target-refused, ...': 'The SDP offer of an incoming call or re-INVITE is unusable.',
+  'sdp-media-count': 'The SDP answer omits an offered stream instead of declining it with port 0, or adds one.',
+  'offer-codec, offer-media-target-refused, ...': 'The SDP offer of an incoming call, of a re-INVITE or for `delayedOffer` is unusable.',
   'refer-status-603, refer-timeout, ...': 'The peer refused the REFER, or did not respond to it.',
   'transfer-status-486, ...': 'A NOTIFY reported that the call to the transfer target failed with this status.',
   'transfer-timeout, transfer-unconfirmed':

@@ -11,6 +11,9 @@ import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import { codecsOf } from '../../protocols/media/stream-scripts.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { sipSignalingMetrics } from './metrics.ts';
@@ -35,7 +38,8 @@ function check(options: SipOptions, environment: ValidationEnvironment): Problem
   return [...problems, ...checkCombinations(options), ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
 }
 
-function checkCombinations({ server, call, register, reject, expectRejections }: SipOptions): Problem[] {
+function checkCombinations(options: SipOptions): Problem[] {
+  const { server, call, register, reject, expectRejections, media } = options;
   const problems: Problem[] = [];
   const addProblem = (key: string, message: string, hint: string): void =>
     void problems.push({ code: 'QUILT_SIP_OPTIONS', message, key, hint });
@@ -45,6 +49,10 @@ function checkCombinations({ server, call, register, reject, expectRejections }:
     addProblem('reject', 'a phone that places calls does not take incoming ones', 'move reject to a group without call');
   if (expectRejections !== undefined && call === undefined)
     addProblem('expectRejections', 'a phone without call places no calls', 'move expectRejections to the calling group');
+  if (media.dtmf === 'inband' && (media.audio === false || codecsOf(media.audio).some(({ name }) => name !== 'PCMU' && name !== 'PCMA')))
+    addProblem('media.dtmf', 'in-band DTMF needs G.711 audio', 'offer only PCMU and PCMA, or use rfc4733 or info');
+  if (options.delayedOffer === true && (options.reliableProvisional || options.pin?.early === true))
+    addProblem('delayedOffer', 'a delayed offer is answered in the ACK, not earlier', 'remove reliableProvisional and pin.early');
   // The tolerance allows for the rounding of percentages.
   if ((reject ?? []).reduce((sum, { percentage }) => sum + percentage, 0) > 1 + 1e-9)
     addProblem('reject', 'the percentages exceed 100%', 'lower a percentage');
@@ -82,9 +90,9 @@ export const endpointType: EndpointType<SipOptions> = {
   once: (options, stayMs) => callOnce({ ...options, reject: undefined, expectRejections: undefined }, stayMs, 'sip'),
   resolve: resolveCallMedia,
   check,
-  warnings: ({ media }) => callMediaWarnings(media),
+  warnings: ({ media }, _rawOptions, files) => callMediaWarnings(media, files),
   targets: targetsOf,
-  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip')],
+  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip'), ...MEETING_METRICS, ...PICTURE_METRICS],
   costMillicores: ({ media }) => callMillicores(media),
   uplinkBps: ({ media }) => callUplinkBps(media),
   prepare,

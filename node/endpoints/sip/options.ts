@@ -29,7 +29,17 @@ const rejectionSchema = z.union([z.int().min(400).max(699), z.literal('no-answer
 
 const mediaSchema = z.strictObject({
   ...callMediaOptions,
-  rtcpMux: z.boolean().default(true).describe('Offers RTCP on the RTP port (RFC 5761).'),
+  rtcpMux: z
+    .boolean()
+    .default(true)
+    .describe('Offers RTCP on the RTP port (RFC 5761). If the peer declines, the next higher port is used.'),
+  dtmf: z
+    .enum(['rfc4733', 'info', 'inband'])
+    .optional()
+    .describe(
+      'How DTMF digits are sent. `rfc4733`, the default, offers telephone-events, and uses INFO if the peer declines them. ' +
+        '`info` always uses INFO. `inband` sends tones in the audio, which must be PCMU or PCMA.',
+    ),
   srtp: z.enum(['off', 'sdes']).default('off').describe('`sdes` uses RTP/SAVP with AES_CM_128_HMAC_SHA1_80 and exchanges the keys in SDP.'),
 });
 
@@ -104,6 +114,10 @@ export const optionsSchema = z.strictObject({
   headers: headersSchema.default({}).describe('Additional headers of the INVITE.'),
   sessionExpires: durationSchema.optional().describe('Session timer to request (RFC 4028). The minimum is 90 s.'),
   reliableProvisional: z.boolean().default(false).describe('Enables reliable provisional responses (100rel, RFC 3262).'),
+  delayedOffer: z
+    .boolean()
+    .optional()
+    .describe('Sends the INVITE without SDP. The peer offers in its 200 response, and the ACK has the answer. There is no early media.'),
   localPort: z
     .enum(['shared', 'own'])
     .default('shared')

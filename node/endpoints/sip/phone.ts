@@ -29,6 +29,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   readonly registration: CallRegistration | null;
   readonly group: SipGroup;
   readonly context: EndpointContext;
+  readonly endingCalls: TransferHost['endingCalls'] = new Set();
   readonly #contactSuffix: string;
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
@@ -127,7 +128,8 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       headers.push([name, text]);
     }
     const sdp = this.#createSdpMedia();
-    return new SipCallAdapter(this, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
+    const offer = this.group.options.delayedOffer === true ? '' : sdp.offer();
+    return new SipCallAdapter(this, sdp, offer !== '', (onEvent) => this.#agent!.invite({ target, sdp: offer, headers, dueMs, onEvent }));
   }
 
   /** The proxy would forward a call to any host, so the domains of the scenario and the run's targets limit where a peer can refer to. */
@@ -195,8 +197,8 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
 
   #createSdpMedia(): SdpMedia {
     const { media, options } = this.group;
-    const { rtcpMux: isMuxed, srtp } = options.media;
-    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.context, isMuxed, isSecure: srtp === 'sdes' });
+    const { rtcpMux: isMuxed, srtp, dtmf } = options.media;
+    return new SdpMedia({ group: media, ports: this.#ports!, owner: this.context, isMuxed, isSecure: srtp === 'sdes', dtmf });
   }
 
   cut(): void {
@@ -204,6 +206,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   }
 
   close(): void {
+    for (const call of this.endingCalls) call.failOverdueBye();
     this.#keepAliveResponses?.close();
     this.#agent?.close();
     this.#ports?.close();

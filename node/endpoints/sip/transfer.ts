@@ -27,6 +27,8 @@ export interface TransferCall extends Call {
 export interface TransferHost {
   readonly group: { readonly clock: Clock; readonly series: SipSeries; readonly options: { readonly answerTimeout: number } };
   readonly context: EndpointContext;
+  /** The calls whose BYE has no response yet. */
+  readonly endingCalls: Set<{ failOverdueBye(): void }>;
   /** Returns null after reporting an error. */
   place(target: string, dueMs: number, headers?: readonly HeaderPair[]): TransferCall | null;
   /** Passes on an incoming call whose media is compatible, and rejects it otherwise. */

@@ -1,8 +1,10 @@
 // Sends data channel messages on a fixed schedule, regardless of responses. Each message carries its sender and its
 // scheduled time since the start of the run. An echoed message measures round-trip time, and another participant's
 // message measures delivery time. Other messages are only counted. A message also announces its sender's rate and
-// planned end, from which a receiver knows that further messages are due.
+// planned end, from which a receiver knows that further messages are due. The first message is due if the server echoes,
+// or if media arrives from a participant that is known to send messages.
 
+import type { GroupContext } from '../../api/endpoint.ts';
 import { parseJson } from '../../base/json-path.ts';
 import { DELIVERY_INTERVAL_MS } from '../../protocols/webrtc/expectations.ts';
 import type { DataChannel } from '../../protocols/webrtc/link/types.ts';
@@ -16,7 +18,26 @@ export interface DataEnvelope {
   unwrap(message: string | Uint8Array): string | null;
 }
 
-interface DataMessagesOptions {
+export interface DataSenders {
+  readonly route: 'echo' | 'room' | undefined;
+  /** Messages per second, for the groups of this worker. */
+  readonly ratesByGroup: ReadonlyMap<string, number>;
+}
+
+/** The groups of a worker share its clock. */
+const ratesByWorker = new WeakMap<object, Map<string, number>>();
+
+export function registerDataSenders(
+  { clock, group }: Pick<GroupContext<unknown>, 'clock' | 'group'>,
+  rate: number,
+  route: DataSenders['route'],
+): DataSenders {
+  const ratesByGroup = ratesByWorker.get(clock) ?? new Map<string, number>();
+  ratesByWorker.set(clock, ratesByGroup.set(group, rate));
+  return { route, ratesByGroup };
+}
+
+interface DataMessagesOptions extends DataSenders {
   readonly rate: number;
   readonly size: number;
 }
@@ -47,6 +68,8 @@ export class DataMessages {
   #expectation: Expectation | null = null;
   /** When the next message should have arrived, or infinity if none is announced. */
   #nextDueMs = Number.POSITIVE_INFINITY;
+  /** Since when media has arrived from each participant that sends messages. Null after the first message. */
+  #sendersSinceMs: Map<string, number> | null = new Map();
 
   constructor(options: DataMessagesOptions, visit: VisitContext, listener?: DataListener) {
     this.#listener = listener;
@@ -77,6 +100,23 @@ export class DataMessages {
     client.at(clock.nowMs() + DELIVERY_INTERVAL_MS, () => this.measureDelivery(expectation));
   }
 
+  /** `publisher` is the `endpoint.id` of a participant of this run, or any other name. */
+  onMediaFrom(publisher: string): void {
+    const { route, ratesByGroup } = this.#options;
+    const rate = ratesByGroup.get(publisher.replace(/-\d+$/, '')) ?? 0;
+    if (route !== 'room' || rate === 0 || this.#sendersSinceMs === null) return;
+    const nowMs = this.#visit.clock.nowMs();
+    const sinceMs = this.#sendersSinceMs.get(publisher) ?? nowMs;
+    this.#sendersSinceMs.set(publisher, sinceMs);
+    // A sender that leaves sooner may never have sent a message.
+    const dueMs = sinceMs + 1000 / rate;
+    if (nowMs >= dueMs + OVERDUE_MS) this.#expectFirst(dueMs);
+  }
+
+  #expectFirst(dueMs: number): void {
+    if (this.#sendersSinceMs !== null) this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
+  }
+
   #measure(): void {
     const isReady = this.#options.rate === 0 ? this.isOpen : this.#isSending && !this.#isBlocked;
     this.#expectation?.measure(isReady && this.#visit.clock.nowMs() < this.#nextDueMs + OVERDUE_MS ? 1 : 0);
@@ -89,6 +129,7 @@ export class DataMessages {
       const times = `"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"untilMs":${Math.round(context.stopAtMs - context.runStartMs)}`;
       const prefix = `{"from":${JSON.stringify(name)},${times},"rate":${rate},"padding":"`;
       this.#isBlocked = !this.#send(channel, envelope.wrap(`${prefix.padEnd(size - 2, 'x')}"}`));
+      if (this.#options.route === 'echo') this.#expectFirst(dueMs);
       this.#sendAt(dueMs + 1000 / rate, channel, envelope);
     });
   }
@@ -108,6 +149,7 @@ export class DataMessages {
     // Echo servers may prefix the message with text.
     const { from, sentAtMs, untilMs, rate } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as Record<string, unknown>;
     if (typeof sentAtMs !== 'number' || !Number.isFinite(sentAtMs)) return;
+    this.#sendersSinceMs = null;
     const intervalMs = 1000 / Number(rate);
     // A sender that is about to leave announces nothing, because its last messages may be cut off.
     const isAnnounced = sentAtMs + intervalMs + OVERDUE_MS < Number(untilMs);

@@ -13,14 +13,16 @@ import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
+import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { openPeers, type Peers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, PublishProfile } from '../../protocols/webrtc/types.ts';
+import { type DataSenders, registerDataSenders } from './data-messages.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
-import { loadPublishProfile } from './publish-files.ts';
+import { loadEndpointProfiles, loadPublishProfile } from './publish-files.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 import type { SignalingClientGroup } from './signaling-client.ts';
 import { webrtcTargetsOf } from './targets.ts';
@@ -31,9 +33,13 @@ export interface WebrtcGroup extends SignalingClientGroup {
   readonly options: WebrtcOptions;
   readonly runId: string | undefined;
   readonly sends: PublishProfile;
+  /** Returns `sends` with the endpoint's own audio file. */
+  readonly sendsOf: (endpointIndex: number) => PublishProfile;
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
+  readonly dataSenders: DataSenders;
   readonly peers: Peers;
+  readonly pictures: PictureSample;
   readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template> & Pick<IceServer, 'serverName'>>[];
   readonly transportOf: (endpointIndex: number) => IceTransport | undefined;
   readonly createSession: SignalingSessionFactory;
@@ -102,7 +108,11 @@ export async function prepareWebrtcGroup(
     timeoutMs,
     admitTarget,
     sends,
+    sendsOf: loadEndpointProfiles(options, sends, scenarioFolder),
+    // The clients of one script share their name, but not their options.
+    dataSenders: registerDataSenders(context, isClient(context) ? 0 : (data?.rate ?? 0), capabilities.dataRoute),
     peers,
+    pictures: new PictureSample(context, options.pictures),
     createSession,
     before,
     after,

@@ -8,6 +8,8 @@ import type { ClientFactory } from '../../protocols/clients/types.ts';
 import type { IceTransport } from '../../protocols/webrtc/link/candidate.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { ICE_TRANSPORT_TAG } from '../../stats/series.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { VisitControls } from './controls.ts';
@@ -58,7 +60,7 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFact
     create: (endpoint) => new WebrtcParticipant(group, endpoint),
     createClient(endpoint, { cookies }) {
       const { data, ortc } = context.options;
-      const session = ortc === undefined ? null : new OrtcSession(ortc as OrtcOptions, group.sends);
+      const session = ortc === undefined ? null : new OrtcSession(ortc as OrtcOptions, group.sendsOf(endpoint.endpointIndex));
       return new WebrtcParticipant(group, endpoint, cookies, new VisitControls(data !== undefined, session));
     },
     flush: () => group.peers.flush(),
@@ -88,7 +90,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   clientOnlyKey: ({ ortc }) => (ortc === undefined ? undefined : 'ortc'),
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
-  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics],
+  metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics, ...MEETING_METRICS, ...PICTURE_METRICS],
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,

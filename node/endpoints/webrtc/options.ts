@@ -6,6 +6,7 @@ import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
 import { hookCallSchema, linkFields } from '../../plan/http-call-schema.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
+import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
 import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import type { PublishProfile } from '../../protocols/webrtc/types.ts';
@@ -128,6 +129,7 @@ const commonSchema = z.strictObject({
     'Set it to `false` for a server that sends neither receiver reports nor congestion feedback. A published track is then ' +
       'expected only if the server reports on it. Otherwise, it is undelivered after 8 s without a first report.',
   ),
+  pictures: picturesSchema,
   timeout: periodSchema.default(10_000).describe('Time limit for each signaling request, for ICE, for DTLS, and for a track to start.'),
   joinTimeout: periodSchema.default(30_000).describe('Time limit for the whole join.'),
   reconnect: reconnectSchema

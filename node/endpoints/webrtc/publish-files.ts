@@ -11,7 +11,8 @@ import { BUILTIN_CLIP } from '../../protocols/media/clip/options.ts';
 import { clipWarnings, resolveClip } from '../../protocols/media/clip/resolve.ts';
 import type { ClipRequest, ClipSummary } from '../../protocols/media/clip/types.ts';
 import type { PacketScript } from '../../protocols/media/packet-script.ts';
-import type { AudioOptions } from '../../protocols/media/stream-options.ts';
+import { resolveStream, streamWarnings } from '../../protocols/media/resolve-stream.ts';
+import { type AudioOptions, clipOfStream } from '../../protocols/media/stream-options.ts';
 import { checkStream, scriptsOf } from '../../protocols/media/stream-scripts.ts';
 import { type FrameLoop, packetizeClip } from '../../protocols/webrtc/clip-player.ts';
 import { AUDIO_FRAME_MS } from '../../protocols/webrtc/microphone.ts';
@@ -29,10 +30,12 @@ function overridesOf({ publish }: WebrtcOptions): { [Kind in 'audio' | 'video']:
   return typeof publish === 'object' ? { audio: publish.audio || {}, video: publish.video || {} } : { audio: {}, video: {} };
 }
 
-/** G.711 and G.722 use the files of the `sip` type. */
-function telephonyStreamOf(options: WebrtcOptions): AudioOptions | null {
+/** Audio files are those of the `sip` type. */
+function audioStreamOf(options: WebrtcOptions): (AudioOptions & { readonly clip?: ClipSummary }) | undefined {
   const { codec = 'opus', file } = overridesOf(options).audio;
-  return codec === 'opus' || file === undefined ? null : { codec, file, packetTime: AUDIO_FRAME_MS };
+  if (file === undefined) return undefined;
+  const { audio: clip, audioStream } = options.clips ?? {};
+  return audioStream ?? { codec, file, packetTime: AUDIO_FRAME_MS, ...(clip && { clip }) };
 }
 
 /** Returns the layers, smallest first. The built-in clip has one for each layer of the profile. */
@@ -53,20 +56,18 @@ function resolveVideo(options: WebrtcOptions, environment: DerivedFiles): Result
 }
 
 export function resolvePublishedFiles(options: WebrtcOptions, environment: DerivedFiles): Result<WebrtcOptions> {
-  const { file, codec = 'opus' } = overridesOf(options).audio;
-  const audio =
-    file === undefined || codec !== 'opus' ? ok(undefined) : resolveClip({ file, codecs: [codec] }, environment, `${AUDIO_KEY}.file`);
+  const audio = resolveStream(audioStreamOf(options), AUDIO_KEY, environment);
   const video = resolveVideo(options, environment);
   if (!audio.ok || !video.ok) return fail(...[audio, video].flatMap((result) => (result.ok ? [] : result.problems)));
-  if (audio.value === undefined && video.value.length === 0) return ok(options);
-  return ok({ ...options, clips: { ...(audio.value && { audio: audio.value }), video: video.value } });
+  const clip = clipOfStream(audio.value);
+  const audioStream = (audio.value?.converted ?? audio.value?.byEndpoint) === undefined ? undefined : audio.value;
+  if (clip === undefined && audioStream === undefined && video.value.length === 0) return ok(options);
+  return ok({ ...options, clips: { ...(clip && { audio: clip }), ...(audioStream && { audioStream }), video: video.value } });
 }
 
 function audioFileProblems(options: WebrtcOptions, environment: ValidationEnvironment): Problem[] {
-  const telephony = telephonyStreamOf(options);
-  if (telephony?.file === BUILTIN_CLIP)
-    return [problemOf(`${AUDIO_KEY}.file`, `the built-in speech is Opus, not ${telephony.codec}`, 'remove codec, or name a file')];
-  if (telephony !== null) return checkStream(telephony, AUDIO_KEY, environment);
+  const stream = audioStreamOf(options);
+  if (stream !== undefined && stream.codec !== 'opus') return checkStream(stream, AUDIO_KEY, environment);
   const isContradicted = options.clips?.audio !== undefined && overridesOf(options).audio.rate !== undefined;
   return isContradicted ? [problemOf(`${AUDIO_KEY}.rate`, 'the file sets the bitrate', 'remove it')] : [];
 }
@@ -87,7 +88,7 @@ function videoFileProblems(options: WebrtcOptions): Problem[] {
     .map(([key]) => problemOf(`${VIDEO_KEY}.${key}`, `a file is sent as it was encoded, so ${key} cannot apply`, 'remove it'));
   if (new Set(clips.map(({ codec }) => codec)).size === 1) return problems;
   const message = `the layers have different codecs: ${clips.map((clip) => `${clip.file} is ${clip.codec}`).join(', ')}`;
-  return [...problems, problemOf(`${VIDEO_KEY}.file`, message, 'set codec to get the command that converts the others')];
+  return [...problems, problemOf(`${VIDEO_KEY}.file`, message, 'set codec, to which the others are then converted')];
 }
 
 export const publishedFileProblems = (options: WebrtcOptions, environment: ValidationEnvironment): Problem[] => [
@@ -95,21 +96,24 @@ export const publishedFileProblems = (options: WebrtcOptions, environment: Valid
   ...videoFileProblems(options),
 ];
 
-export const publishedFileWarnings = ({ clips }: WebrtcOptions): Problem[] =>
-  clips?.video.flatMap((clip) => clipWarnings(clip, `${VIDEO_KEY}.file`)) ?? [];
+export const publishedFileWarnings = (options: WebrtcOptions, _rawOptions: unknown, environment: ValidationEnvironment): Problem[] => [
+  ...streamWarnings(audioStreamOf(options), AUDIO_KEY, environment),
+  ...(options.clips?.video.flatMap((clip) => clipWarnings(clip, `${VIDEO_KEY}.file`)) ?? []),
+];
 
-function loadAudio(options: WebrtcOptions, scenarioFolder: string): FrameLoop | undefined {
-  const telephony = telephonyStreamOf(options);
-  if (telephony === null) return options.clips?.audio && loadClip(options.clips.audio, scenarioFolder);
-  const scripts = scriptsOf(telephony, (path) => readFileSync(join(scenarioFolder, path)));
-  const { packets, cycleTicks, clockRateHz } = scripts.get(telephony.codec) as PacketScript;
+function loadAudio(stream: AudioOptions, scenarioFolder: string): FrameLoop {
+  const clip = clipOfStream(stream);
+  if (clip !== undefined) return loadClip(clip, scenarioFolder);
+  const scripts = scriptsOf(stream, (path) => readFileSync(join(scenarioFolder, path)));
+  const { packets, cycleTicks, clockRateHz } = scripts.get(stream.codec) as PacketScript;
   return { frames: packets.map(({ payload, timestamp }) => ({ data: payload, isKey: true, ticks: timestamp })), cycleTicks, clockRateHz };
 }
 
 /** Returns the profile with the frames of its files. */
 export function loadPublishProfile(options: WebrtcOptions, scenarioFolder: string): PublishProfile {
   const { sends } = webrtcBehaviorOf(options);
-  const loop = loadAudio(options, scenarioFolder);
+  const stream = audioStreamOf(options);
+  const loop = stream && loadAudio(stream, scenarioFolder);
   const clips = options.clips?.video.map((clip) => packetizeClip(loadClip(clip, scenarioFolder))) ?? [];
   if (loop === undefined && clips.length === 0) return sends;
   const { audio, video } = sends;
@@ -117,4 +121,17 @@ export function loadPublishProfile(options: WebrtcOptions, scenarioFolder: strin
     audio: audio && { ...audio, loop },
     video: video && { ...video, layers: video.layers.map((layer, index) => ({ ...layer, clip: clips[index] })) },
   };
+}
+
+/** Returns a function that gives an endpoint the group's profile with its own audio file. */
+export function loadEndpointProfiles(
+  options: WebrtcOptions,
+  sends: PublishProfile,
+  scenarioFolder: string,
+): (endpointIndex: number) => PublishProfile {
+  const profiles = options.clips?.audioStream?.byEndpoint?.map((stream) => ({
+    ...sends,
+    audio: sends.audio && { ...sends.audio, loop: loadAudio(stream, scenarioFolder) },
+  }));
+  return (endpointIndex) => profiles?.[endpointIndex % profiles.length] ?? sends;
 }

@@ -5,6 +5,7 @@ import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
 import { audioFileSchema, videoFileSchema } from '../../protocols/media/clip/options.ts';
 import type { ClipSummary } from '../../protocols/media/clip/types.ts';
 import { type RtcVideoCodec, VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
+import type { AudioOptions } from '../../protocols/media/stream-options.ts';
 import { AUDIO_CODECS, PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { AudioProfile, PublishProfile, RtcMediaKind, VideoProfile } from '../../protocols/webrtc/types.ts';
 
@@ -27,9 +28,7 @@ const publishAudioSchema = z.strictObject({
     .refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' })
     .optional()
     .describe('Bit rate of Opus, from 6kbit to 400kbit. With it, no other codec is offered.'),
-  file: audioFileSchema
-    .optional()
-    .describe('Audio to loop, relative to the scenario: Opus in Ogg, WebM or MP4, or `builtin`; WAV for G.711; raw frames for G722.'),
+  file: audioFileSchema.optional(),
   dtx: z.boolean().optional().describe('Discontinuous transmission: send almost nothing while silent.'),
 });
 
@@ -77,6 +76,8 @@ export type PublishOverrides = Exclude<z.output<typeof publishSchema>, string>;
 /** The resolved files of `publish`. The video layers are smallest first. */
 export interface PublishedClips {
   readonly audio?: ClipSummary;
+  /** Present if G.711 or G.722 is converted, or if each endpoint has its own file. */
+  readonly audioStream?: AudioOptions;
   readonly video: readonly ClipSummary[];
 }
 

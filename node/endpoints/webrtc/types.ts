@@ -40,8 +40,12 @@ export interface SignalingCapabilities {
   readonly publishersMax: number;
   /** Defaults for `publish` and `subscribe`. */
   readonly defaults: { readonly profile: PublishProfileName; readonly publishers: number };
+  /** Its one audio track carries all publishers. */
+  readonly isMixer?: boolean;
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
+  /** Where the server is known to send a data message: back to its sender, or to the sender's subscribers. */
+  readonly dataRoute?: 'echo' | 'room';
   /** Its connections always carry data channels, even without `data`. */
   readonly needsChannels?: boolean;
   readonly hasLayers?: boolean;
@@ -80,6 +84,8 @@ export interface OpenPeerOptions {
   readonly isLate?: boolean;
   /** The streams that a local offer requests. */
   readonly receives?: PeerInit['receives'];
+  /** Whether a later exchange can add the streams that the first one lacks. */
+  readonly isRenegotiated?: boolean;
   /** URL of the server. */
   readonly url: string;
   /** ICE servers advertised by the server. */

@@ -11,6 +11,7 @@ import type { Rng } from '../../base/rng.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
+import { attendMeeting, type MeetingMember } from '../../protocols/meetings/member.ts';
 import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
 import { servesTransport } from '../../protocols/webrtc/link/address-gate.ts';
 import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link/candidate.ts';
@@ -22,6 +23,8 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
+import { meetingCallOf } from './meeting-call.ts';
+import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
 import { iceTargetOf } from './targets.ts';
@@ -70,6 +73,7 @@ export class Visit implements SignalingHost {
   readonly #messages: DataMessages | null;
   readonly #session: SignalingSession;
   readonly #peers: Peer[] = [];
+  readonly #member: MeetingMember | null;
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'active' | 'leaving' | 'ended' = 'active';
   #closePeersTimer: TimerEntry | null = null;
@@ -101,8 +105,10 @@ export class Visit implements SignalingHost {
     this.client = new SignalingClient(group, { context, captured, cookies, onError: (error) => this.#onError(error) });
     const visitContext = { name: this.name, client: this.client, context, clock, series };
     this.turns = options.turns === undefined ? null : new SpeakerTurns(options.turns, visitContext);
-    this.#messages = options.data === undefined ? null : new DataMessages(options.data, visitContext, init.controls);
+    this.#messages =
+      options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
     this.#session = group.createSession(this);
+    this.#member = attendMeeting(context, meetingCallOf(group, init.dueMs, this.#peers));
   }
 
   run(): Promise<VisitEnd> {
@@ -189,7 +195,7 @@ export class Visit implements SignalingHost {
 
   openPeer(peerOptions: OpenPeerOptions): Peer {
     if (this.#state !== 'active') throw new VisitError(null);
-    const { peers, options, sends, series, clock, timeoutMs } = this.#group;
+    const { peers, options, sendsOf, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = peerOptions;
     // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
     const { channels = options.data === undefined ? null : [options.data.label] } = peerOptions;
@@ -199,8 +205,9 @@ export class Visit implements SignalingHost {
       rng: this.rng,
       impairedLink: this.#init.context.impairedLink,
       dueMs: peerOptions.isLate ? clock.nowMs() : this.#init.dueMs,
-      sends: isSending ? sends : PUBLISH_PROFILES.viewer,
+      sends: isSending ? sendsOf(this.#init.context.endpointIndex) : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
+      requiredKinds: this.#requiredKinds(peerOptions),
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
       iceServers: this.#iceServers(peerOptions.iceServers ?? [], isRelayOnly || isRelayTransport(this.#transport)),
       isRelayOnly,
@@ -211,7 +218,9 @@ export class Visit implements SignalingHost {
       timeoutMs,
       expectations: this.#init.expectations,
       expectsReports: options.expectReports,
+      sampleVideo: this.#group.pictures.of(this.#init.context),
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
+      ...(this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       ...(onCandidate && { onCandidate }),
       onConnected: (transport) => {
         this.#hasConnected = true;
@@ -223,7 +232,9 @@ export class Visit implements SignalingHost {
         this.turns?.begin(microphone);
         this.#onMilestone('connection');
       },
-      onScore: (kind, score) => {
+      onScore: (kind, score, publisher) => {
+        // An outage scores 1.
+        if (score > 1) this.#messages?.onMediaFrom(publisher);
         if (kind === 'audio') this.#init.controls?.scored(score);
         this.#init.context.reportScore?.(kind, score);
       },
@@ -255,6 +266,12 @@ export class Visit implements SignalingHost {
     return peer;
   }
 
+  /** A default subscription requires nothing, because the server may be one that only ingests. */
+  #requiredKinds({ receives, isRenegotiated }: OpenPeerOptions): RtcMediaKind[] {
+    if (receives === undefined || isRenegotiated || this.#group.options.subscribe === undefined) return [];
+    return TRACK_KINDS.filter((kind) => receives[kind] > 0 && !this.#init.expectations.allowsSilence(`${kind}-in`, false));
+  }
+
   /**
    * Uses the behavior's ICE servers if there are any. Otherwise uses the advertised ones that are allowed targets,
    * because many servers advertise public ones. If a relay is needed and none is allowed, the link gets the refused
@@ -280,6 +297,7 @@ export class Visit implements SignalingHost {
     const { joinedWhen, series, options, clock } = this.#group;
     if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
+    this.#member?.enter();
     this.#group.hasAnyJoined = true;
     series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
@@ -360,6 +378,7 @@ export class Visit implements SignalingHost {
   #tearDown(limitMs: number): void {
     const { client } = this;
     this.#state = 'leaving';
+    this.#member?.close();
     const { clock } = this.#group;
     // Media stops on time, however slowly the server responds.
     this.#closePeersTimer = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
@@ -392,6 +411,7 @@ export class Visit implements SignalingHost {
   #end(latest: VisitFailure | null): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    this.#member?.close();
     const series = this.#group.series.outcomesOf(this.#transportTag);
     const failure = this.#failure ?? latest;
     this.client.close();

@@ -7,7 +7,9 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { attendMeeting, type MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
+import { takeTurns } from './call-turns.ts';
 import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
@@ -47,6 +49,8 @@ const REQUEST_MS_MAX = 40_000;
 const HANG_UP_WAIT_MS = 1_000;
 /** Duration of a DTMF digit sent through signaling, including the pause after it. */
 const DTMF_DIGIT_MS = 250;
+/** The pause for a comma, as in the dial strings of phones and modems. */
+const DTMF_PAUSE_MS = 2_000;
 /** A call that is hung up sooner after the answer, as in a test of signaling alone, need not have had any media. */
 const MEDIA_CALL_MS_MIN = 500;
 
@@ -60,6 +64,10 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #direction: 'out' | 'in';
   readonly #expectations: CallExpectations;
   readonly #onEnd: (end: CallOutcome) => void;
+  #member: MeetingMember | null = null;
+  #endTurns: (() => void) | null = null;
+  /** The call has just been opened or has sent digits, either of which may lead into its meeting. */
+  #isEntering = true;
   /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
   #mediaTimer: TimerEntry | null = null;
@@ -77,12 +85,15 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #startedMs: number;
   #isProceeding = false;
   #hasRung = false;
+  #hasReportedHangUp = false;
   #isOpened = false;
   #isMuted = false;
   /** The call was refused as the scenario expects. */
   #isRejected = false;
   /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
+  /** The part of an early PIN that follows a pause, until it has been sent. */
+  #pinRest: { readonly digits: string; readonly dueMs: number } | null = null;
   #packetsAtLastCheck = 0;
   /** The outcome to report when the call is over. It is set by the code that hangs up. */
   #outcome: CallOutcome | null = null;
@@ -100,12 +111,37 @@ export class Conversation<C extends Call> implements CallListener {
     const { answerTimeout } = behavior.options;
     this.#startedMs = clock.nowMs();
     call.listen(this);
+    this.#attendMeeting();
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
     this.#answerTimer = clock.at(clock.nowMs() + answerTimeout, () => {
       this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
       call.hangUp();
     });
+  }
+
+  #attendMeeting(): void {
+    const { media } = this.#call;
+    const { clock, behavior } = this.#group;
+    const { turns } = behavior.options;
+    const context = this.#context;
+    let member = attendMeeting(context, {
+      dialedMs: this.#startedMs,
+      isPublisher: true,
+      subscriptions: () => (media.expectsAudio() ? Number.POSITIVE_INFINITY : 0),
+      takesTurns: turns !== undefined,
+    });
+    if (member !== null && !media.setMember(member)) {
+      member.close();
+      member = null;
+    }
+    this.#member = member;
+    if (turns !== undefined) this.#endTurns = takeTurns({ ...turns, clock, context, member, setTalking: (isOn) => media.setTalking(isOn) });
+  }
+
+  #leaveMeeting(): void {
+    this.#member?.close();
+    this.#endTurns?.();
   }
 
   get call(): C {
@@ -157,6 +193,7 @@ export class Conversation<C extends Call> implements CallListener {
   /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
   #hangUp(): void {
     this.#hungUpMs ??= this.#group.clock.nowMs();
+    this.#leaveMeeting();
     this.#call.media.leave();
     this.#call.hangUp();
   }
@@ -182,9 +219,19 @@ export class Conversation<C extends Call> implements CallListener {
     this.#earlyPin = 'due';
     this.#after(pin.afterMs, () => {
       const digits = renderOrReport(pin.digits, this.#context);
-      if (digits === null || this.#call.media.sendDtmf(digits) !== null || this.#call.trySendEarlyDigits?.(digits))
-        this.#earlyPin = 'pressed';
+      if (digits === null) this.#earlyPin = 'pressed';
+      else this.#pressEarlyDigits(digits);
     });
+  }
+
+  #pressEarlyDigits(text: string): void {
+    const { digits, pauseMs, rest } = splitAtPause(text);
+    const nowMs = this.#group.clock.nowMs();
+    const endMs = this.#call.media.sendDtmf(digits);
+    if (endMs === null && !this.#call.trySendEarlyDigits?.(digits)) return;
+    this.#earlyPin = 'pressed';
+    this.#pinRest = pauseMs === 0 ? null : { digits: rest, dueMs: (endMs ?? nowMs) + pauseMs };
+    if (this.#pinRest !== null) this.#after(this.#pinRest.dueMs - nowMs, () => this.#pressEarlyDigits(rest));
   }
 
   answered(atMs: number, responseMs: number): void {
@@ -207,20 +254,24 @@ export class Conversation<C extends Call> implements CallListener {
     this.#accountConversation(true);
     this.onOpened?.();
     this.#expectations.endOutage();
-    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
+    media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail), this.#direction === 'out');
     media.start(atMs, () => {
       if (options.joinedWhen === 'media') this.#join();
     });
     if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
-    if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
+    const rest = this.#pinRest;
+    if (rest !== null) this.#after(rest.dueMs - this.#group.clock.nowMs(), () => this.#pressDigits(rest.digits));
+    else if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
     else this.#after(pin.afterMs, () => this.#sendDigits(pin.digits));
   }
 
   replaced(call: Call, atMs: number): void {
     const { clock, behavior } = this.#group;
     const { media } = call;
+    this.#leaveMeeting();
     this.#call.media.close();
     this.#call = call as C;
+    this.#attendMeeting();
     call.listen(this);
     if (!this.#isOpened) {
       // Another party has picked up the call while it was ringing.
@@ -228,6 +279,7 @@ export class Conversation<C extends Call> implements CallListener {
       return this.opened(atMs);
     }
     this.#expectations.suspend();
+    this.#member?.enter();
     media.setMuted(this.#isMuted);
     media.expectDelivery(this.#expectations, (cause, detail) => this.requestRejected(cause, detail));
     media.start(atMs, () => this.#join());
@@ -259,6 +311,8 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   hangUpUnanswered(detail: string): void {
+    if (this.#hasReportedHangUp) return;
+    this.#hasReportedHangUp = true;
     reportCallError({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
   }
 
@@ -299,6 +353,7 @@ export class Conversation<C extends Call> implements CallListener {
         return this.#hangUp();
       }
       media.checkVideo(withinMs);
+      media.checkDeclined();
       this.#packetsAtLastCheck = received;
       this.#watchMedia(behavior.options.media.idleTimeout, 'media-lost');
     });
@@ -306,6 +361,8 @@ export class Conversation<C extends Call> implements CallListener {
 
   #nextStep(): void {
     const { steps, options } = this.#group.behavior;
+    if (this.#isEntering) this.#member?.enter();
+    this.#isEntering = false;
     this.#command?.done(true);
     this.#command = this.#commands?.shift();
     const remaining = steps.length - this.#stepIndex;
@@ -401,23 +458,26 @@ export class Conversation<C extends Call> implements CallListener {
     if (digits !== null) this.#pressDigits(digits);
   }
 
-  #pressDigits(digits: string): void {
+  #pressDigits(text: string): void {
+    this.#isEntering = true;
+    const { digits, pauseMs, rest } = splitAtPause(text);
+    const proceed = (): void => (pauseMs === 0 ? this.#nextStep() : this.#after(pauseMs, () => this.#pressDigits(rest)));
     const endMs = this.#call.media.sendDtmf(digits);
-    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#nextStep());
-    else this.#sendDigitsBySignaling(digits, 0);
+    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), proceed);
+    else this.#sendDigitsBySignaling(digits, proceed);
   }
 
   /** Sends the digits one at a time, each after the previous one is acknowledged. */
-  #sendDigitsBySignaling(digits: string, index: number): void {
-    const digit = digits[index];
+  #sendDigitsBySignaling(digits: string, done: () => void): void {
+    const [digit] = digits;
     // Yields through the clock, so that a repeated step with no digits cannot block the event loop.
-    if (digit === undefined) return this.#after(0, () => this.#nextStep());
+    if (digit === undefined) return this.#after(0, done);
     const { clock } = this.#group;
     const pressedMs = clock.nowMs();
     this.#call.sendDigit(
       digit,
       this.#awaitRequest(() =>
-        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits, index + 1)),
+        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits.slice(1), done)),
       ),
     );
   }
@@ -470,6 +530,8 @@ export class Conversation<C extends Call> implements CallListener {
     this.#isOver = true;
     const { series, clock } = this.#group;
     this.#stopTimers();
+    this.#leaveMeeting();
+    if (this.#isOpened) for (const reason of this.#call.media.unmeasured()) series.unmeasured(reason).add(1);
     this.#call.media.close();
     if (!Number.isNaN(this.#answeredMs)) {
       series.callsActive.add(-1);
@@ -481,6 +543,7 @@ export class Conversation<C extends Call> implements CallListener {
       this.#outcome = null;
       this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
+    this.#failIfRequestOverdue();
     const end = this.#outcome ?? { kind: 'left' };
     // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
     const isUndecided = isUnanswered || (this.#direction === 'out' && !this.#isOpened && !this.#isRejected);
@@ -499,6 +562,14 @@ export class Conversation<C extends Call> implements CallListener {
     this.#onEnd(end);
   }
 
+  /** A longer call would have failed when the request timed out. */
+  #failIfRequestOverdue(): void {
+    const detail = this.#call.failOverdueRequest?.() ?? null;
+    if (detail === null || this.#outcome?.kind === 'failed') return;
+    this.#outcome = null;
+    this.#fail(UNANSWERED, detail);
+  }
+
   #after(ms: number, then: () => void): void {
     const { clock } = this.#group;
     if (this.#timer !== null) clock.cancel(this.#timer);
@@ -509,6 +580,11 @@ export class Conversation<C extends Call> implements CallListener {
     for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
     this.#requestSequence++;
   }
+}
+
+function splitAtPause(text: string): { digits: string; pauseMs: number; rest: string } {
+  const [, digits = '', commas = '', rest = ''] = /^([^,]*)(,*)(.*)$/s.exec(text) ?? [];
+  return { digits, pauseMs: commas.length * DTMF_PAUSE_MS, rest };
 }
 
 const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

@@ -10,6 +10,8 @@ import type { ClipSummary } from '../media/clip/types.ts';
 import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
 import { createMediaSeries } from '../media/metrics.ts';
+import type { PicturesOption } from '../media/pictures/options.ts';
+import { PictureSample } from '../media/pictures/picture-sample.ts';
 import { clipOfStream } from '../media/stream-options.ts';
 import { loadScripts, type ScriptSelector, sdpCodecsOf } from '../media/stream-scripts.ts';
 import { localAddressToward } from '../media/udp/local-address.ts';
@@ -46,6 +48,7 @@ export interface MediaGroup {
   readonly audio: MediaKindResources | null;
   readonly video: MediaKindResources | null;
   readonly content: MediaKindResources | null;
+  readonly pictures?: PictureSample;
   readonly expectsReports?: boolean | undefined;
   readonly whenMuted?: WhenMuted;
   /** Throws if the URL is not an allowed target of the run. */
@@ -60,10 +63,11 @@ export interface MediaGroupInit {
   readonly prefix: string;
   /** Its host is an IP literal. */
   readonly server: { readonly host: string; readonly port: number };
-  /** RTCP on the RTP port (RFC 5761). */
+  /** Whether RTCP on the RTP port is offered (RFC 5761). */
   readonly isMuxed: boolean;
   readonly media: CallStreamOptions & {
     readonly ports: 'shared' | 'own';
+    readonly pictures?: PicturesOption;
     readonly expectReports?: boolean | undefined;
     readonly whenMuted?: WhenMuted;
   };
@@ -81,7 +85,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
     const audio = createKindResources('audio', context, init);
     const video = createKindResources('video', context, init);
     const content = createKindResources('content', context, init);
-    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, media);
+    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed, hasFallback: true }, media);
     const shared = media.ports === 'shared' ? await open() : null;
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
     return {
@@ -95,6 +99,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       content,
       expectsReports: media.expectReports,
       whenMuted: media.whenMuted,
+      pictures: new PictureSample(context, media.pictures),
       admitTarget,
       resolveHost: async (name) => preferFamily(await resolverOf(clock).addressesOf(name), familyOf(host)).toSorted()[0] as string,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),

@@ -5,16 +5,10 @@ import { z } from 'zod';
 import type { DerivedFiles } from '../../api/user-code.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
-import type { ClipRequest } from '../media/clip/types.ts';
+import { picturesSchema } from '../media/pictures/options.ts';
+import { resolveStream, streamWarnings, type VideoSupport } from '../media/resolve-stream.ts';
 import { audioSchema, expectReportsSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
-import {
-  checkStream,
-  type MediaFileAccess,
-  resolveStream,
-  streamBitsPerSecond,
-  streamPacketsPerSecond,
-  streamWarnings,
-} from '../media/stream-scripts.ts';
+import { checkStream, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
 
 export const callMediaOptions = {
   audio: audioSchema
@@ -51,6 +45,7 @@ export const callMediaOptions = {
         'Opus DTX frame every 400 ms, or else `silence` if the peer accepts neither.',
     ),
   expectReports: expectReportsSchema,
+  pictures: picturesSchema,
 };
 
 /** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */
@@ -69,20 +64,20 @@ export interface CallStreamOptions {
 export function resolveCallMedia<Options extends { readonly media: CallStreamOptions }>(
   options: Options,
   environment: DerivedFiles,
-  videoCodecs?: ClipRequest['codecs'],
+  videoSupport?: VideoSupport,
 ): Result<Options> {
   const media = { ...options.media };
   const problems: Problem[] = [];
   for (const kind of MEDIA_KINDS) {
-    const stream = resolveStream(media[kind], `media.${kind}`, environment, videoCodecs);
+    const stream = resolveStream(media[kind], `media.${kind}`, environment, videoSupport);
     if (!stream.ok) problems.push(...stream.problems);
     else if (stream.value !== undefined) media[kind] = stream.value;
   }
   return problems.length > 0 ? fail(...problems) : ok({ ...options, media });
 }
 
-export const callMediaWarnings = (media: CallStreamOptions): Problem[] =>
-  MEDIA_KINDS.flatMap((kind) => streamWarnings(media[kind], `media.${kind}`));
+export const callMediaWarnings = (media: CallStreamOptions, files: MediaFileAccess): Problem[] =>
+  MEDIA_KINDS.flatMap((kind) => streamWarnings(media[kind], `media.${kind}`, files));
 
 export function checkCallMedia(media: CallStreamOptions, files: MediaFileAccess, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];

@@ -13,6 +13,9 @@ export interface CallEventNames {
   readonly request: string;
 }
 
+const UNMEASURED_REASONS = ['no-rtcp', 'peer-silent', 'not-sending'] as const;
+export type UnmeasuredReason = (typeof UNMEASURED_REASONS)[number];
+
 /** Declares the call metrics. `prefix` starts every metric name. */
 export function callMetrics(prefix: string, { answer, ringing, request }: CallEventNames): MetricDeclaration[] {
   return [
@@ -37,6 +40,17 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
       kind: 'counter',
       unit: 'count',
       help: 'calls left before they were answered or their media opened; counted as neither failed nor successful',
+    },
+    {
+      name: `${prefix}_calls_unmeasured`,
+      kind: 'counter',
+      unit: 'count',
+      help: 'calls in which one direction of the media could not be measured',
+      details:
+        'The peer never reported on the outgoing audio (`no-rtcp`), paused its audio for the whole call ' +
+        '(`peer-silent`), or never agreed to receive a stream of the call (`not-sending`).',
+      tags: ['reason'],
+      tagValues: { reason: UNMEASURED_REASONS },
     },
     {
       name: `${prefix}_ringing`,
@@ -69,7 +83,8 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallEv
         'These do not fail a call. In H.323, the kinds include `audio-declined` and `video-declined` (the peer did ' +
         'not accept the stream), `video-not-returned` (it opened no video channel), `audio-channel-rejected` and ' +
         'the same for video and content (the endpoint rejected its channel), and `bandwidth-reduced` and ' +
-        '`rate-above-limit` (less bandwidth is allowed than the endpoint sends).',
+        '`rate-above-limit` (less bandwidth is allowed than the endpoint sends). In both SIP and H.323, ' +
+        '`rate-above-limit` also counts calls whose video file exceeds the bit rate or frame rate that the peer has signaled.',
       tags: ['kind'],
     },
   ];
@@ -122,6 +137,7 @@ export interface CallSeries {
   readonly callsIn: Counter;
   readonly callFailed: Readonly<Record<'out' | 'in', Rate>>;
   readonly unanswered: Counter;
+  readonly unmeasured: (reason: UnmeasuredReason) => Counter;
   readonly ringing: Trend;
   readonly earlyMedia: Trend;
   readonly callSetup: Trend;
@@ -155,6 +171,7 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
       in: recorder.rate(`${prefix}_call_failed`, { direction: 'in' }),
     },
     unanswered: recorder.counter(`${prefix}_calls_unanswered`),
+    unmeasured: byTag((reason) => recorder.counter(`${prefix}_calls_unmeasured`, { reason })),
     ringing: recorder.trend(`${prefix}_ringing`),
     earlyMedia: recorder.trend(`${prefix}_early_media`),
     callSetup: recorder.trend(`${prefix}_call_setup`),

@@ -3,11 +3,11 @@
 // turns both into the behavior that a `Conversation` executes.
 
 import { z } from 'zod';
-import { durationSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, percentageSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { Call } from './types.ts';
 
-const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expected digits 0-9 * # A-D, or ${...}');
+const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d,])+$/, 'expected digits 0-9 * # A-D, a comma for a pause, or ${...}');
 
 /** In-call steps. Each is a map with a single key, so that a list reads like a script. */
 const commonSteps = [
@@ -20,9 +20,7 @@ const commonSteps = [
     ),
   }),
   z.strictObject({
-    dtmf: digitsSchema.describe(
-      'Sends DTMF digits as RFC 4733 events or, if the peer does not accept them, as SIP INFO or H.245 userInputIndication.',
-    ),
+    dtmf: digitsSchema.describe('Sends DTMF digits as `media.dtmf` specifies. Each comma is a pause of 2 s.'),
   }),
   z.strictObject({ rejoin: thinkSchema.describe('Hangs up, waits this long, and calls again.') }),
   z.strictObject({ leave: z.literal(true).describe('Hangs up and ends the session.') }),
@@ -51,7 +49,7 @@ export const callOptions = {
     .describe('How incoming calls are answered.'),
   pin: z
     .strictObject({
-      digits: digitsSchema.describe('The digits, including any `#`. Spaces between them are ignored.'),
+      digits: digitsSchema.describe('The digits, including any `#`. Each comma is a pause of 2 s. Spaces between them are ignored.'),
       after: durationSchema.default(500).describe('Delay before the first digit.'),
       early: z.boolean().optional().describe('Send the PIN during early media, for a menu that plays before the answer.'),
     })
@@ -63,6 +61,15 @@ export const callOptions = {
     .describe(
       'The endpoint counts as joined when the call is answered and, in H.323, its channels ' +
         'are open (`answered`), or at the first media packet (`media`).',
+    ),
+  turns: z
+    .strictObject({
+      every: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).describe('Length of a turn.'),
+      percentage: percentageSchema.default(0.25).describe('Fraction of turns in which the endpoint talks, if its group has no meetings.'),
+    })
+    .optional()
+    .describe(
+      'One caller per meeting speaks at a time, across all groups and nodes, and the others send silence. Without it, all speak continuously.',
     ),
   repeat: z.boolean().default(false).describe('Repeats the steps. Otherwise, the endpoint remains in its last state.'),
   redial: z

@@ -11,17 +11,23 @@ import type { ReceiverLimits } from '../media/codec/video/types.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
 import { COMFORT_NOISE } from '../media/engine/silence.ts';
 import { randomStart, scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
+import { QUALITY_INTERVAL_MS } from '../media/quality.ts';
 import { SendStamps } from '../media/send-stamp.ts';
 import { describeClip, describeExcess } from '../media/sources-clips.ts';
+import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import { describeSilence } from './error-reporting.ts';
+import { type ForwardedLine, ForwardedVideos } from './forwarded-videos.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
+import type { UnmeasuredReason } from './metrics.ts';
 import type { CallMedia } from './types.ts';
 
 /** The negotiated parameters for one media kind. */
 export interface NegotiatedStream {
   readonly kind: MediaKind;
+  /** An additional video of a forwarding bridge, which is only received. */
+  readonly isForwarded?: boolean;
   /** Directions from the local point of view. */
   readonly isSending: boolean;
   readonly isReceiving: boolean;
@@ -34,6 +40,8 @@ export interface NegotiatedStream {
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
+  /** Whether digits are sent as tones, which needs G.711. */
+  readonly hasInbandDtmf?: boolean;
   readonly remote: RemoteMedia;
   /** Packet duration requested by the peer, or null if unspecified. */
   readonly ptimeMs: number | null;
@@ -45,8 +53,14 @@ export const UNSENDABLE_FILE = 'media-file-unsendable';
 /** The cause for `describeDeclined`. A peer may decline video for reasons of its own, so this error is the target's. */
 export const DECLINED_FILE = 'media-file-declined';
 
+/** The kinds that a caller asks for. Content comes only while someone presents. */
+const REQUESTED_KINDS = ['audio', 'video'] as const;
+/** Ten seconds of audio in 20 ms packets, which is two RTCP intervals. */
+const UNREPORTED_PACKETS_MAX = 500;
+
 /** The endpoint that owns the call. */
-export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy'>;
+export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLink' | 'reportScore' | 'streamPolicy' | 'expect' | 'fail'> &
+  Partial<Pick<EndpointContext, 'endpointIndex'>>;
 
 interface OpenStream {
   readonly stream: MediaStream;
@@ -70,6 +84,15 @@ export class CallStreams implements CallMedia {
    * and need not send at all.
    */
   readonly #wasTwoWay = new Set<MediaKind>();
+  /** Media kinds that the peer has agreed to send at some time. */
+  readonly #wasPromised: Partial<Record<MediaKind, true>> = {};
+  /** Media kinds that stay in the delivery account although the peer has declined them. */
+  readonly #declined: Partial<Record<MediaKind, 'new' | 'reported'>> = {};
+  #forwardedLines: readonly NegotiatedStream[] = [];
+  /** Null unless the peer has offered additional videos. */
+  #forwarded: ForwardedVideos | null = null;
+  #isCaller = false;
+  #hasPeerReported = false;
   /** Media kinds of which a usable interval has arrived. */
   readonly #begun = new Set<MediaKind>();
   /** Describes the peer's streams that this side has rejected. */
@@ -84,6 +107,9 @@ export class CallStreams implements CallMedia {
   #closed = NOTHING_RECEIVED;
   #mos: number | null = null;
   #isMuted = false;
+  /** Null unless the caller takes turns. */
+  #isTalking: boolean | null = null;
+  #member: MeetingMember | null = null;
   #isHeld = false;
   #isLost = false;
   #isStarted = false;
@@ -100,19 +126,22 @@ export class CallStreams implements CallMedia {
   }
 
   /**
-   * Applies the result of a negotiation, with at most one entry per media kind. Streams added to a running call start
-   * at `atMs`. Returns an error message if a remote address is not an allowed target, and null otherwise.
+   * Applies the result of a negotiation, with at most one entry per media kind besides forwarded videos. Streams added to a
+   * running call start at `atMs`. Returns an error message if a remote address is not an allowed target, and null otherwise.
    */
   applyNegotiated(negotiated: readonly NegotiatedStream[], atMs = this.#group.nowMs()): string | null {
-    for (const { isSending, remote } of negotiated) {
-      if (!isSending) continue;
+    for (const { isSending, isReceiving, isForwarded, remote } of negotiated) {
+      // RTCP is sent to the source of a forwarded video.
+      if (!(isForwarded ? isReceiving : isSending)) continue;
       try {
         this.#group.admitTarget(`${uriHost(remote.host)}:${remote.port}`);
       } catch (error) {
         return (error as Error).message;
       }
     }
-    this.#negotiated = negotiated;
+    this.#negotiated = negotiated.filter(({ isForwarded }) => !isForwarded);
+    this.#forwardedLines = negotiated.filter(({ isForwarded, isReceiving }) => isForwarded && isReceiving);
+    for (const { kind, isReceiving } of negotiated) if (isReceiving) this.#wasPromised[kind] = true;
     this.#startMs = atMs;
     for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
@@ -148,7 +177,8 @@ export class CallStreams implements CallMedia {
     this.#openStreams();
   }
 
-  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void): void {
+  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void, isCaller = false): void {
+    this.#isCaller = isCaller;
     this.#expectations = expectations;
     this.#onError = onError;
     if (this.#expects('video')) this.#videoPacketsAtCheck = this.#packetsReceivedOf('video');
@@ -167,6 +197,21 @@ export class CallStreams implements CallMedia {
     this.#applyDirections();
   }
 
+  setTalking(isTalking: boolean): void {
+    if (isTalking === this.#isTalking) return;
+    this.#isTalking = isTalking;
+    this.#applyDirections();
+  }
+
+  setMember(member: MeetingMember): boolean {
+    if (!this.#isStarted) this.#member = member;
+    return !this.#isStarted;
+  }
+
+  expectsAudio(): boolean {
+    return !this.#isHeld && this.#expects('audio');
+  }
+
   get isHeld(): boolean {
     return this.#isHeld;
   }
@@ -179,7 +224,9 @@ export class CallStreams implements CallMedia {
 
   sendDtmf(digits: string): number | null {
     const audio = this.#streams.get('audio');
-    return audio === undefined || audio.negotiated.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
+    if (audio === undefined) return null;
+    const { dtmfPayloadType, hasInbandDtmf, isSending } = audio.negotiated;
+    return dtmfPayloadType !== null || (hasInbandDtmf && isSending) ? audio.stream.sendDtmf(digits) : null;
   }
 
   sendKeyframe(kind: MediaKind): void {
@@ -207,7 +254,22 @@ export class CallStreams implements CallMedia {
     return this.#isSilenced() && this.#streams.get(kind)?.stream.pause() === 'echo';
   }
 
+  /** A forwarding bridge leaves the first video line silent. If that line does carry video, the others may be static slides. */
+  #isForwarded(kind: MediaKind): boolean {
+    return kind === 'video' && this.#forwarded !== null && !this.#streams.get(kind)?.stream.totals().packetsUsable;
+  }
+
+  /** Whether the peer has never agreed to send a stream that the caller asked for, or has removed it outside a hold. */
+  #isDeclined(kind: MediaKind): boolean {
+    if (!this.#isCaller || this.#group[kind] === null || this.#isHeld) return false;
+    const isAgreed = (wanted: MediaKind): boolean =>
+      this.#wasPromised[wanted] === true && this.#negotiated?.some((each) => each.kind === wanted) === true;
+    const isHeldByPeer = isAgreed('audio') && !this.#expects('audio');
+    return !isAgreed(kind) && !isHeldByPeer;
+  }
+
   #expects(kind: MediaKind): boolean {
+    if (this.#isForwarded(kind)) return this.#forwardedLines.length > 0;
     return this.#negotiated?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
   }
 
@@ -226,11 +288,41 @@ export class CallStreams implements CallMedia {
   }
 
   #packetsReceivedOf(kind: MediaKind): number {
+    if (this.#isForwarded(kind)) return this.#forwarded?.totals().packetsReceived ?? 0;
     return this.#streams.get(kind)?.stream.totals().packetsUsable ?? 0;
   }
 
   stats(): CallStats {
-    return callStatsOf([this.#closed, ...[...this.#streams.values()].map(({ stream }) => stream.totals())], this.#mos);
+    const open = [...this.#streams.values()].map(({ stream }) => stream.totals());
+    return callStatsOf([this.#closed, this.#forwarded?.totals() ?? NOTHING_RECEIVED, ...open], this.#mos);
+  }
+
+  unmeasured(): UnmeasuredReason[] {
+    const reasons: UnmeasuredReason[] = [];
+    const audio = this.#streams.get('audio')?.stream;
+    const { packetsSent = 0, roundTripMs = null } = audio?.totals() ?? {};
+    const lacksReports = !this.#hasPeerReported && roundTripMs === null && packetsSent >= UNREPORTED_PACKETS_MAX;
+    if (lacksReports && this.#group.expectsReports !== false) reasons.push('no-rtcp');
+    if (audio !== undefined && this.#requires('audio') && this.#isPausedThroughout(audio)) reasons.push('peer-silent');
+    const isRefused = ({ kind, isSending }: NegotiatedStream): boolean => kind !== 'content' && !isSending && !this.#wasTwoWay.has(kind);
+    if (this.#negotiated?.some(isRefused)) reasons.push('not-sending');
+    return reasons;
+  }
+
+  /** A dead mixer looks the same, so this is an excuse only in a call that a raised `firstPacketTimeout` has kept alive. */
+  #isPausedThroughout(stream: MediaStream): boolean {
+    const hasWaited = this.#group.nowMs() - this.#startMs > QUALITY_INTERVAL_MS;
+    return hasWaited && stream.pause() === 'peer' && stream.totals().packetsUsable === 0;
+  }
+
+  checkDeclined(): void {
+    for (const kind of REQUESTED_KINDS) {
+      const isAllowed = allowsSilence(this.#owner.streamPolicy?.(`${kind}-in`), this.#begun.has(kind));
+      if (this.#declined[kind] !== 'new' || isAllowed) continue;
+      this.#declined[kind] = 'reported';
+      const action = this.#wasPromised[kind] ? `has removed ${kind} from the call` : `has not agreed to send ${kind}`;
+      this.#onError('media-declined', this.#rejections[kind] ?? `the peer ${action}`);
+    }
   }
 
   markLost(): void {
@@ -258,10 +350,12 @@ export class CallStreams implements CallMedia {
   }
 
   #describePause(kind: MediaKind): string | null {
-    if (this.#streams.get(kind)?.stream.pause() === 'peer') return 'the peer has paused; if that is intended, raise media.idleTimeout';
-    return this.#isSilenced() && this.packetsReceived() === 0
-      ? 'the endpoint is muted, and the peer may be waiting for its first packet'
-      : null;
+    const hasBegun = this.packetsReceived() > 0;
+    if (this.#isSilenced() && !hasBegun) return 'the endpoint is muted, and the peer may be waiting for its first packet';
+    if (this.#streams.get(kind)?.stream.pause() !== 'peer') return null;
+    return hasBegun
+      ? 'the peer has paused; if that is intended, raise media.idleTimeout'
+      : "the peer's RTCP shows that it has sent none; if it suppresses silence, raise media.firstPacketTimeout";
   }
 
   #describeDiscarded(kind: MediaKind, withinMs: number): string | null {
@@ -279,10 +373,12 @@ export class CallStreams implements CallMedia {
   }
 
   leave(): void {
+    for (const stream of this.#forwarded?.streams ?? []) stream.sendBye();
     this.#endStreams((stream) => stream.sendBye());
   }
 
   close(): void {
+    this.#forwarded?.setLines([]);
     this.#endStreams((stream) => this.#closeStream(stream));
     this.#streams.clear();
   }
@@ -295,10 +391,11 @@ export class CallStreams implements CallMedia {
     for (const { stream, negotiated } of this.#streams.values()) {
       // Silence from a peer that keeps the call on hold until the end is not an outage.
       if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
+      const wasPausedThroughout = this.#isPausedThroughout(stream);
       end(stream);
       // An echo has had nothing to return to a caller that was muted all along. `firstPacketTimeout` limits that wait.
       const { packetsSent, packetsUsable } = stream.totals();
-      if (this.#isSilenced() && !this.#isLost && packetsSent + packetsUsable === 0)
+      if (wasPausedThroughout || (this.#isSilenced() && !this.#isLost && packetsSent + packetsUsable === 0))
         this.#expectations?.setExpecting(negotiated.kind, false);
     }
   }
@@ -325,7 +422,28 @@ export class CallStreams implements CallMedia {
         open.negotiated = each;
       }
     }
+    this.#openForwarded();
     this.#applyDirections();
+  }
+
+  #openForwarded(): void {
+    if (this.#forwarded === null && this.#forwardedLines.length === 0) return;
+    this.#forwarded ??= new ForwardedVideos((ratio) => {
+      if (this.#isForwarded('video')) this.#onUsable('video', 'in', ratio);
+    });
+    this.#forwarded.setLines(this.#forwardedLines.map((line) => this.#forwardedLineOf(line)));
+  }
+
+  #forwardedLineOf(line: NegotiatedStream): ForwardedLine {
+    return {
+      key: JSON.stringify([line.remote, line.receivePayloadTypes, keysOf(line)]),
+      open: (onUsable) =>
+        this.#openStream(line, {
+          script: null,
+          ssrc: this.#owner.rng.uint32(),
+          onUsable: (direction, ratio) => direction === 'in' && onUsable(ratio),
+        }),
+    };
   }
 
   #receiveConfig({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
@@ -335,17 +453,18 @@ export class CallStreams implements CallMedia {
       payloadTypes: receivePayloadTypes,
       clockRateHz,
       codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
+      videoCodec: kind === 'video' ? name : undefined,
       // An Opus sender chooses its own bitrate.
       expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
       expectedPacketsPerSecond: script !== null && kind === 'audio' ? scriptPacketsPerSecond(script) : undefined,
     };
   }
 
-  #openStream(negotiated: NegotiatedStream): MediaStream {
+  #openStream(negotiated: NegotiatedStream, overrides?: Partial<MediaStreamInit>): MediaStream {
     const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp, limits } = negotiated;
     const { scriptFor, series } = this.#group[kind] as MediaKindResources;
     const { rng, runStartMs, impairedLink } = this.#owner;
-    const script = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit);
+    const script = scriptFor(codec.name, ptimeMs, limits?.isSingleNalUnit, this.#owner.endpointIndex);
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,
@@ -362,8 +481,12 @@ export class CallStreams implements CallMedia {
       srtp,
       series,
       impairedLink,
+      ...(kind === 'audio' && this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       stamps: new SendStamps(this.#group.runId, runStartMs),
-      onUsable: (direction, ratio) => this.#onUsable(kind, direction, ratio),
+      sampleVideo: kind === 'video' ? this.#group.pictures?.of(this.#owner) : undefined,
+      onUsable: (direction, ratio) => {
+        if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
+      },
       expectsReports: this.#group.expectsReports,
       onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
       onMos: (mos) => {
@@ -372,26 +495,39 @@ export class CallStreams implements CallMedia {
       },
       onFirstPacket: (atMs) => {
         if (kind === 'content') this.#expectations?.setExpecting(kind, true);
+        if (this.#forwarded !== null) this.#applyExpectations();
         this.#notifyFirstPacket(atMs);
       },
+      ...overrides,
     });
   }
 
   #onUsable(kind: MediaKind, direction: StreamDirection, ratio: number | null): void {
     if (direction === 'out' || kind === 'content' || this.#streams.get(kind)?.isExpected)
       this.#expectations?.measure(kind, direction, ratio);
+    this.#hasPeerReported ||= direction === 'out' && ratio !== null;
     if (direction === 'out' || !ratio || this.#begun.has(kind)) return;
     this.#begun.add(kind);
-    if (!this.#requires(kind)) this.#streams.get(kind)?.stream.setExpecting(false);
+    if (!this.#requires(kind)) this.#setRequired(kind, false);
+  }
+
+  /** Sets whether silence counts as loss. */
+  #setRequired(kind: MediaKind, isRequired: boolean): void {
+    const isForwarded = this.#isForwarded(kind);
+    this.#streams.get(kind)?.stream.setExpecting(isRequired && !isForwarded);
+    if (kind === 'video') for (const stream of this.#forwarded?.streams ?? []) stream.setExpecting(isRequired && isForwarded);
   }
 
   /** Applies the negotiated direction, mute and hold to every stream. */
   #applyDirections(): void {
     const { whenMuted = 'nothing' } = this.#group;
+    const sendsSilence = this.#isTalking === false || (this.#isMuted && whenMuted !== 'nothing');
+    if (!this.expectsAudio()) this.#member?.interrupt();
     for (const { stream, negotiated } of this.#streams.values()) {
       stream.setSending(negotiated.isSending && !this.#isSilenced() && !this.#isHeld);
-      if (whenMuted !== 'nothing' && negotiated.kind === 'audio')
-        stream.setSilence(this.#isMuted ? (allowsComfortNoise(negotiated) ? whenMuted : 'silence') : null);
+      const silence = whenMuted === 'comfort-noise' && allowsComfortNoise(negotiated) ? whenMuted : 'silence';
+      if (negotiated.kind === 'audio' && (whenMuted !== 'nothing' || this.#isTalking !== null))
+        stream.setSilence(sendsSilence ? silence : null);
       stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
     }
     this.#applyExpectations();
@@ -401,12 +537,21 @@ export class CallStreams implements CallMedia {
   #applyExpectations(): void {
     for (const [kind, open] of this.#streams) {
       const isExpected = this.#expectations !== null && kind !== 'content' && !this.#isHeld && this.#expects(kind);
-      open.stream.setExpecting(isExpected && this.#requires(kind));
+      this.#setRequired(kind, isExpected && this.#requires(kind));
       if (isExpected !== open.isExpected) this.#expectations?.setExpecting(kind, isExpected);
       if (kind === 'content' && (this.#isHeld || !this.#expects(kind))) this.#expectations?.setExpecting(kind, false);
       if (kind === 'video' && !isExpected) this.#videoPacketsAtCheck = null;
       open.isExpected = isExpected;
     }
+    for (const kind of REQUESTED_KINDS) this.#expectDeclined(kind);
+  }
+
+  #expectDeclined(kind: MediaKind): void {
+    const isDeclined = this.#isDeclined(kind);
+    if (!isDeclined && this.#declined[kind] === undefined) return;
+    if (isDeclined) this.#declined[kind] ??= 'new';
+    else delete this.#declined[kind];
+    this.#expectations?.setExpecting(kind, isDeclined || this.#streams.get(kind)?.isExpected === true);
   }
 }
 

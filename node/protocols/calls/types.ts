@@ -7,7 +7,9 @@
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { CallStats } from '../clients/types.ts';
+import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
+import type { UnmeasuredReason } from './metrics.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface CallSignaling<C extends Call = Call> {
@@ -60,6 +62,8 @@ export interface Call {
   trySendEarlyDigits?(digits: string): boolean;
   /** Transfers the peer to `target`, after a consultation call of `consultMs` unless that is null. `done` is not called if the call ends first. */
   transfer?(target: string, consultMs: number | null, done: (isCompleted: boolean) => void): void;
+  /** Counts an in-call request that is overdue at the end of the call as failed, and describes it. Returns null if there is none. */
+  failOverdueRequest?(): string | null;
   /** Cancels an unanswered call or ends an answered one. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }
@@ -76,9 +80,18 @@ export interface CallMedia {
    * already arrived, as when a call with early media is answered.
    */
   start(atMs: number, onFirstPacket: (atMs: number) => void): void;
-  /** From now on, the negotiated streams are expected. `onError` reports a stream that fails while the call continues. */
-  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void): void;
+  /**
+   * From now on, the negotiated streams are expected, and a caller also expects those that the peer has declined. `onError`
+   * reports a stream that fails while the call continues.
+   */
+  expectDelivery(expectations: CallExpectations, onError: (cause: string, detail: string) => void, isCaller?: boolean): void;
   setMuted(isMuted: boolean): void;
+  /** Between its turns, a caller sends silence, and its video continues. */
+  setTalking(isTalking: boolean): void;
+  /** Connects the audio to a member of a meeting. Returns false if the media has already started. */
+  setMember(member: MeetingMember): boolean;
+  /** Whether incoming audio is negotiated, and neither side holds the call. */
+  expectsAudio(): boolean;
   /**
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
    * not accept them this way.
@@ -94,6 +107,10 @@ export interface CallMedia {
   markLost(): void;
   /** Reports video that has had no packet since the previous check, `withinMs` ago, in a call whose audio continues. */
   checkVideo(withinMs: number): void;
+  /** Reports the streams that the peer has declined since the previous check. */
+  checkDeclined(): void;
+  /** Returns what could not be measured. Call it before `close`. */
+  unmeasured(): readonly UnmeasuredReason[];
   /** Returns a possible explanation for `withinMs` without media, such as packets from an address that was not negotiated. */
   silenceHint(withinMs: number): string | null;
   /** Describes the peer's stream if this side has rejected it, in which case the peer cannot send. */

@@ -188,7 +188,8 @@ export class PlaybackSession {
       if (end === 'over') {
         // The expectation stays open after a live stream, so that the rest of the planned viewing counts as undelivered.
         if (this.#wasLive || this.#group.liveUrls.has(this.#streamKey)) {
-          this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
+          const mayEnd = context.streamPolicy?.('playback') !== undefined;
+          if (!mayEnd) this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
         } else if (options.repeat) continue;
         else this.#playback.close();
       }

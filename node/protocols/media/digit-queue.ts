@@ -1,7 +1,9 @@
-// Queues the DTMF digits that a stream has yet to send, as telephone-event packets (dtmf.ts) with their clock times.
+// Queues the DTMF digits that a stream has yet to send, as packets of telephone-events or tones with their clock times.
 // The stream sends them and suppresses audio meanwhile.
 
 import { dtmfPackets } from './codec/dtmf.ts';
+import { dtmfTonePackets } from './codec/dtmf-tones.ts';
+import type { G711Law } from './codec/g711.ts';
 
 /** Typical phone timing, long enough for any detector (ITU-T Q.24 requires 40 ms for both tone and gap). */
 const DURATION_MS = 100;
@@ -22,6 +24,8 @@ export interface DigitTiming {
   readonly gapMs?: number | undefined;
   readonly ptimeMs?: number | undefined;
   readonly clockRateHz: number;
+  /** Sends tones in this codec instead of telephone-events. */
+  readonly toneCodec?: G711Law | undefined;
   /** Converts a clock time to an RTP timestamp. */
   readonly timestampAt: (atMs: number) => number;
 }
@@ -37,10 +41,12 @@ export class DigitQueue {
    * digit, because a buffering peer would lose it to an immediate hold or hang-up.
    */
   add(digits: string, timing: DigitTiming): number {
-    const { nowMs, durationMs = DURATION_MS, gapMs = GAP_MS, ptimeMs = PTIME_MS, clockRateHz, timestampAt } = timing;
+    const { nowMs, durationMs = DURATION_MS, gapMs = GAP_MS, ptimeMs = PTIME_MS, clockRateHz, toneCodec, timestampAt } = timing;
     const startMs = Math.max(nowMs, this.#idleAtMs);
     const base = timestampAt(startMs);
-    for (const { offsetMs, timestampOffset, marker, payload } of dtmfPackets(digits, { clockRateHz, durationMs, gapMs, ptimeMs }))
+    const format = { clockRateHz, durationMs, gapMs, ptimeMs };
+    const packets = toneCodec === undefined ? dtmfPackets(digits, format) : dtmfTonePackets(digits, toneCodec, format);
+    for (const { offsetMs, timestampOffset, marker, payload } of packets)
       this.#pending.push({ dueMs: startMs + offsetMs, timestamp: base + timestampOffset, marker, payload });
     this.quietUntilMs = Math.max(this.quietUntilMs, (this.#pending.at(-1)?.dueMs ?? startMs) + 1);
     this.#idleAtMs = startMs + digits.length * (durationMs + gapMs);

@@ -17,6 +17,14 @@ export interface QualityInput {
   readonly jitterMs: number;
 }
 
+/** Corrects what the packets of an audio stream suggest with what is known about their content. Null means that nothing is known yet. */
+export interface AudioJudge {
+  usableRatio(ratio: number | null): number | null;
+  mosOf(input: QualityInput): number | null;
+}
+
+export const PACKETS_ONLY: AudioJudge = { usableRatio: (ratio) => ratio, mosOf };
+
 interface Impairment {
   /** Equipment impairment factor without loss. */
   readonly ie: number;

@@ -216,6 +216,11 @@ export class Pacer<Source> {
     if (atMs < Number.POSITIVE_INFINITY) this.#wheel.insert(stream * 2 + 1, atMs);
   }
 
+  /** Returns the index of the script packet that is due next. */
+  nextPacket(stream: number): number {
+    return this.#ints[stream * INTS + INDEX] as number;
+  }
+
   /** Allocates the next sequence number. */
   takeSequence(stream: number): number {
     const at = stream * INTS + SEQUENCE;

@@ -32,8 +32,12 @@ export interface PacketScript {
   readonly cycleTicks: number;
   /** Video only: the indexes of the packets that begin a keyframe, starting with 0. They are unknown for a capture. */
   readonly keyIndexes?: readonly number[];
+  /** The payloads have room for a picture ID, which each stream writes into its copy. */
+  readonly hasPictureIds?: boolean;
   /** The streams of a clip start at different places, so that a mixer or a transcoder does not get identical input. */
   readonly isClip?: boolean;
+  /** The audio is one generated packet: a tone in G.711, and otherwise bytes that decode to noise. */
+  readonly isPattern?: boolean;
 }
 
 /** With all headers, this fills a 1,500-byte Ethernet frame. */

@@ -6,7 +6,7 @@
 // the sender's RTCP, comfort noise, or `markLost`. An outage counts as loss at the stream's packet rate. Silence that
 // lasts to the end is an outage unless there is evidence of a pause.
 
-import { mosOf, outageMos, PLAYOUT_MS_MAX } from './emodel.ts';
+import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX } from './emodel.ts';
 import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
@@ -36,6 +36,7 @@ export interface QualityInit {
   readonly expectedPacketsPerSecond?: number | undefined;
   /** The packet rate that is assumed until one has been measured. */
   readonly nominalPacketsPerSecond: number;
+  readonly judge?: AudioJudge | undefined;
   readonly onMos: ((mos: number) => void) | undefined;
   /** Called with the usable fraction of each interval, or with null if the interval says nothing about the peer. */
   readonly onUsable: (ratio: number | null) => void;
@@ -106,6 +107,8 @@ export class QualityMeter {
   #reportMs = NEVER;
   #unseenPackets: number | null = null;
   #reported: 'outage' | 'pause' | null = null;
+  /** What the peer's reports say while none of its packets has arrived. Null without a report. */
+  #hasPeerSent: boolean | null = null;
   /** Packets of this interval with a payload type that was not negotiated. */
   #unusablePackets = 0;
   #delaySumMs = 0;
@@ -157,6 +160,7 @@ export class QualityMeter {
     this.#settle(this.#sourceMs !== NEVER && this.#evidence(this.#startMs - this.#silenceMs) !== 'pause');
     this.#endSilence();
     this.#sourceMs = atMs;
+    this.#hasPeerSent = true;
     this.#unseenPackets = null;
     this.#setAnchor();
   }
@@ -194,6 +198,11 @@ export class QualityMeter {
     this.#reported = isPause ? 'pause' : this.#unseenPackets === null ? null : 'outage';
     this.#unseenPackets = unseen;
     this.#reportMs = atMs;
+  }
+
+  /** Takes a report that precedes the first packet. A mixer that suppresses silence sends nothing until someone speaks. */
+  onEarlyReport(packetCount: number): void {
+    this.#hasPeerSent ||= packetCount > 0;
   }
 
   onDelay(delayMs: number, atMs: number): void {
@@ -255,8 +264,9 @@ export class QualityMeter {
     const jitterMs = table.jitterMs(row);
     // The bit rate and packet rate of discontinuous transmission say nothing about the path.
     const isContinuous = this.#comfortNoiseMs < this.#startMs - SILENCE_MS_MIN;
+    const isUnused = this.#sourceMs === NEVER && this.#expectedUntilMs < atMs - SILENCE_MS_MIN;
     if (!isShort) {
-      if (isContinuous) this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
+      if (isContinuous && !isUnused) this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
       if (received > 0) series.jitterMs.record(jitterMs);
     }
     const lastMs = this.#lastPacketMs();
@@ -295,13 +305,15 @@ export class QualityMeter {
     // While the peer still sent reports, its silence was a pause.
     if (rtcpOverdueMs > 0) this.#settle(false, atMs - rtcpOverdueMs);
     if (evidence === 'outage') this.markLost();
-    this.#reportUsable(interval, evidence === 'pause' ? 0 : hasPackets ? silentMs : elapsedMs);
+    // A stream that has not begun is not delivered, whatever the reason.
+    const isPaused = evidence === 'pause' && this.#sourceMs !== NEVER;
+    this.#reportUsable(interval, isPaused ? 0 : hasPackets ? silentMs : elapsedMs);
   }
 
   /** Returns what is known about the silence since `lastMs`. */
   #evidence(lastMs: number): 'outage' | 'pause' | null {
     if (lastMs === this.#lostAfterMs) return 'outage';
-    if (this.#sourceMs === NEVER) return null;
+    if (this.#sourceMs === NEVER) return this.#hasPeerSent === false && this.#init.codec !== null ? 'pause' : null;
     const reported = this.#reportMs >= lastMs + SILENCE_REPORT_MS_MIN ? this.#reported : null;
     return reported ?? (this.#pauseMs >= lastMs || this.#hasPausedBefore ? 'pause' : null);
   }
@@ -357,14 +369,15 @@ export class QualityMeter {
     series.lossRatio.record(received === 0 ? 1 : lost / (received + lost));
     if (codec === null) return;
     const lossRatio = 1 - usableRatioOf(interval, outageMs);
-    this.#recordMos(received === 0 ? outageMos(codec) : mosOf({ codec, lossRatio, oneWayDelayMs: Math.max(delayMs, lagMs), jitterMs }));
+    const input = { codec, lossRatio, oneWayDelayMs: Math.max(delayMs, lagMs), jitterMs };
+    this.#recordMos(received === 0 ? outageMos(codec) : (this.#init.judge ?? PACKETS_ONLY).mosOf(input));
   }
 
   #reportUsable(interval: Interval, outageMs: number): void {
     const ratio = usableRatioOf(interval, outageMs);
     // A short interval is too short to show a recovery.
     this.#usableRatio = interval.isShort ? Math.min(ratio, this.#usableRatio ?? 1) : ratio;
-    this.#init.onUsable(this.#usableRatio);
+    this.#init.onUsable((this.#init.judge ?? PACKETS_ONLY).usableRatio(this.#usableRatio));
   }
 
   #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {

@@ -4,10 +4,10 @@
 import { conversionCommand } from './clip/conversion.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
 import type { Clip, ClipSummary } from './clip/types.ts';
-import { parseProfileLevelId } from './codec/video/h264-levels.ts';
+import { BASELINE_PROFILE_IDC, parseProfileLevelId } from './codec/video/h264-levels.ts';
 import { packetizeFrame } from './codec/video/packetize.ts';
 import { annexBUnits } from './codec/video/packetize-h264.ts';
-import type { ReceiverLimits } from './codec/video/types.ts';
+import type { RateLimits, ReceiverLimits } from './codec/video/types.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, type ScriptPacket, VIDEO_PACKET_BYTES, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { framePackets } from './sources.ts';
 
@@ -15,7 +15,7 @@ import { framePackets } from './sources.ts';
 const MS_PER_PACKET_MAX = 2;
 
 /** Returns null if single NAL unit mode is requested and a unit does not fit a packet. */
-export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | null {
+export function clipScript(clip: Clip, isSingleNalUnit = false, hasPictureIds = false): PacketScript | null {
   const { codec, frames, clockRateHz, cycleTicks, width, height } = clip;
   const msOf = (ticks: number): number => (ticks * 1000) / clockRateHz;
   const common = { codec, clockRateHz, cycleTicks, cycleMs: msOf(cycleTicks), isClip: true };
@@ -23,7 +23,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | 
     const packets = frames.map(({ data, ticks }) => ({ dueMs: msOf(ticks), timestamp: ticks, marker: false, payload: data }));
     return { kind: 'audio', packets, ...common };
   }
-  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: false };
+  const options = { codec, width, height, payloadBytesMax: VIDEO_PACKET_BYTES, hasPictureId: hasPictureIds, omitsLayers: true };
   const packets: ScriptPacket[] = [];
   const keyIndexes: number[] = [];
   for (const [index, frame] of frames.entries()) {
@@ -33,7 +33,7 @@ export function clipScript(clip: Clip, isSingleNalUnit = false): PacketScript | 
     const intervalMs = msOf((frames[index + 1]?.ticks ?? cycleTicks) - frame.ticks);
     packets.push(...framePackets(payloads, frame.ticks, msOf(frame.ticks), Math.min(intervalMs, MS_PER_PACKET_MAX * payloads.length)));
   }
-  return { kind: 'video', packets, keyIndexes, ...common };
+  return { kind: 'video', packets, keyIndexes, hasPictureIds, ...common };
 }
 
 /** An estimate for video: the last packet of a frame is half full on average. */
@@ -45,7 +45,6 @@ export function clipPacketsPerSecond({ codec, framesPerSecond, rateBps }: ClipSu
 export const clipBitsPerSecond = (clip: ClipSummary): number =>
   Math.round(clip.rateBps + 8 * WIRE_OVERHEAD_BYTES * clipPacketsPerSecond(clip));
 
-export const BASELINE_PROFILE_IDC = 66;
 /** A decoder of one of these profiles decodes what encoders produce for the earlier ones. */
 const NESTED_PROFILES = [BASELINE_PROFILE_IDC, 77, 100];
 
@@ -71,4 +70,18 @@ export function describeExcess(clip: ClipSummary, limits: ReceiverLimits, hasScr
   return hasScript
     ? null
     : `the peer requires packetization-mode 0, but ${describeClip(clip)} has NAL units larger than a packet; ${remedy}`;
+}
+
+/** The mean frame rate of a file can be slightly above its nominal one. */
+const RATE_TOLERANCE = 1.01;
+
+/** A limit of 0 means that none is known. */
+export function exceedsRates({ width, height, framesPerSecond, rateBps }: ClipSummary, limits: RateLimits): boolean {
+  const exceeds = (rate: number, limit = 0): boolean => limit > 0 && rate > limit * RATE_TOLERANCE;
+  const macroblocks = Math.ceil(width / 16) * Math.ceil(height / 16);
+  return (
+    exceeds(rateBps, limits.bitsPerSecondMax) ||
+    exceeds(framesPerSecond, limits.framesPerSecondMax) ||
+    exceeds(macroblocks * framesPerSecond, limits.macroblocksPerSecondMax)
+  );
 }

@@ -1,19 +1,29 @@
-// Builds packet scripts from files: a WAV file as G.711, raw codec frames, or the RTP of a capture with its original
-// timing. Each function takes the file's bytes and returns a script or an actionable error. A file is one cycle, and
-// loops with continuous RTP timestamps for as long as the stream lasts.
+// Builds packet scripts from audio files: a WAV file as G.711, or raw codec frames. Each function takes the file's bytes and
+// returns a script or an actionable error. A file is one cycle, and loops with continuous RTP timestamps for as long as the
+// stream lasts.
 
+import { missingFfmpegHint } from './clip/conversion.ts';
 import { encodeG711, type G711Law } from './codec/g711.ts';
-import { type CapturedRtp, type CapturedStream, type RtpStreamFilter, readRtpStream } from './codec/pcap-rtp.ts';
 import { readWav, SPEECH_RATE_HZ } from './codec/wav.ts';
-import { PAYLOAD_BYTES_MAX, type PacketScript } from './packet-script.ts';
+import { CAPTURE_FORMAT, containerOf, foreignFormatOf, rawCodecOf } from './file-format.ts';
+import type { PacketScript } from './packet-script.ts';
 import { audioClockHz } from './sources.ts';
+import type { TelephonyCodec } from './stream-options.ts';
+
+export interface ScriptNote {
+  readonly detail: string;
+  readonly hint?: string | undefined;
+}
 
 export type ScriptResult =
-  | { readonly ok: true; readonly script: PacketScript }
+  | { readonly ok: true; readonly script: PacketScript; readonly notes?: readonly ScriptNote[] }
   /** `kind` is a stable code: a WavFailureKind, a CaptureFailureKind, 'codec', 'clock-rate', 'too-large', 'too-short' or 'stands-still'. */
-  | { readonly ok: false; readonly failure: { readonly kind: string; readonly detail: string } };
+  | { readonly ok: false; readonly failure: ScriptNote & { readonly kind: string } };
 
-const fail = (kind: string, detail: string): ScriptResult => ({ ok: false, failure: { kind, detail } });
+export const scriptFailure = (kind: string, detail: string, hint?: string): ScriptResult => ({
+  ok: false,
+  failure: { kind, detail, hint },
+});
 
 /** Splits a WAV file into packets of `ptimeMs`. The last is padded with silence. */
 export function wavScript({ bytes, codec, ptimeMs }: { bytes: Uint8Array; codec: G711Law; ptimeMs: number }): ScriptResult {
@@ -26,33 +36,56 @@ export function wavScript({ bytes, codec, ptimeMs }: { bytes: Uint8Array; codec:
 }
 
 export interface FramesInit {
+  /** Its extension may name the format. */
+  readonly file?: string;
   readonly bytes: Uint8Array;
-  readonly codec: 'G722' | 'G7221' | 'G729';
+  readonly codec: TelephonyCodec;
   readonly ptimeMs: number;
   readonly packetBytes: number;
 }
 
-/** Any bytes are valid raw frames, so these files would be sent as noise. A shorter signature could occur in real frames. */
-const CONTAINERS: readonly (readonly [RegExp, string])[] = [
-  [/^RIFF/, 'a WAV'],
-  [/^ID3[^ -\xff]/, 'an MP3'],
-  [/^fLaC/, 'a FLAC'],
-  [/^OggS/, 'an Ogg'],
-  [/^.{4}ftyp/s, 'an MP4'],
-  [/^.E\xdf\xa3/s, 'a Matroska'],
-];
-
 /** Packetizes raw frames of a constant-rate codec, without a container. A partial packet at the end is dropped. */
-export function framesScript({ bytes, codec, ptimeMs, packetBytes }: FramesInit): ScriptResult {
-  const start = Buffer.from(bytes.subarray(0, 8)).toString('latin1');
-  const format = CONTAINERS.find(([pattern]) => pattern.test(start))?.[1];
-  if (format !== undefined)
-    return fail('codec', `this is ${format} file, but ${codec} needs raw frames: ffmpeg -i talk.wav -ar 16000 -f g722 talk.g722`);
-  if (bytes.length < packetBytes) return fail('too-short', `the file has ${bytes.length} bytes, but one packet needs ${packetBytes}`);
+export function framesScript({ file = '', bytes, codec, ptimeMs, packetBytes }: FramesInit): ScriptResult {
+  const format = foreignFormatOf(file, bytes, codec);
+  if (format !== undefined) return scriptFailure('codec', `this is ${format}, but ${codec} needs raw frames`);
+  if (bytes.length < packetBytes)
+    return scriptFailure('too-short', `the file has ${bytes.length} bytes, but one packet needs ${packetBytes}`);
   return { ok: true, script: speechScript(codec, bytes, packetBytes, ptimeMs) };
 }
 
-function speechScript(codec: G711Law | FramesInit['codec'], encoded: Uint8Array, packetBytes: number, ptimeMs: number): PacketScript {
+/** G.711 is read from a WAV file, unless the file's name says that it is raw. */
+function readAudioFile(init: Required<FramesInit>): ScriptResult {
+  const { file, bytes, codec, ptimeMs } = init;
+  const format = foreignFormatOf(file, bytes, codec);
+  if ((codec !== 'PCMU' && codec !== 'PCMA') || (format === undefined && rawCodecOf(file) === codec)) return framesScript(init);
+  const result = wavScript({ bytes, codec, ptimeMs });
+  if (result.ok || result.failure.kind !== 'not-wav' || format === undefined) return result;
+  return scriptFailure('not-wav', `this is ${format}, but ${codec} needs a plain WAV file or raw frames`);
+}
+
+const CONVERTIBLE_KINDS = ['codec', 'not-wav', 'encoding', 'channels', 'rate'];
+
+/** `head` is the beginning of the file. */
+export function needsConversion(file: string, head: Uint8Array, codec: TelephonyCodec): boolean {
+  const result = readAudioFile({ file, bytes: head, codec, ptimeMs: 20, packetBytes: 160 });
+  return !result.ok && CONVERTIBLE_KINDS.includes(result.failure.kind) && head.length > 0 && containerOf(head) !== CAPTURE_FORMAT;
+}
+
+function remedyFor({ file, bytes, codec }: Required<FramesInit>, kind: string): string {
+  if (containerOf(bytes) === CAPTURE_FORMAT) return 'use the key pcap instead of file';
+  if (kind === 'too-long') return 'use a shorter file, which is sent in a loop';
+  if (bytes.length === 0 || !CONVERTIBLE_KINDS.includes(kind)) return 'specify a complete file with audio';
+  if (codec !== 'G729' && codec !== 'G7221') return missingFfmpegHint(file, codec);
+  return `ffmpeg cannot encode ${codec}, so use raw frames from another encoder, a capture (pcap), or another codec`;
+}
+
+/** Reads a file of the scenario. A failure has a hint for this file and codec. */
+export function audioFileScript(init: Required<FramesInit>): ScriptResult {
+  const result = readAudioFile(init);
+  return result.ok ? result : scriptFailure(result.failure.kind, result.failure.detail, remedyFor(init, result.failure.kind));
+}
+
+function speechScript(codec: TelephonyCodec, encoded: Uint8Array, packetBytes: number, ptimeMs: number): PacketScript {
   const clockRateHz = audioClockHz(codec);
   const ticks = Math.round((clockRateHz * ptimeMs) / 1000);
   const packets = Array.from({ length: Math.floor(encoded.length / packetBytes) }, (_, index) => ({
@@ -64,70 +97,4 @@ function speechScript(codec: G711Law | FramesInit['codec'], encoded: Uint8Array,
   }));
   const cycle = { cycleMs: packets.length * ptimeMs, cycleTicks: packets.length * ticks };
   return { kind: 'audio', codec, clockRateHz, packets, ...cycle };
-}
-
-export interface PcapScriptInit {
-  readonly bytes: Uint8Array;
-  readonly kind: 'audio' | 'video';
-  /** SDP codec name, which a capture does not contain. Defaults to the codec of the static payload type. */
-  readonly codec?: string;
-  readonly clockRateHz?: number;
-  /** Selects the stream. If several match, the one with the most packets is used. */
-  readonly choice?: RtpStreamFilter;
-}
-
-const STATIC_CODECS: ReadonlyMap<number, string> = new Map([
-  [0, 'PCMU'],
-  [8, 'PCMA'],
-  [9, 'G722'],
-  [18, 'G729'],
-]);
-/** Clock rates of the codecs that the endpoint types offer. */
-const CLOCK_RATES: ReadonlyMap<string, number> = new Map([
-  ['PCMU', 8000],
-  ['PCMA', 8000],
-  ['G722', 8000],
-  ['G729', 8000],
-  ['OPUS', 48_000],
-  ['H264', 90_000],
-  ['VP8', 90_000],
-]);
-
-/** Replays a capture's RTP with its original timing. Packets missing from the capture leave no gap in the sequence numbers. */
-export function pcapScript({ bytes, kind, codec, clockRateHz, choice }: PcapScriptInit): ScriptResult {
-  const result = readRtpStream(bytes, { ...choice, isVideo: kind === 'video' });
-  if (!result.ok) return result;
-  const { payloadType, packets } = result.stream;
-  const staticCodec = STATIC_CODECS.get(payloadType);
-  if (codec !== undefined && staticCodec !== undefined && staticCodec !== codec)
-    return fail('codec', `payload type ${payloadType} is ${staticCodec}: use codec: ${staticCodec}`);
-  const name = codec ?? staticCodec;
-  if (name === undefined) return fail('codec', `payload type ${payloadType} is dynamic: specify its codec`);
-  const rateHz = clockRateHz ?? CLOCK_RATES.get(name.toUpperCase());
-  if (rateHz === undefined) return fail('clock-rate', `specify the clock rate of ${name}`);
-  const oversized = packets.find(({ payload }) => payload.length > PAYLOAD_BYTES_MAX);
-  if (oversized !== undefined)
-    return fail('too-large', `a payload has ${oversized.payload.length} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`);
-  const cycle = cycleOf(result.stream, rateHz);
-  if (cycle === null) return fail('stands-still', 'the RTP timestamps do not advance, or do not match the duration of the capture');
-  const script = packets.map(({ atMs, ticks, marker, payload }) => ({ dueMs: atMs, timestamp: ticks, marker, payload }));
-  return { ok: true, script: { kind, codec: name, clockRateHz: rateHz, packets: script, ...cycle } };
-}
-
-/** Maximum difference between a capture's duration and the span of its RTP timestamps. */
-const DURATION_MISMATCH_MS_MAX = 60_000;
-
-/**
- * The cycle ends one median step after the last packet. Its length follows the timestamps, so that a receiver sees no
- * drift between cycles, unless packets are due later than that.
- */
-function cycleOf({ packets }: CapturedStream, clockRateHz: number): Pick<PacketScript, 'cycleMs' | 'cycleTicks'> | null {
-  const last = packets.at(-1) as CapturedRtp;
-  const steps = packets.map(({ ticks }, index) => ticks - (packets[index - 1]?.ticks ?? ticks)).filter((step) => step > 0);
-  const medianStep = steps.sort((a, b) => a - b)[steps.length >> 1];
-  if (medianStep === undefined) return null;
-  const cycleTicks = Math.max(last.ticks, 0) + medianStep;
-  const ticksMs = (cycleTicks * 1000) / clockRateHz;
-  if (Math.abs(ticksMs - last.atMs) > DURATION_MISMATCH_MS_MAX) return null;
-  return { cycleMs: Math.max(ticksMs, last.atMs + 1), cycleTicks };
 }

@@ -30,6 +30,7 @@ export interface VideoInit {
   readonly gop: number;
   /** Maximum RTP payload size, from 400 to 1,400. */
   readonly packetBytesMax: number;
+  readonly hasPictureIds?: boolean | undefined;
 }
 
 export const RTP_PROFILES = ['audio-80k', 'video-150k'] as const;
@@ -37,9 +38,9 @@ export type RtpProfile = (typeof RTP_PROFILES)[number];
 
 const VIDEO_CLOCK_HZ = 90_000;
 /** Every packet holds a whole number of periods, so the tone is continuous. */
-const TONE_HZ = 400;
+export const TONE_HZ = 400;
 /** About -20 dBm0, the level of speech. */
-const TONE_AMPLITUDE = 3200;
+export const TONE_AMPLITUDE = 3200;
 /** Opus configurations: fullband speech in frames of 10 and 20 ms (RFC 6716, 3.1). */
 const OPUS_10_MS = 14 << 3;
 const OPUS_20_MS = 15 << 3;
@@ -81,6 +82,7 @@ export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScr
     ],
     cycleMs: ptimeMs,
     cycleTicks: ticks,
+    isPattern: true,
   };
 }
 
@@ -130,6 +132,7 @@ export function videoScript(init: VideoInit): PacketScript {
     cycleMs: (gop * 1000) / framesPerSecond,
     cycleTicks,
     keyIndexes: [0],
+    hasPictureIds: init.hasPictureIds === true,
   };
 }
 
@@ -156,8 +159,14 @@ function framePayloads(init: VideoInit, frame: number, targetBytes: number): Uin
   }
   return fitFrame(targetBytes, (bytes) => {
     if (codec === 'H263') return h263Payloads({ isKeyframe: isKey, frameNumber: frame, bytes }, packetBytesMax);
-    // Stored payloads cannot have picture IDs, which would jump when the cycle repeats.
-    const options = { codec, width: frameWidthOf(height), height, payloadBytesMax: packetBytesMax, hasPictureId: false };
+    const options = {
+      codec,
+      width: frameWidthOf(height),
+      height,
+      payloadBytesMax: packetBytesMax,
+      hasPictureId: init.hasPictureIds === true,
+      omitsLayers: true,
+    };
     return packetizeFrame({ data: stillFrame(codec, height, isKey, bytes), isKey }, options);
   });
 }

@@ -3,12 +3,11 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DerivedFiles } from '../../api/user-code.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { derivedPath } from '../../api/user-code.ts';
+import type { Problem, Result } from '../../base/errors.ts';
 import { loadClip } from './clip/load.ts';
 import { BUILTIN_CLIP } from './clip/options.ts';
-import { clipWarnings, resolveClip } from './clip/resolve.ts';
-import type { Clip, ClipRequest, ClipSummary } from './clip/types.ts';
+import type { Clip, ClipSummary } from './clip/types.ts';
 import {
   PAYLOAD_BYTES_MAX,
   type PacketScript,
@@ -19,14 +18,16 @@ import {
 } from './packet-script.ts';
 import type { SdpCodec } from './sdp/sdp.ts';
 import { patternScript, profileScript, videoScript } from './sources.ts';
+import { pcapScript } from './sources-captures.ts';
 import { clipBitsPerSecond, clipPacketsPerSecond, clipScript } from './sources-clips.ts';
-import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
+import { audioFileScript, framesScript, type ScriptResult } from './sources-files.ts';
 import {
   type AudioCodec,
   type AudioOptions,
   clipOfStream,
   type FileVideoOptions,
   type StreamOptions,
+  type TelephonyCodec,
   type VideoCodec,
   type VideoOptions,
 } from './stream-options.ts';
@@ -60,57 +61,19 @@ const OPUS_MS_MAX = 120;
 const BITRATE_EXCESS_MAX = 0.01;
 /** A capture's packet rate is unknown until it is read, so that of 20 ms audio is assumed. */
 const CAPTURE_PACKETS_PER_S = 50;
-const OPUS_FILE = /\.(ogg|opus|webm|mp4)$/i;
 
 type EnabledStreamOptions = Exclude<StreamOptions, false>;
 /** The options of a stream that sends no clip. */
 export type GeneratedOptions = Exclude<EnabledStreamOptions, FileVideoOptions>;
 const isVideo = (configured: AudioOptions | VideoOptions): configured is VideoOptions => 'framesPerSecond' in configured;
 
+const wantsPictureIds = (configured: EnabledStreamOptions): boolean => (configured as VideoOptions).pictureIds === true;
+const endpointFilesOf = (configured: EnabledStreamOptions): AudioOptions['byEndpoint'] => (configured as AudioOptions).byEndpoint;
+
 /** Returns the stream's clip, or else its options. */
 function sourceOf(configured: EnabledStreamOptions): { clip: ClipSummary; options?: never } | { clip?: never; options: GeneratedOptions } {
   const clip = clipOfStream(configured);
   return clip === undefined ? { options: configured as GeneratedOptions } : { clip };
-}
-
-/**
- * For `EndpointType.resolve`: adds the summary of the stream's media file, if it has one. `videoCodecs` lists what the
- * protocol can send, beginning with the default of the built-in clip.
- */
-export function resolveStream<Options extends StreamOptions | undefined>(
-  configured: Options,
-  key: string,
-  environment: Pick<DerivedFiles, 'derive'>,
-  videoCodecs: ClipRequest['codecs'] = ['VP8', 'H264', 'VP9', 'AV1'],
-): Result<Options> {
-  const stream: StreamOptions | undefined = configured;
-  if (typeof stream !== 'object' || !('file' in stream) || stream.file === undefined) return ok(configured);
-  const { file, codec } = stream;
-  const isAudio = 'packetTime' in stream;
-  if (isAudio && codec !== 'opus') return ok(configured);
-  const conflicts = conflictsWithFile(stream, key);
-  if (conflicts.length > 0) return fail(...conflicts);
-  const request: ClipRequest = isAudio
-    ? { file, codecs: ['opus'] }
-    : { ...stream, codecs: stream.codec === undefined ? videoCodecs : [stream.codec] };
-  const clip = resolveClip(request, environment, `${key}.file`);
-  return clip.ok ? ok({ ...stream, clip: clip.value } as unknown as Options) : clip;
-}
-
-function conflictsWithFile(stream: AudioOptions | FileVideoOptions, key: string): Problem[] {
-  const { file, bitrate, pcap } = stream;
-  const others =
-    'packetTime' in stream
-      ? { accept: stream.accept?.find((codec) => codec !== 'opus') }
-      : { keyframeEvery: stream.keyframeEvery, height: file === BUILTIN_CLIP ? undefined : stream.height };
-  return Object.entries({ bitrate, pcap, ...others })
-    .filter(([, value]) => value !== undefined)
-    .map(([name]) => ({
-      code: 'QUILT_MEDIA_FILE',
-      message: `${name} does not apply to ${file}, which is sent as it was encoded`,
-      key: `${key}.${name}`,
-      hint: `remove ${name}`,
-    }));
 }
 
 /** Returns the codecs in order of preference, without duplicates. */
@@ -152,17 +115,26 @@ export function scriptsOf(configured: GeneratedOptions, readFile: (path: string)
  * Returns the script for a codec of `codecsOf`, the packet time that the peer requests (a=ptime) and the H.264
  * packetization mode. Synthetic H.264 is valid in both modes.
  */
-export type ScriptSelector = (codec: string, packetTimeMs: number | null, isSingleNalUnit?: boolean) => PacketScript | null;
+export type ScriptSelector = (
+  codec: string,
+  packetTimeMs: number | null,
+  isSingleNalUnit?: boolean,
+  endpointIndex?: number,
+) => PacketScript | null;
 
 /** Returns the selector of a stream whose files are in the run's bundle. Throws a descriptive error for a bad one. */
 export function loadScripts(configured: EnabledStreamOptions, scenarioFolder: string): ScriptSelector {
+  const selectors = endpointFilesOf(configured)?.map((each) => loadScripts(each, scenarioFolder));
+  if (selectors !== undefined)
+    return (codec, packetTimeMs, _isSingleNalUnit, endpointIndex = 0) =>
+      (selectors[endpointIndex % selectors.length] as ScriptSelector)(codec, packetTimeMs);
   const { clip, options } = sourceOf(configured);
-  if (clip !== undefined) return createClipSelector(loadClip(clip, scenarioFolder));
+  if (clip !== undefined) return createClipSelector(loadClip(clip, scenarioFolder), wantsPictureIds(configured));
   return createScriptSelector(options, (path) => readFileSync(join(scenarioFolder, path)));
 }
 
-function createClipSelector(clip: Clip): ScriptSelector {
-  const script = clipScript(clip);
+function createClipSelector(clip: Clip, hasPictureIds: boolean): ScriptSelector {
+  const script = clipScript(clip, false, hasPictureIds);
   const singleNalUnitScript = clip.codec === 'H264' ? clipScript(clip, true) : script;
   return (_codec, _packetTimeMs, isSingleNalUnit) => (isSingleNalUnit ? singleNalUnitScript : script);
 }
@@ -199,35 +171,33 @@ function scriptOf(
   name: keyof typeof CODECS,
   readFile: (path: string) => Uint8Array,
 ): PacketScript | null {
-  if (configured.pcap !== undefined) {
-    if (name !== configured.codec) return null;
-    const kind = isVideo(configured) ? 'video' : 'audio';
-    const { clockRateHz } = CODECS[name];
-    return unwrapScript(configured.pcap, pcapScript({ bytes: readFile(configured.pcap), kind, codec: name, clockRateHz }));
-  }
+  const { pcap } = configured;
+  if (pcap !== undefined) return name === configured.codec ? unwrapScript(pcap, readCapture(configured, readFile(pcap))) : null;
   if (isVideo(configured)) return syntheticVideo({ ...configured, codec: name as VideoCodec });
   const codec = name as AudioCodec;
   const { file, packetTime: ptimeMs } = configured;
   if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(configured, codec) });
-  const bytes = readFile(file);
-  if (codec === 'PCMU' || codec === 'PCMA') return unwrapScript(file, wavScript({ bytes, codec, ptimeMs }));
-  return unwrapScript(
-    file,
-    framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(configured, codec) }),
-  );
+  const format = { codec: codec as TelephonyCodec, ptimeMs, packetBytes: packetBytes(configured, codec) };
+  const converted = configured.converted?.[codec];
+  if (converted === undefined) return unwrapScript(file, audioFileScript({ file, bytes: readFile(file), ...format }));
+  return { ...unwrapScript(file, framesScript({ bytes: readFile(derivedPath(converted.name)), ...format })), isClip: true };
 }
+
+const readCapture = (configured: AudioOptions | VideoOptions, bytes: Uint8Array): ScriptResult =>
+  pcapScript({ bytes, kind: isVideo(configured) ? 'video' : 'audio', codec: configured.codec });
 
 /** RTP payload size. */
 const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
   codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
 
-const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery }: VideoOptions): PacketScript =>
+const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, pictureIds }: VideoOptions): PacketScript =>
   videoScript({
     codec,
     bitsPerSecond: bitrate,
     framesPerSecond,
     gop: Math.max(1, Math.round((framesPerSecond * keyframeEvery) / 1000)),
     packetBytesMax: VIDEO_PACKET_BYTES,
+    hasPictureIds: pictureIds,
   });
 
 function unwrapScript(path: string, result: ScriptResult): PacketScript {
@@ -256,10 +226,14 @@ export function streamBitsPerSecond(configured: StreamOptions): number {
   return ((packetBytes(options, options.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / options.packetTime;
 }
 
-/** For `EndpointType.warnings`. */
-export function streamWarnings(configured: StreamOptions | undefined, key: string): Problem[] {
-  const clip = clipOfStream(configured);
-  return clip === undefined ? [] : clipWarnings(clip, `${key}.file`);
+/** Describes which stream of a capture is sent, and what is sent differently. */
+export function captureNotes(stream: EnabledStreamOptions, key: string, files: MediaFileAccess): Problem[] {
+  const { options } = sourceOf(stream);
+  if (typeof options !== 'object' || options.pcap === undefined) return [];
+  const bytes = files.read(options.pcap);
+  const result = bytes.ok ? readCapture(options, bytes.value) : bytes;
+  const notes = result.ok ? (result.notes ?? []) : [];
+  return notes.map(({ detail, hint }) => ({ code: 'QUILT_ODD_VALUE', message: `${options.pcap}: ${detail}`, key: `${key}.pcap`, hint }));
 }
 
 /**
@@ -268,43 +242,14 @@ export function streamWarnings(configured: StreamOptions | undefined, key: strin
  */
 export function checkStream(stream: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
   if (stream === false) return [];
+  const endpointFiles = endpointFilesOf(stream);
+  if (endpointFiles !== undefined) return endpointFiles.flatMap((each) => checkStream(each, key, files));
+  const canNumberPictures = codecsOf(stream)[0]?.name.startsWith('VP') && (stream as VideoOptions).pcap === undefined;
+  if (wantsPictureIds(stream) && !canNumberPictures)
+    return fileProblem(`${key}.pictureIds`, 'pictureIds applies only to VP8 and VP9, and not to a capture', 'remove pictureIds');
   const configured = sourceOf(stream).options;
   if (typeof configured !== 'object') return [];
-  const problems: Problem[] = [];
-  const addProblem = (name: string, message: string, hint: string): void => {
-    problems.push({ code: 'QUILT_MEDIA_FILE', message, key: `${key}.${name}`, hint });
-  };
-  const file = isVideo(configured) ? undefined : configured.file;
-  if (file !== undefined && (OPUS_FILE.test(file) || (file === BUILTIN_CLIP && !files.fileExists(file)))) {
-    addProblem('file', `${file} cannot be sent as ${configured.codec}`, 'set codec: opus, because files are not transcoded');
-    return problems;
-  }
-  for (const [name, path] of Object.entries({ file, pcap: configured.pcap })) {
-    if (path !== undefined && !files.fileExists(path))
-      addProblem(name, `file not found: ${path}`, 'paths are relative to the scenario file');
-  }
-  if (file !== undefined && configured.pcap !== undefined) addProblem('pcap', 'a stream can have only one source', 'remove file or pcap');
-  if (file !== undefined && !isVideo(configured)) {
-    const kinds = new Set(codecsOf(configured).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
-    if (kinds.size > 1)
-      addProblem(
-        'file',
-        'a file is either a WAV for G.711 or raw frames of one other codec',
-        'remove the codecs that do not match the file from accept',
-      );
-  }
-  if (configured.pcap === undefined) {
-    const valueProblems = isVideo(configured) ? videoProblems(configured) : audioProblems(configured);
-    problems.push(...valueProblems.map((problem) => ({ ...problem, key: `${key}.${problem.key}` })));
-  }
-  if (problems.length === 0 && (file ?? configured.pcap) !== undefined) {
-    try {
-      scriptsOf(configured, (path) => readOrThrow(path, files));
-    } catch (error) {
-      addProblem(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
-    }
-  }
-  return problems;
+  return streamProblems(configured, files).map((problem) => ({ ...problem, key: `${key}.${problem.key}` }));
 }
 
 export interface MediaFileAccess {
@@ -312,10 +257,46 @@ export interface MediaFileAccess {
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-function readOrThrow(path: string, files: MediaFileAccess): Uint8Array {
+const fileProblem = (key: string, message: string, hint: string | undefined): Problem[] => [
+  { code: 'QUILT_MEDIA_FILE', message, key, hint },
+];
+
+function streamProblems(configured: AudioOptions | VideoOptions, files: MediaFileAccess): Problem[] {
+  const { pcap } = configured;
+  if (pcap !== undefined && !isVideo(configured) && configured.file !== undefined)
+    return fileProblem('pcap', 'a stream can have only one source', 'remove file or pcap');
+  if (pcap !== undefined) return contentProblems('pcap', pcap, files, (bytes) => readCapture(configured, bytes));
+  if (isVideo(configured)) return videoProblems(configured);
+  const problems = audioProblems(configured);
+  return problems.length > 0 ? problems : audioFileProblems(configured, files);
+}
+
+/** A file that has been converted for all codecs is not touched, which keeps it out of the bundle. */
+function audioFileProblems(configured: AudioOptions, files: MediaFileAccess): Problem[] {
+  const { file, converted, packetTime: ptimeMs } = configured;
+  const codecs = [configured.codec, ...(configured.accept ?? [])].filter((codec) => converted?.[codec] === undefined);
+  if (file === undefined || codecs.length === 0) return [];
+  if (codecs.includes('opus'))
+    return fileProblem('file', `${file} cannot be sent both as opus and in other codecs`, 'remove opus from accept');
+  if (file === BUILTIN_CLIP && !files.fileExists(file))
+    return fileProblem('file', `${file} cannot be sent as ${codecs[0]}`, 'use PCMU, PCMA, G722 or opus');
+  if (new Set(codecs.map((codec) => (codec === 'PCMA' ? 'PCMU' : codec))).size > 1) {
+    const hint = 'remove the codecs that do not match the file from accept';
+    return fileProblem('file', 'a file is either a WAV for G.711 or raw frames of one other codec', hint);
+  }
+  return (codecs as TelephonyCodec[]).flatMap((codec) =>
+    contentProblems('file', file, files, (bytes) =>
+      audioFileScript({ file, bytes, codec, ptimeMs, packetBytes: packetBytes(configured, codec) }),
+    ),
+  );
+}
+
+function contentProblems(key: string, path: string, files: MediaFileAccess, parse: (bytes: Uint8Array) => ScriptResult): Problem[] {
+  if (!files.fileExists(path)) return fileProblem(key, `file not found: ${path}`, 'paths are relative to the scenario file');
   const bytes = files.read(path);
-  if (!bytes.ok) throw new Error(bytes.problems[0]?.message ?? `${path} cannot be read`);
-  return bytes.value;
+  if (!bytes.ok) return bytes.problems.flatMap(({ message, hint }) => fileProblem(key, message, hint));
+  const result = parse(bytes.value);
+  return result.ok ? [] : fileProblem(key, `${path}: ${result.failure.detail}`, result.failure.hint);
 }
 
 function audioProblems(configured: AudioOptions): Problem[] {

@@ -16,6 +16,16 @@ export function sdpOf(message: SipRequest | SipResponse): string | null {
   return type !== SDP_TYPE && /^\s*multipart\//i.test(type) ? sdpPart(text, type) : text;
 }
 
+/** An offer in a 2xx needs an answer even if the call is unwanted (RFC 3261, 13.2.2.4). This one declines every stream. */
+export function decliningAnswerTo(response: SipResponse): string {
+  const lines = sdpOf(response)
+    ?.match(/^m=.*/gm)
+    ?.map((line) => line.replace(/ \S+/, ' 0'));
+  return lines === undefined ? '' : ['v=0', 'o=- 0 0 IN IP4 0.0.0.0', 's=-', 'c=IN IP4 0.0.0.0', 't=0 0', ...lines, ''].join('\r\n');
+}
+
+export const contentTypeOf = (sdp: string): string => (sdp === '' ? '' : SDP_TYPE);
+
 function sdpPart(body: string, type: string): string | null {
   const boundary = /;\s*boundary\s*=\s*(?:"([^"]+)"|([^\s;]+))/i.exec(type);
   if (boundary === null) return null;

@@ -5,7 +5,7 @@
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
-import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
+import { contentTypeOf, SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
 import { parseSipRetryAfter } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
 import type { SipCore, SipStackCall } from './core.ts';
@@ -37,7 +37,7 @@ import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallE
 /** Options for a session timer that the peer required and the local side did not request. */
 const PEER_REQUIRED_TIMER: SessionTimerOptions = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
 
-type EndedBy = Extract<SipCallEvent, { kind: 'ended' }>['by'];
+export type EndedBy = Extract<SipCallEvent, { kind: 'ended' }>['by'];
 
 /**
  * Retry delay for a refresh that was rejected (glare, 500) or blocked by another offer. It is longer than the glare
@@ -120,6 +120,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   reinvite(sdp: string): void {
     this.#queuedOffer = { method: 'INVITE', sdp };
     this.#sendQueuedOffer();
+  }
+
+  pendingOfferSentMs(): number | null {
+    return this.#offer?.startedAtMs ?? null;
   }
 
   update(sdp = ''): void {
@@ -320,7 +324,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   }
 
   /** Acknowledges the 2xx for the local INVITE with this CSeq (13.2.2.4). */
-  protected acknowledge(cseq: number): void {
+  protected acknowledge(cseq: number, sdp = ''): void {
     const { core, identity } = this;
     const dialog = this.dialog as SipDialog;
     if (this.#ack?.cseq === cseq) {
@@ -329,8 +333,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     }
     withPath(identity, dialog, (path) => {
       if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
-      const credentials = identity.credentials('ACK', dialog.requestUri, '');
-      const text = requestText('ACK', dialog, cseq, path, core.ids.branch(), credentials + identity.lines, '', '');
+      const credentials = identity.credentials('ACK', dialog.requestUri, sdp);
+      const text = requestText('ACK', dialog, cseq, path, core.ids.branch(), credentials + identity.lines, contentTypeOf(sdp), sdp);
       this.#ack = { cseq, text, path };
       if (!path.send(text)) core.count('send-failed', 1);
     });
@@ -356,7 +360,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     }
     if (body === this.#queuedOffer?.sdp) this.#queuedOffer = null;
     const lines = this.identity.inviteLines + this.#timerLines();
-    this.#offer = this.sendRequest(method, lines, body === '' ? '' : SDP_TYPE, body, isRefresh);
+    this.#offer = this.sendRequest(method, lines, contentTypeOf(body), body, isRefresh);
   }
 
   #timerLines(): string {

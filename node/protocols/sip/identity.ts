@@ -1,7 +1,7 @@
 // A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
 // constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
 
-import { SDP_TYPE } from './body.ts';
+import { contentTypeOf, decliningAnswerTo, SDP_TYPE } from './body.ts';
 import { formatAddress } from './codec/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
 import { bracketed, flattened } from './codec/text.ts';
@@ -40,6 +40,8 @@ interface AgentCall {
 
 /** It also takes over transactions whose call has ended, to handle late 2xx responses. */
 export class AgentIdentity implements ClientTransactionOwner {
+  /** Whether the agent's INVITEs have no SDP. A 2xx can arrive after its request has been forgotten. */
+  delaysOffers = false;
   readonly core: SipCore;
   readonly port: SipPort;
   readonly init: SipAgentInit;
@@ -143,8 +145,11 @@ export class AgentIdentity implements ClientTransactionOwner {
       localTag: response.fromTag,
     };
     const dialog = callerDialog(invite, response, this.init.aor);
-    const ackLines = this.credentials('ACK', dialog.requestUri, '') + lines;
-    transmitStatelessly(this, dialog, (path) => requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, '', ''));
+    const sdp = this.delaysOffers ? decliningAnswerTo(response) : '';
+    const ackLines = this.credentials('ACK', dialog.requestUri, sdp) + lines;
+    transmitStatelessly(this, dialog, (path) =>
+      requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, contentTypeOf(sdp), sdp),
+    );
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
     transmit(this, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }

@@ -3,8 +3,8 @@
 // dialog, and those from other forks get an ACK and a BYE (13.2.2.4). A CANCEL is sent as early as allowed.
 
 import { isIP } from 'node:net';
-import { SDP_TYPE, sdpOf } from './body.ts';
-import { BaseSipCall } from './call.ts';
+import { contentTypeOf, decliningAnswerTo, sdpOf } from './body.ts';
+import { BaseSipCall, type EndedBy } from './call.ts';
 import { contactsOf } from './codec/headers.ts';
 import { headerOf, type SipResponse } from './codec/message.ts';
 import { unbracketed } from './codec/text.ts';
@@ -48,6 +48,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   #earlySdp: string | null = null;
   /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
   #unreliableSdp: Map<string, string> | null = null;
+  /** The body of the first ACK. Null while a delayed offer waits for its answer. */
+  #ackSdp: string | null = '';
+  #decliningAnswer = '';
   #isTrying = false;
   #isCanceled = false;
   #cancelReason: string | undefined;
@@ -61,6 +64,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.#init = init;
     this.listener = init.onEvent;
     this.localSdp = init.sdp;
+    identity.delaysOffers = init.sdp === '';
     this.remoteUri = init.target;
     this.from = `${identity.fromAddress};tag=${this.localTag}`;
     this.to = `<${init.target}>`;
@@ -89,7 +93,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     const timerOptions = identity.init.sessionTimer ?? null;
     const timer = timerOptions === null ? '' : sessionTimerLines(timerOptions, Math.max(timerOptions.expiresS, this.requiredIntervalS));
     const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
-    return newRequest('INVITE', cseq, lines, SDP_TYPE, this.localSdp, this.startedAtMs);
+    return newRequest('INVITE', cseq, lines, contentTypeOf(this.localSdp), this.localSdp, this.startedAtMs);
   }
 
   #send(): void {
@@ -162,6 +166,10 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     }
     this.phase = 'established';
     this.#cancelEndAtMs = NEVER;
+    if (request.body === '') {
+      this.#ackSdp = null;
+      this.#decliningAnswer = decliningAnswerTo(response);
+    }
     this.acknowledge(request.cseq);
     this.identity.applyNextNonce(request, response);
     const responseMs = atMs - this.startedAtMs;
@@ -174,6 +182,23 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     }
     this.rearm();
     this.emit({ kind: 'answered', status: response.status, sdp, atMs, responseMs });
+  }
+
+  answerOffer(sdp: string): void {
+    if (this.#ackSdp !== null) return;
+    this.#ackSdp = sdp;
+    this.localSdp = sdp;
+    this.acknowledge(this.#invite.cseq);
+  }
+
+  protected override acknowledge(cseq: number): void {
+    const sdp = cseq === this.#invite.cseq ? this.#ackSdp : '';
+    if (sdp !== null) super.acknowledge(cseq, sdp);
+  }
+
+  protected override bye(by: EndedBy, reason: string, reasonHeader?: string): void {
+    this.answerOffer(this.#decliningAnswer);
+    super.bye(by, reason, reasonHeader);
   }
 
   /** Hangs up an unwanted established call immediately, and reports it as failed. */

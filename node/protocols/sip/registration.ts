@@ -74,6 +74,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     if (this.#state === 'unregistered' || this.#state === 'unregistering') return;
     if (this.#pending !== null) {
       this.#isLeaving = true;
+      this.#stopKeepAlive();
       return;
     }
     this.#state = 'unregistering';
@@ -87,9 +88,19 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #disarm(): void {
+    this.#cancelRefresh();
+    this.#bindTo(null);
+    this.#stopKeepAlive();
+  }
+
+  #cancelRefresh(): void {
     if (this.#timer !== null) this.#identity.core.clock.cancel(this.#timer);
     this.#timer = null;
-    this.#bindTo(null);
+  }
+
+  #stopKeepAlive(): void {
+    this.#keepAlive?.stop();
+    this.#keepAlive = null;
   }
 
   #bindTo(path: SipPath | null): void {
@@ -104,14 +115,13 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
       }
     }
     this.#path = path;
-    this.#keepAlive?.stop();
-    this.#keepAlive = null;
     if (path === null) return;
+    if (path !== this.#keepAlive?.path) this.#stopKeepAlive();
     const pathBindings = bindings.get(path);
     if (pathBindings === undefined) bindings.set(path, new Set([this]));
     else pathBindings.add(this);
     const { keepAlive, registrar } = this.#init;
-    if (keepAlive !== undefined) this.#keepAlive = new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
+    if (keepAlive !== undefined) this.#keepAlive ??= new AgentKeepAlive(this.#identity, path, registrar, keepAlive, this);
     else if (!path.isReliable && !core.keepAlives.has(path)) startKeepAlive(core, path);
   }
 
@@ -123,6 +133,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #refreshAt(atMs: number): void {
+    this.#cancelRefresh();
     this.#timer = this.#identity.core.clock.at(atMs, () => {
       this.#timer = null;
       this.refresh();
@@ -130,8 +141,11 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   }
 
   #start(startedAtMs: number): void {
-    this.#disarm();
-    if (this.#state !== 'unregistering') this.#state = 'registering';
+    this.#cancelRefresh();
+    this.#bindTo(null);
+    // Keep-alives continue during a refresh. Otherwise, frequent refreshes would cancel each one before its timeout.
+    if (this.#state === 'unregistering') this.#stopKeepAlive();
+    else this.#state = 'registering';
     this.#retriesLeft = RETRIES_MAX;
     this.#send(startedAtMs, 0);
   }
@@ -215,6 +229,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   #fail(failure: SipFailure): void {
     const isRefresh = this.#isRefresh;
     this.#state = 'failed';
+    this.#disarm();
     this.#init.onState({ kind: 'failed', isRefresh, ...failure });
   }
 

@@ -246,6 +246,7 @@ export interface SipRegistration {
 export interface InviteInit {
   /** Request-URI. */
   readonly target: string;
+  /** If empty, the 'answered' event has the peer's offer, and the ACK waits for `answerOffer` or `hangUp`. */
   readonly sdp: string;
   readonly headers?: readonly HeaderPair[];
   readonly dueMs?: number;
@@ -333,6 +334,8 @@ export interface SipCall {
   readonly hangUp: (reason?: string) => void;
   /** Sends a new offer, and retries automatically after glare (491, or 500 with a short Retry-After). The result is a 'response' event. */
   readonly reinvite: (sdp: string) => void;
+  /** Returns when the offer that awaits its response was sent. Null while there is none, as during the wait after glare. */
+  pendingOfferSentMs(): number | null;
   readonly update: (sdp?: string) => void;
   readonly info: (contentType: string, body: string) => void;
   readonly options: () => void;
@@ -342,6 +345,8 @@ export interface SipCall {
 
 export interface SipOutgoingCall extends SipCall {
   readonly direction: 'out';
+  /** Sends the answer to a delayed offer in the ACK (RFC 3261, 13.2.1). */
+  answerOffer(sdp: string): void;
 }
 
 export interface SipIncomingCall extends SipCall {

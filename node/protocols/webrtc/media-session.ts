@@ -5,6 +5,8 @@ import type { Clock } from '../../base/clock.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
+import type { AudioListener } from '../media/marks/audio-tap.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import { AUDIO_FRAME_MS } from './microphone.ts';
@@ -35,6 +37,8 @@ export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscrib
 export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
   readonly stamps: SendStamps | undefined;
+  readonly listener: AudioListener | undefined;
+  readonly sampleVideo: SampleVideo | undefined;
   readonly #init: MediaSessionInit;
   readonly #publisher: SendingSide;
   readonly #rtcp: RtcpSender;
@@ -58,6 +62,8 @@ export class MediaSession implements ScheduledPeer {
     const { link, peer, publishers, series, onPair } = init;
     this.#init = init;
     this.stamps = peer.stamps;
+    this.listener = peer.listener;
+    this.sampleVideo = peer.sampleVideo;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
     this.#schedule = init.schedule;
@@ -168,6 +174,7 @@ export class MediaSession implements ScheduledPeer {
   /** Sends an RTCP BYE and records the last interval. */
   close(nowMs: number): void {
     this.#isClosed = true;
+    this.#publisher.stopAudio();
     this.#schedule.leave(this.#id);
     this.#schedule.setPromptReading(this, false);
     for (const kind of RTC_MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);

@@ -5,6 +5,9 @@ import type { ClipFrame } from '../media/clip/types.ts';
 import { encodeG711 } from '../media/codec/g711.ts';
 import { G722_SILENCE, G722_TONE } from '../media/codec/g722.ts';
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
+import { type MarkCodec, markCodecOf } from '../media/marks/format.ts';
+import { payloadLevel } from '../media/marks/level.ts';
+import type { Voice, VoiceCarrier } from '../media/marks/voice.ts';
 import { STAMP_BYTES } from '../media/send-stamp.ts';
 import { patternScript } from '../media/sources.ts';
 import { type FrameLoop, frameDurationMs } from './clip-player.ts';
@@ -14,6 +17,8 @@ import type { AudioProfile } from './types.ts';
 
 export const AUDIO_FRAME_MS = 20;
 const DTX_FRAMES = 20;
+/** The level of a file is measured once in this many frames. */
+const LEVEL_FRAMES = 4;
 const PAYLOAD_BYTES_MAX = 1_275;
 /** The frame count and padding length of a padded Opus packet of any size. */
 const PADDING_HEADER_BYTES_MAX = 7;
@@ -21,6 +26,8 @@ const PADDING_HEADER_BYTES_MAX = 7;
 const OPUS_CODE_MASK = 3;
 /** Voice activity at -20 dBov, above the level that servers require of a speaker. */
 const TALKING_LEVEL = 0x80 | 20;
+/** The level of a speaker mark, which a server that forwards only the loudest speakers must prefer. */
+const MARK_LEVEL = 0x80 | 9;
 const SILENT_LEVEL = 127;
 
 interface Sounds {
@@ -39,7 +46,8 @@ const TELEPHONY: Readonly<Record<string, Sounds>> = {
   PCMA: g711Sounds('PCMA'),
 };
 
-export class Microphone {
+export class Microphone implements VoiceCarrier {
+  markCodec: MarkCodec = 'opus';
   readonly source: LocalSource;
   readonly #sender: RtpSender;
   readonly #hasDtx: boolean;
@@ -50,6 +58,12 @@ export class Microphone {
   #sounds = OPUS;
   #hasLongHeaders = false;
   #silentFrames = DTX_FRAMES;
+  #voice: Voice | undefined;
+  #preferences: { readonly isTalking: boolean } | undefined;
+  /** Mirrors `Voice.isBusy`, which would cost each packet a cache miss. */
+  #isDiverted = false;
+  #soundMs = 0;
+  #isLoopLoud = false;
 
   constructor({ hasDtx, rateBps, loop }: AudioProfile, source: LocalSource, sender: RtpSender, startFraction: number) {
     this.#loop = loop;
@@ -60,11 +74,32 @@ export class Microphone {
     this.#payloadBytes = Math.min(PAYLOAD_BYTES_MAX, Math.round((rateBps * AUDIO_FRAME_MS) / 8_000));
   }
 
+  carry(voice: Voice, preferences: { readonly isTalking: boolean }): void {
+    this.#voice = voice;
+    this.#preferences = preferences;
+  }
+
+  isOpen(): boolean {
+    return this.#parameters !== null && this.#preferences?.isTalking === true;
+  }
+
+  takeSoundMs(): number {
+    const soundMs = this.#soundMs;
+    this.#soundMs = 0;
+    return soundMs;
+  }
+
+  divert(): void {
+    this.#isDiverted = true;
+  }
+
   setSending(parameters: SendParameters | null): void {
+    if (parameters !== null && parameters.codec.name !== this.#parameters?.codec.name) this.#voice?.attach(this);
     this.#parameters = parameters;
     if (parameters === null) return;
     this.#hasLongHeaders = hasLongHeaders(parameters);
     this.#sounds = TELEPHONY[parameters.codec.name.toUpperCase()] ?? OPUS;
+    this.markCodec = markCodecOf(parameters.codec.name) ?? 'opus';
     this.source.ticksPerMs = this.#sounds === OPUS ? 48 : 8;
   }
 
@@ -87,8 +122,10 @@ export class Microphone {
       source.timestampAt(dueMs),
     );
     const { level } = parameters.extensions;
+    if (this.#isDiverted && isTalking && this.#sendInsert(dueMs, level)) return AUDIO_FRAME_MS;
     if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
     if (isTalking && this.#loop !== undefined) return this.#sendFromLoop(this.#loop, dueMs);
+    if (isTalking) this.#soundMs += AUDIO_FRAME_MS;
     const frame = isTalking ? this.#sounds.tone : this.#sounds.silence;
     const at = sender.payloadAt();
     let end = at + frame.length;
@@ -102,6 +139,20 @@ export class Microphone {
     if (hasFiller && dueMs >= source.stampDueMs) sender.stamp(source, end);
     sender.send(source, end);
     return AUDIO_FRAME_MS;
+  }
+
+  /** Completes the packet with a part of a speaker mark or of a pause for one. Returns false if neither is due. */
+  #sendInsert(dueMs: number, levelExtension: number): boolean {
+    const voice = this.#voice as Voice;
+    const sender = this.#sender;
+    const payload = voice.replace(dueMs, AUDIO_FRAME_MS, this.#payloadBytes, sender.nowMs - dueMs);
+    this.#isDiverted = voice.isBusy;
+    if (payload === null) return false;
+    if (levelExtension !== 0) sender.out[sender.extend(levelExtension, 1)] = voice.isMarking ? MARK_LEVEL : SILENT_LEVEL;
+    const at = sender.payloadAt();
+    sender.out.set(payload, at);
+    sender.send(this.source, at + payload.length);
+    return true;
   }
 
   /** Recorded speech has no filler, but an Opus packet of one frame can be padded for a send time. */
@@ -121,6 +172,10 @@ export class Microphone {
       sender.out.set(data, at);
       sender.send(source, at + data.length);
     }
-    return frameDurationMs(loop, index);
+    const durationMs = frameDurationMs(loop, index);
+    if (this.#voice !== undefined && index % LEVEL_FRAMES === 0)
+      this.#isLoopLoud = payloadLevel(this.markCodec, data, 0, data.length) === 'loud';
+    if (this.#isLoopLoud) this.#soundMs += durationMs;
+    return durationMs;
   }
 }

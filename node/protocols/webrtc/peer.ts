@@ -193,6 +193,10 @@ export class PeerConnection implements Peer, LinkListener {
     else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
+  countAudioTracks(): number {
+    return this.#session?.subscriber.countAudioTracks() ?? 0;
+  }
+
   totals(mid?: string): ReceivedTotals {
     if (mid !== undefined) return this.#session?.subscriber.totalsOf(mid) ?? NOTHING_RECEIVED;
     return this.#session?.totals() ?? this.#finalTotals;
@@ -284,8 +288,8 @@ export class PeerConnection implements Peer, LinkListener {
   #checkNegotiated(negotiated: NegotiatedMedia, theirs: readonly RtcSection[]): void {
     const { sends } = this.party;
     const { sending, receiving } = negotiated;
-    const refusals = refusalsOf(sends, negotiated, theirs);
-    for (const { promised } of refusals) if (promised !== undefined) this.#init.expectations?.open(`${promised}-in`, 0);
+    const refusals = refusalsOf(sends, negotiated, theirs, this.#init.requiredKinds);
+    for (const { stream } of refusals) if (stream !== undefined) this.#init.expectations?.open(stream, 0);
     const shown = refusals.slice(0, REFUSALS_MAX);
     if (sending.audio === null && sending.video === null && receiving.length === 0 && shown.length > 0) {
       const side = refusals.every((refusal) => refusal.side === 'generator') ? 'generator' : 'target';

@@ -91,6 +91,10 @@ export class PublisherSet implements SendingSide {
     return dueMs;
   }
 
+  stopAudio(): void {
+    for (const { publisher } of this.#entries) publisher?.stopAudio();
+  }
+
   endInterval(): void {
     for (const { publisher } of this.#entries) publisher?.endInterval();
   }

@@ -89,6 +89,7 @@ export class MediaPublisher implements FeedbackListener {
     this.#startFraction = (audio?.loop ?? video?.layers[0]?.clip) === undefined ? 0 : rng.uint32() / 2 ** 32;
     this.#microphone =
       audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender, this.#startFraction);
+    if (peer.voice !== undefined) this.#microphone?.carry(peer.voice, init.preferences);
     const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
     this.#encodings =
       video?.layers.map((layer, index) => {
@@ -121,8 +122,13 @@ export class MediaPublisher implements FeedbackListener {
     return startMs;
   }
 
+  stopAudio(): void {
+    this.#microphone?.setSending(null);
+  }
+
   /** The tracks have ended as intended. */
   close(): void {
+    this.stopAudio();
     this.#audioTrack?.close();
     this.#videoTrack?.close();
   }

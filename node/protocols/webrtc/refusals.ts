@@ -3,6 +3,7 @@
 // reason is unknown, and the error is the target's.
 
 import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
+import type { RtcStream } from './expectations.ts';
 import { isRtcMediaKind, type NegotiatedMedia, RTC_MEDIA_KINDS, receivedCodecs, sentCodecs } from './negotiation.ts';
 import { AUDIO_CODECS, VIDEO_CODECS } from './profiles.ts';
 import type { PublishProfile, RtcMediaKind } from './types.ts';
@@ -10,8 +11,8 @@ import type { PublishProfile, RtcMediaKind } from './types.ts';
 export interface Refusal {
   readonly side: 'target' | 'generator';
   readonly detail: string;
-  /** The kind of a track that the server promises, but that can never be delivered. */
-  readonly promised?: RtcMediaKind;
+  /** The stream that stays expected, although it can never be delivered. */
+  readonly stream?: RtcStream;
 }
 
 const NAMES_MAX = 8;
@@ -29,7 +30,7 @@ function sendRefusal(sends: PublishProfile, kind: RtcMediaKind, theirs: readonly
   if (section === undefined) {
     const others = SENDABLE[kind].filter((name) => !sent.includes(name));
     const hint = others.length === 0 ? '' : `; if it needs ${others.join(' or ')}, set publish.${kind}.codec or use a file in that codec`;
-    return { side: 'target', detail: declined + hint };
+    return { side: 'target', detail: declined + hint, stream: `${kind}-out` };
   }
   const [usable] = among(SENDABLE[kind], section).filter((name) => !sent.includes(name));
   const remedy =
@@ -44,12 +45,26 @@ function receiveRefusal(section: RtcSection): Refusal[] {
   if (!isRtcMediaKind(kind) || !section.sends || section.isRejected || among(receivedCodecs(kind), section).length > 0) return [];
   const remedy = `have the server send one of ${receivedCodecs(kind).join(', ')}`;
   const detail = `the generator cannot receive the server's ${kind} (${listOf(section)}): ${remedy}`;
-  return [{ side: 'generator', detail, promised: kind }];
+  return [{ side: 'generator', detail, stream: `${kind}-in` }];
 }
 
-export function refusalsOf(sends: PublishProfile, { sending }: NegotiatedMedia, theirs: readonly RtcSection[]): Refusal[] {
+const subscriptionRefusal = (kind: RtcMediaKind): Refusal => ({
+  side: 'target',
+  detail: `the server's answer sends no ${kind}; if the participant should only publish, set subscribe: 0`,
+  stream: `${kind}-in`,
+});
+
+/** One of the `required` kinds is enough, because a source may have only audio or only video. */
+export function refusalsOf(
+  sends: PublishProfile,
+  { sending, receiving }: NegotiatedMedia,
+  theirs: readonly RtcSection[],
+  required: readonly RtcMediaKind[] = [],
+): Refusal[] {
   const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
-  return [...declined.map((kind) => sendRefusal(sends, kind, theirs)), ...theirs.flatMap(receiveRefusal)];
+  const unreceivable = theirs.flatMap(receiveRefusal);
+  const withheld = receiving.length + unreceivable.length === 0 ? required.map(subscriptionRefusal) : [];
+  return [...declined.map((kind) => sendRefusal(sends, kind, theirs)), ...unreceivable, ...withheld];
 }
 
 /** For a refusal that may be about codecs, but does not say so in a form that a program can read. */

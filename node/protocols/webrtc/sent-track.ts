@@ -181,7 +181,7 @@ export class SentTrack {
 
   /**
    * Called once a second. `isAcknowledged` means that packets arrive, by the only evidence from a peer that sends no
-   * receiver reports. The worst layer counts, of those that the peer uses: it may ignore all but one.
+   * receiver reports. The worst layer counts. A peer may ignore all layers but one, but if it reports on two, it uses all.
    */
   measure(nowMs: number, isAcknowledged: boolean): void {
     const sending = this.#layers.filter((layer) => layer.observe(nowMs));
@@ -199,7 +199,7 @@ export class SentTrack {
       this.isLost = false;
       return this.#expectation?.measure(1);
     }
-    const judged = reported.length > 0 ? reported : sending.slice(0, 1);
+    const judged = reported.length > 1 ? sending : [...reported, ...sending].slice(0, 1);
     const hasTimedOut = judged.filter((layer) => layer.checkTimeout(nowMs)).length > 0;
     const arrivedRatios = judged.map(({ lossRatio, backlogRatio }) => (1 - lossRatio) * (1 - backlogRatio));
     this.#expectation?.measure(reported.length === 0 ? 0 : Math.min(...arrivedRatios));
@@ -208,9 +208,8 @@ export class SentTrack {
     this.#hasProblem = judged.some(({ lossRatio, progressMs }) => lossRatio === 1 && nowMs - progressMs >= PROBLEM_MS);
     if (!this.#hasProblem || hadProblem) return;
     const hint = reported.length === 0 ? '; if the server never sends any, set expectReports: false' : '';
-    if (hasTimedOut)
-      this.#peer.onProblem('no-feedback', `no receiver reports about the published ${this.#kind}: it may not be arriving${hint}`);
-    else
-      this.#peer.onProblem('media-timeout', `the server reports no new packet of the published ${this.#kind} for ${PROBLEM_MS / 1000} s`);
+    const subject = `${this.isLost ? '' : 'a layer of '}the published ${this.#kind}`;
+    if (hasTimedOut) this.#peer.onProblem('no-feedback', `no receiver reports about ${subject}: it may not be arriving${hint}`);
+    else this.#peer.onProblem('media-timeout', `the server reports no new packet of ${subject} for ${PROBLEM_MS / 1000} s`);
   }
 }

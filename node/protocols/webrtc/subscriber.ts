@@ -12,6 +12,7 @@ import type { RtcpSender } from './rtcp-sender.ts';
 import type { PeerSeries } from './series.ts';
 import { RemoteTrack, type TrackNetworkState } from './track.ts';
 import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
+import { ONGOING_FREEZE_MS_MIN } from './video-playback.ts';
 
 /** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
 const SSRC_HOLD_MS = 500;
@@ -26,7 +27,7 @@ const LATE_PACKET_MS = 1_000;
 const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface MediaSubscriberInit {
-  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations'>;
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem' | 'expectations' | 'judge'>;
   /** Publisher names by MID, as passed to `Peer.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpSender;
@@ -159,6 +160,10 @@ export class MediaSubscriber {
     return mergeTotals([this.#retiredTotals, ...this.#tracks.map((track) => track.totals())]);
   }
 
+  countAudioTracks(): number {
+    return this.#tracks.filter(({ line, ssrc }) => line.kind === 'audio' && ssrc !== null).length;
+  }
+
   totalsOf(mid: string): ReceivedTotals {
     return this.#tracks.find(({ line }) => line.mid === mid)?.totals() ?? NOTHING_RECEIVED;
   }
@@ -200,6 +205,7 @@ export class MediaSubscriber {
   checkMedia(nowMs: number, isEnd: boolean): void {
     const stopped: string[] = [];
     for (const track of this.#tracks) {
+      track.isOptional = this.#init.peer.expectations?.allowsSilence(`${track.line.kind}-in`, false) === true;
       this.#checkStart(track, nowMs, isEnd);
       // The teardown cuts the last second short, so it counts only for a track that may have begun in it.
       if (!isEnd || (track.expectation !== undefined && !track.hasBeenMeasured)) this.#measure(track, nowMs);
@@ -218,7 +224,7 @@ export class MediaSubscriber {
     const waitedMs = nowMs - track.sinceMs;
     if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) return;
     track.isStartUnchecked = false;
-    if (peer.expectations?.allowsSilence(`${track.line.kind}-in`, false)) return;
+    if (track.isOptional) return;
     track.isOverdue = track.ssrc === null ? this.#isAnnounced(track) : track.playback?.hasShownFrame === false;
     if (!track.isOverdue) return;
     const subject = `${this.#describe(track)} within ${Math.round(waitedMs / 1000)} s`;
@@ -248,7 +254,9 @@ export class MediaSubscriber {
     if (track.ssrc === null && !track.isOverdue && !(track.isStartUnchecked && this.#isAnnounced(track)))
       return track.expectation?.suspend();
     track.expectation ??= peer.expectations?.open(`${track.line.kind}-in`, track.sinceMs + peer.timeoutMs - nowMs);
-    const ratio = track.takeUsableRatio(nowMs);
+    const arrivedRatio = track.takeUsableRatio(nowMs);
+    const judge = track.line.kind === 'audio' ? peer.judge : undefined;
+    const ratio = judge === undefined ? arrivedRatio : judge.usableRatio(arrivedRatio);
     if (ratio === null || path.hasDropped()) track.expectation?.suspend();
     else track.expectation?.measure(ratio);
   }
@@ -258,16 +266,21 @@ export class MediaSubscriber {
   }
 
   endInterval(nowMs: number, isEnd: boolean): void {
-    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd);
+    for (const track of this.#tracks) {
+      const isSilent = Number.isFinite(track.lastMs) && nowMs - track.lastMs >= ONGOING_FREEZE_MS_MIN;
+      // A silence that the scenario allows is neither loss nor a freeze.
+      const isExcused = isSilent && this.#init.peer.expectations?.allowsSilence(`${track.line.kind}-in`, true);
+      this.#endInterval(track, isExcused ? track.lastMs : nowMs, isEnd);
+    }
   }
 
   #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean): void {
     const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
-    const score = track.endInterval(nowMs, isEnd);
+    const score = track.endInterval(nowMs, isEnd, peer.judge);
     if (score === null) return;
     series[kind].score.record(score);
-    peer.onScore?.(kind, score);
+    peer.onScore?.(kind, score, this.#publisherOf(track));
     onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
   }
 

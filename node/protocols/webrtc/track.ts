@@ -8,7 +8,10 @@ import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
-import { mosOf, outageMos } from '../media/emodel.ts';
+import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
+import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
+import type { PictureCheck } from '../media/pictures/picture-check.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NO_DELAY, type SendStamps } from '../media/send-stamp.ts';
@@ -48,6 +51,8 @@ const keySize = { width: 0 };
 
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
+  readonly listener?: AudioListener | undefined;
+  readonly sampleVideo?: SampleVideo | undefined;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
@@ -69,12 +74,21 @@ export class RemoteTrack implements VideoPlaybackListener {
   isOverdue = false;
   /** Its silence has been reported as `media-stopped`. */
   hasStopped = false;
+  /** The scenario declares the stream as optional, so a long silence is a pause. */
+  isOptional = false;
   expectation: Expectation | undefined;
   readonly #series: PeerSeries;
   readonly #network: TrackNetworkState;
   readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
   #format: ReturnType<typeof formatOf>;
+  #tap: AudioTap | null = null;
+  /** Counts down to the next packet that the tap needs. 0 without a listener. */
+  #packetsToTap: number;
+  /** Undefined before the first packet of a source, and null if its video is not in the sample. */
+  #pictures: PictureCheck | null | undefined;
+  /** The picture check waits for a keyframe, although playback does not. */
+  #wantsKeyFrame = false;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -109,6 +123,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   constructor(line: ReceiveParameters, series: PeerSeries, network: TrackNetworkState, sinceMs: number) {
     this.#network = network;
+    this.#packetsToTap = line.kind === 'audio' && network.listener !== undefined ? 1 : 0;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#spanStartMs = sinceMs;
@@ -147,6 +162,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (codec !== undefined && codec !== this.#codec) {
       this.#codec = codec;
       this.#format = formatOf(codec);
+      this.#closeTap();
     }
     const sequence = this.nackTracker.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
@@ -155,18 +171,51 @@ export class RemoteTrack implements VideoPlaybackListener {
     const isMedia = codec !== undefined && payloadAt < to;
     this.#bytes += to - payloadAt;
     if (isMedia) {
+      if (this.isOptional) this.#skipPause(atMs - this.lastMs);
       this.lastMs = atMs;
       this.#lastPayloadBytes = to - payloadAt;
+      this.#listen(bytes, payloadAt, to, sequence, timestamp);
       if (this.playback === null || markerAndType >= 0x80) this.#readStamp(bytes, payloadAt, to, atMs);
     }
     if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
-    this.playback?.onPacket(
-      sequence,
-      timestamp,
-      markerAndType >= 0x80,
-      isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD,
-      atMs,
-    );
+    if (this.playback === null) return;
+    const keyHeight = isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD;
+    this.playback.onPacket(sequence, timestamp, markerAndType >= 0x80, keyHeight, atMs);
+    this.#pictureCheck()?.onPacket(sequence, timestamp, bytes.subarray(payloadAt, isMedia ? to : payloadAt), atMs);
+  }
+
+  #pictureCheck(): PictureCheck | null {
+    if (this.#pictures === undefined) this.#pictures = this.#network.sampleVideo?.(this.#codec.name, this.#wantKeyFrame.bind(this)) ?? null;
+    return this.#pictures;
+  }
+
+  #wantKeyFrame(): void {
+    this.#wantsKeyFrame = true;
+  }
+
+  get #needsKeyFrame(): boolean {
+    return this.#wantsKeyFrame || this.playback?.needsKeyFrame === true;
+  }
+
+  #listen(bytes: Uint8Array, from: number, to: number, sequence: number, timestamp: number): void {
+    if (this.#packetsToTap === 0 || --this.#packetsToTap > 0) return;
+    this.#tap ??= new AudioTap(this.#network.listener as AudioListener, this.#codec.name);
+    this.#packetsToTap = 1 + this.#tap.packet(bytes, from, to, sequence, timestamp, this.lastMs);
+  }
+
+  /** Releases the audio decoder, or the place in the video sample. */
+  #closeTap(): void {
+    this.#tap?.close();
+    this.#tap = null;
+    this.#pictures?.close();
+    this.#pictures = undefined;
+  }
+
+  #skipPause(silentMs: number): void {
+    if (silentMs <= OUTAGE_MS || !Number.isFinite(silentMs)) return;
+    this.#spanStartMs = Math.min(this.#spanStartMs, this.lastMs) + silentMs;
+    this.#silentMs = 0;
+    this.playback?.skipPause(silentMs);
   }
 
   #readKeyHeight(bytes: Uint8Array, from: number, to: number): number {
@@ -190,6 +239,7 @@ export class RemoteTrack implements VideoPlaybackListener {
       if (!this.isOverdue) this.#spanStartMs = atMs;
     } else {
       this.nackTracker.restart();
+      this.#closeTap();
       this.playback?.restart();
       this.rtcp = new RtcpSession();
       this.#timestampMs = Number.NaN;
@@ -220,7 +270,7 @@ export class RemoteTrack implements VideoPlaybackListener {
 
   /** Whether there is something to request or to give up on. A sender that has stopped gets no keyframe requests. */
   get needsRepair(): boolean {
-    return this.nackTracker.isWaiting || (this.playback?.needsKeyFrame === true && this.lastMs > this.#keyRequestedMs);
+    return this.nackTracker.isWaiting || (this.#needsKeyFrame && this.lastMs > this.#keyRequestedMs);
   }
 
   requestRepairs(rtcp: RtcpSender, nowMs: number): void {
@@ -236,8 +286,9 @@ export class RemoteTrack implements VideoPlaybackListener {
       this.#series.nacks.us.add(sequences.length);
       rtcp.send(writeNacks(rtcp.out, begin(), feedbackSsrcs, sequences));
     }
-    if (this.playback?.needsKeyFrame !== true || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
+    if (!this.#needsKeyFrame || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
     this.#keyRequestedMs = nowMs;
+    this.#wantsKeyFrame = false;
     this.#series.keyRequests.us.add(1);
     const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
     rtcp.send(isFir ? writeFir(rtcp.out, begin(), feedbackSsrcs, this.#firSequence++) : writePli(rtcp.out, begin(), feedbackSsrcs));
@@ -309,7 +360,9 @@ export class RemoteTrack implements VideoPlaybackListener {
   }
 
   /** Records the interval and returns its score, if any. Expected media that did not arrive gets the worst values. */
-  endInterval(nowMs: number, isEnd: boolean): number | null {
+  endInterval(nowMs: number, isEnd: boolean, judge = PACKETS_ONLY): number | null {
+    const hasBadPicture = this.#pictures?.isFaulty === true;
+    if (isEnd) this.#closeTap();
     const spanMs = nowMs - this.#spanStartMs;
     if ((this.ssrc === null && !this.isOverdue) || (spanMs < SPAN_MS_MIN && !isEnd) || !(spanMs > 0)) return null;
     const series = this.#kindSeries;
@@ -329,10 +382,10 @@ export class RemoteTrack implements VideoPlaybackListener {
     addRatio(series.unrepaired, unrecovered, totalPackets);
     if (direct > 0 && spanMs >= SPAN_MS_MIN) series.jitterMs.record(jitterMs);
     if (spanMs >= SPAN_MS_MIN && !isPaused) series.rateBps.record(rateBps);
-    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, rateBps);
+    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, hasBadPicture ? 0 : rateBps);
     if (spanMs < SPAN_MS_MIN || totalPackets === 0) return null;
     if (direct + repaired === 0) return outageMos(this.#codec.name);
-    return mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
+    return judge.mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
   }
 
   #startInterval(nowMs: number): void {
@@ -349,7 +402,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     if (nowMs - this.lastMs > OUTAGE_MS) this.#silentMs = 0;
   }
 
-  /** `shown` is null if no frame was ever shown. */
+  /** `shown` is null if no frame was ever shown. `rateBps` counts only bits that carry a usable picture. */
   #scoreVideo(shown: PlaybackStats | null, spanMs: number, rateBps: number): number | null {
     if (shown === null && !this.isOverdue) return null;
     const stats = shown ?? { spanMs, frames: 0, meanHeight: 0, frozenMs: spanMs };

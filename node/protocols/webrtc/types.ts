@@ -4,6 +4,10 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { AudioJudge } from '../media/emodel.ts';
+import type { AudioListener } from '../media/marks/audio-tap.ts';
+import type { Voice } from '../media/marks/voice.ts';
+import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
@@ -88,6 +92,8 @@ export interface PeerInit
   readonly sends: PublishProfile;
   /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
   readonly receives: Readonly<Record<RtcMediaKind, number>>;
+  /** The kinds that are undelivered if the server's first description sends nothing. */
+  readonly requiredKinds?: readonly RtcMediaKind[];
   /**
    * Enables trickle ICE: descriptions do not wait for candidates, which are passed here afterwards for the first
    * m-line. Null marks the end.
@@ -99,12 +105,18 @@ export interface PeerInit
   readonly expectsReports?: boolean | undefined;
   /** Enables the end-to-end delay between participants of one run. */
   readonly stamps?: SendStamps;
+  /** Offers each received video for decoding. */
+  readonly sampleVideo?: SampleVideo;
+  readonly judge?: AudioJudge | undefined;
+  /** Connect the audio to a member of a meeting. */
+  readonly voice?: Voice | undefined;
+  readonly listener?: AudioListener | undefined;
   /** Called once, when ICE and DTLS have completed. `transport` is the tag of the connection's series, if they have one. */
   readonly onConnected: (transport: IceTransport | undefined) => void;
   /** Called once, when the first media packet arrives. */
   readonly onMedia?: () => void;
   /** Called with each stream's MOS or video score for each interval. */
-  readonly onScore?: (kind: RtcMediaKind, score: number) => void;
+  readonly onScore?: (kind: RtcMediaKind, score: number, publisher: string) => void;
   readonly onChannel?: (channel: DataChannel) => void;
   /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `media-timeout`, `no-feedback` or `sdp-refused`. */
   readonly onProblem: (cause: string, detail: string, side?: LinkFailure['side']) => void;
@@ -148,6 +160,8 @@ export interface Peer {
   setLayerWanted(layer: number, isWanted: boolean): void;
   /** Of all received tracks, or of one. After `close`, returns the final values of all. */
   totals(mid?: string): ReceivedTotals;
+  /** Returns the number of received audio tracks that have delivered a packet. */
+  countAudioTracks(): number;
   /** With `endsTracks`, the received tracks are no longer expected, although the participant stays. */
   close(options?: { readonly endsTracks: boolean }): void;
 }

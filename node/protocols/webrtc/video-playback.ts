@@ -6,7 +6,7 @@
 const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
 /** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
-const ONGOING_FREEZE_MS_MIN = 1_000;
+export const ONGOING_FREEZE_MS_MIN = 1_000;
 const BUFFERED_PACKETS_MAX = 2_000;
 /** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
 export const BLANK_HEIGHT_MAX = 16;
@@ -88,6 +88,12 @@ export class VideoPlayback {
       else if (this.#listener.isAwaited(this.#nextSequence)) return;
       else this.#skipTo(Math.min(...this.#buffered.keys()));
     }
+  }
+
+  /** Leaves a pause that has just ended out of the statistics. */
+  skipPause(pauseMs: number): void {
+    this.#shownMs += pauseMs;
+    this.#spanStartMs += pauseMs;
   }
 
   /** Restarts for a new SSRC. */

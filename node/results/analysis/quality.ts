@@ -16,7 +16,9 @@ const MEDIA = /^([a-z0-9]+_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|
 
 type MetricInfo = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
 
-export const isMediaMetric = ({ metric, unit }: MetricInfo): boolean => unit === 'mos' || MEDIA.test(metric);
+export const isConversationMetric = ({ metric }: MetricInfo): boolean => /^meeting_(heard|delay|dropouts|time_to_hear)$/.test(metric);
+
+export const isMediaMetric = (info: MetricInfo): boolean => info.unit === 'mos' || MEDIA.test(info.metric) || isConversationMetric(info);
 
 /** Returns the mean of a trend, or the ratio of a rate. */
 function meanOver(points: readonly (TimelinePoint | undefined)[], rollup: string): number | null {

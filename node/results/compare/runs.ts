@@ -5,6 +5,7 @@
 
 import { type BetterDirection, betterDirectionOf } from '../../stats/direction.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
 import { seriesLabel } from '../../stats/series.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
@@ -177,6 +178,8 @@ function measureMetric(
     hasFewSamples,
   });
   if (GENERATOR_METRICS.includes(metric) || metric.endsWith('_send_lateness')) return [];
+  // The size of the video sample depends on the generator's CPU.
+  if (PICTURE_METRICS.some((declared) => declared.name === metric)) return [];
   if (values.kind === 'gauge') {
     const level = levelOf(name);
     return [level === undefined ? { ...measurement('max', exactEstimate(values.max)), hasFewSamples: true } : measurement('avg', level)];

@@ -6,6 +6,7 @@
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { MEETING_METRIC } from '../../stats/metrics/meeting-metrics.ts';
 import { SESSION_ROW } from '../../stats/session-rows.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -56,6 +57,11 @@ export const NORMAL_RANGE_RULES = {
   throughput: { worse: 'less', widthMin: 0, widthFractionMin: 0.3, outlierWidths: NEVER, isCount: true },
   score: { worse: 'less', widthMin: 0.3, widthFractionMin: 0, outlierWidths: 3 },
   loss: { worse: 'more', widthMin: 0.01, widthFractionMin: 0.5, outlierWidths: 4 },
+  /** All listeners of a meeting hear the same speaker mark, so one point with a bad mark is not damage. */
+  heard: { worse: 'less', widthMin: 0.05, widthFractionMin: 0, outlierWidths: NEVER },
+  dropouts: { worse: 'more', widthMin: 0.05, widthFractionMin: 0.5, outlierWidths: NEVER },
+  /** The buffers of a healthy mixer vary by a few packets. */
+  mouthToEar: { worse: 'more', widthMin: 60, widthFractionMin: 0.5, outlierWidths: 10 },
 } as const satisfies Record<string, NormalRangeRule>;
 
 const CONCLUSIVE_SAMPLES_MIN = 5;
@@ -69,6 +75,11 @@ const REPLACED_BY_STREAM = [
   { figure: /_stalled$/, stream: /^playback$/ },
 ] as const;
 const LOSS = /_(lost|frozen|stalled)$/;
+const MEETING_RULES = new Map<string, Source['rule']>([
+  [MEETING_METRIC.heard, NORMAL_RANGE_RULES.heard],
+  [MEETING_METRIC.delay, NORMAL_RANGE_RULES.mouthToEar],
+  [MEETING_METRIC.dropouts, NORMAL_RANGE_RULES.dropouts],
+]);
 /** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
 const RESPONSES = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
@@ -164,6 +175,8 @@ function qualityMetricsOf({ types }: SummaryFacts): (MetricDeclaration & { reado
   const declared = new Map(types.flatMap(({ metrics }) => metrics.map((declaration) => [declaration.name, declaration] as const)));
   return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualityMetricsOf> => {
     const metric = declared.get(name)!;
+    const meetingRule = MEETING_RULES.get(name);
+    if (meetingRule !== undefined) return [{ ...metric, is: { kind: 'media', rule: meetingRule } }];
     if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }] : [];
     if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.score } }];
     const isLatency = metric.kind === 'trend' && (metric.requests !== undefined || main.has(name) || name.endsWith('_rtt'));

@@ -8,6 +8,7 @@ import type { BudgetVerdict } from '../compare/evaluate.ts';
 import type { RunComparisonResult } from '../compare/runs.ts';
 import { injectionDetails, injectionName, injectionText, searchFindingText, unhealedFaults } from '../impact/format.ts';
 import { requestComparison } from '../render/view/comparison.ts';
+import { conversationTable } from '../render/view/conversation.ts';
 import { deliveryTable } from '../render/view/delivery.ts';
 import {
   budgetDetails,
@@ -20,6 +21,7 @@ import {
   verdictCounts,
 } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
+import { pictureTable } from '../render/view/pictures.ts';
 import { overallRequests, requestTable } from '../render/view/requests.ts';
 import { thresholdTable } from '../render/view/run.ts';
 import { documentTable, isNumeric, type Table, type TableCell } from '../render/view/table.ts';
@@ -84,6 +86,8 @@ export function markdownText(summary: Summary): string {
     ...impactLines(summary),
     ...table(requestTable(overallRequests(summary))),
     ...table(deliveryTable(summary.delivery)),
+    ...table(conversationTable(summary)),
+    ...table(pictureTable(summary.pictures)),
     '',
   ].join('\n');
 }

@@ -9,6 +9,7 @@ import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, text
 import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
 import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
 import { noteFields } from './notes.ts';
+import { conversationSummarySchema, picturesSummarySchema } from './summary-media.ts';
 import {
   artifactsSummarySchema,
   deliverySummarySchema,
@@ -186,6 +187,8 @@ export const summarySchema = named(
     delivery: deliverySummarySchema.optional(),
     warmUp: warmUpSchema.optional(),
     webrtc: webrtcSummarySchema.optional(),
+    conversation: conversationSummarySchema.optional(),
+    pictures: picturesSummarySchema.optional(),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),
   }),

@@ -103,6 +103,58 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   ],
   [/^consent-expired$/, { text: 'the media server stopped responding', hint: 'check that it is still running, and read its log' }],
   [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
+  [
+    /^audio-silent$/,
+    {
+      text: 'listeners heard only silence',
+      hint: "check that the callers reach the same room unmuted, and that the bridge's mixer keeps up",
+    },
+  ],
+  [
+    /^meeting-unheard$/,
+    {
+      text: 'listeners heard sound, but not their meeting',
+      hint: 'check the PIN, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
+    },
+  ],
+  [
+    /^speaker-missing$/,
+    {
+      text: 'a speaker was not heard',
+      hint: 'check whether the bridge has muted the speaker in the example, or has put it into another room',
+    },
+  ],
+  [
+    /^crosstalk$/,
+    {
+      text: 'listeners heard another meeting',
+      hint: 'check that each meeting dials a room of its own; if it does, the bridge leaks audio between rooms',
+    },
+  ],
+  [
+    /^own-echo$/,
+    {
+      text: 'speakers heard themselves',
+      hint: 'a bridge must leave each member out of its own mix; for an echo service, remove `meetings.verify`',
+    },
+  ],
+  [
+    /^audio-late$/,
+    { text: 'audio arrived late', hint: "check the bridge's CPU use and jitter buffers; `meetings.verify.maxDelay` sets the limit" },
+  ],
+  [/^audio-choppy$/, { text: 'audio had dropouts', hint: "check the bridge's CPU use, and the packet loss on the way to it" }],
+  [/^video-black$/, { text: 'the video was black', hint: "check the source of the video, and the server's encoders" }],
+  [
+    /^video-frozen$/,
+    {
+      text: 'the picture did not move',
+      hint: "for slides or synthetic video, set `pictures: visible`; otherwise check the server's encoders",
+    },
+  ],
+  [
+    /^video-undecodable$/,
+    { text: 'the video did not decode', hint: "check the server's encoders; for end-to-end encrypted video, set `pictures: false`" },
+  ],
   [/^restart-refused$/, { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' }],
 ];
 

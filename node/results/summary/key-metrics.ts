@@ -2,8 +2,15 @@
 // by media and streaming quality. A metric that was not measured is left out or explained, never shown as zero.
 
 import { formatCount, formatMs, formatPercent, formatRate, formatValue } from '../../stats/units.ts';
-import { type DashboardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from '../schemas/summary-types.ts';
-import { qualityValues } from './quality-metrics.ts';
+import {
+  type CategorySummary,
+  type DashboardView,
+  RECENT_S,
+  type RequestSummary,
+  type Summary,
+  type TypeQuality,
+} from '../schemas/summary-types.ts';
+import { CONVERSATION_CATEGORY, qualityValues } from './quality-metrics.ts';
 
 export interface KeyMetric {
   readonly label: string;
@@ -109,10 +116,14 @@ function endpointMetrics({ categories, load: { total, groups } }: Summary): KeyM
 
 export function keyMetrics(summary: Summary): KeyMetric[] {
   const requests = requestMetrics(summary);
-  const quality = summary.categories.map(({ category, metrics }) => ({
-    type: category,
-    values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
-  }));
+  // Whether people heard each other says more than any packet statistic.
+  const rank = ({ category }: CategorySummary): number => (category === CONVERSATION_CATEGORY ? 0 : 1);
+  const quality = summary.categories
+    .toSorted((left, right) => rank(left) - rank(right))
+    .map(({ category, metrics }) => ({
+      type: category,
+      values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
+    }));
   return [...(requests.length > 0 ? requests : endpointMetrics(summary)), ...qualityMetrics(quality)];
 }
 

@@ -4,14 +4,23 @@
 import type { MetricUnit } from '../../stats/stats-types.ts';
 import type { MetricValues, QualityValue } from '../schemas/summary-types.ts';
 
+/** The summary's category for the metrics of verified meetings. */
+export const CONVERSATION_CATEGORY = 'meetings';
+
 type Statistic = 'avg' | 'p5' | 'p95' | 'rate';
+
+/** Shown only if there is any, because it is rare and the line is short of space. */
+const SENT_LOSS = /^(sip_rtp|h323_rtp|rtp|webrtc)_sent_loss$/;
 
 /** In display order. Each trend shows its bad end: p5 where more is better, p95 where less is. */
 const QUALITY: readonly (readonly [name: RegExp, label: string, statistic: Statistic])[] = [
+  [/^meeting_heard$/, 'speakers heard', 'rate'],
+  [/^meeting_delay$/, 'mouth-to-ear p95', 'p95'],
   [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS avg', 'avg'],
   [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS p5', 'p5'],
   [/^webrtc_video_score$/, 'video score p5', 'p5'],
   [/^(sip_rtp|h323_rtp|rtp|webrtc)_lost$/, 'packet loss', 'rate'],
+  [SENT_LOSS, 'sent loss', 'avg'],
   [/^webrtc_frozen$/, 'frozen', 'rate'],
   [/^(sip_rtp|h323_rtp|rtp|webrtc)_jitter$/, 'jitter p95', 'p95'],
   [/^hls_stalled$/, 'stalled', 'rate'],
@@ -38,6 +47,6 @@ export const qualityValues = (metrics: readonly { metric: string; unit: MetricUn
   QUALITY.flatMap(([name, label, statistic]) =>
     metrics.flatMap(({ metric, unit, values }) => {
       const value = name.test(metric) ? statisticOf(values, statistic) : undefined;
-      return value === undefined ? [] : [{ metric, label, unit, value }];
+      return value === undefined || (name === SENT_LOSS && value === 0) ? [] : [{ metric, label, unit, value }];
     }),
   );

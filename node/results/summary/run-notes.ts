@@ -11,9 +11,11 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import { audienceNotes } from './audience-notes.ts';
+import { callNotes } from './call-notes.ts';
 import { httpNotes } from './http-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
+import { pictureNotes } from './summary-pictures.ts';
 
 const FRACTION_MIN = 0.01;
 
@@ -74,6 +76,8 @@ export function runNotesOf(
       ...scriptNotes(aggregate, group),
       ...undecidedStepNotes(aggregate, group),
       ...iterationNotes(aggregate, group),
+      ...callNotes(aggregate, group),
+      ...pictureNotes(aggregate, group),
       ...unexpectedNotes(aggregate, group),
     ];
   });

@@ -5,11 +5,14 @@
 import { betterDirectionOf } from '../../stats/direction.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
 import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import type { MetricDeclaration, Tags, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate, SeriesTotals } from '../aggregate/aggregate.ts';
 import { type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
 import { isHostSeries } from '../aggregate/host-tracks.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from '../schemas/summary-types.ts';
+import { CONVERSATION_CATEGORY } from './quality-metrics.ts';
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
 /** These metrics are shown under load, delivery, errors, integrity or spending instead. */
@@ -28,6 +31,9 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.cost,
   METRIC.costPerHour,
 ];
+
+/** The metrics that several endpoint types record under one name, by category. */
+const SHARED_METRICS = { [CONVERSATION_CATEGORY]: MEETING_METRICS, video: PICTURE_METRICS };
 
 /** Returns the statistics of a selection, or null if nothing was recorded. */
 export function metricValuesOf(selected: SelectedValues | null, durationMs: number, hasLow = false): MetricValues | null {
@@ -139,7 +145,7 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   const builtin = (names: readonly string[]): MetricDeclaration[] => BUILTIN_METRICS.filter(({ name }) => names.includes(name));
 
   // A built-in metric (checks, data_sent) stays in its own category even if an endpoint type declares it again.
-  const reserved = new Set(BUILTIN_METRICS.map(({ name }) => name));
+  const reserved = new Set([...BUILTIN_METRICS, ...Object.values(SHARED_METRICS).flat()].map(({ name }) => name));
   // A metric that two types share is listed under the type that it is named after.
   const ownerTypeOf = (name: string): string | undefined =>
     types.find(({ type, metrics }) => name.startsWith(`${type}_`) && metrics.some((metric) => metric.name === name))?.type;
@@ -147,6 +153,12 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
     add(
       type,
       metrics.filter(({ name }) => !reserved.has(name) && (ownerTypeOf(name) ?? type) === type),
+    );
+  const declared = types.flatMap(({ metrics }) => metrics);
+  for (const [category, shared] of Object.entries(SHARED_METRICS))
+    add(
+      category,
+      declared.filter(({ name }) => shared.some((metric) => metric.name === name)),
     );
   add(
     'endpoints',

@@ -37,14 +37,17 @@ import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
 import { summarizeRequests } from './request-rows.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
 import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './script-notes.ts';
+import { conversationSummary } from './summary-conversation.ts';
 import { hostsSummary, proxyErrorsText } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
+import { picturesSummary } from './summary-pictures.ts';
 import { browserNotes, lostTransportTexts, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { warmUpNotes } from './warm-up.ts';
@@ -268,6 +271,20 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): WindowGap[] {
   );
 }
 
+function mediaSections(
+  aggregate: Aggregate,
+  { groups }: SummaryFacts,
+  webrtc: ReturnType<typeof webrtcSummary>,
+): Pick<Summary, 'webrtc' | 'conversation' | 'pictures'> {
+  const conversation = conversationSummary(aggregate, groups);
+  const pictures = picturesSummary(aggregate, groups);
+  return {
+    ...(webrtc === null ? {} : { webrtc }),
+    ...(conversation === null ? {} : { conversation }),
+    ...(pictures.length === 0 ? {} : { pictures }),
+  };
+}
+
 function runSummary(facts: SummaryFacts): Summary['run'] {
   return {
     runId: facts.runId,
@@ -343,6 +360,7 @@ const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: Summ
 const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<typeof webrtcSummary>): string[] => [
   ...warmUpNotes(facts.warmUpMs),
   ...browserNotes(webrtc),
+  ...listenerNotes(aggregate),
   ...lookupNotes(aggregate),
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];
@@ -443,7 +461,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...(requests === null ? {} : { requests }),
     ...(delivery.length === 0 ? {} : { delivery }),
     ...warmUpSummary(aggregate, facts),
-    ...(webrtc === null ? {} : { webrtc }),
+    ...mediaSections(aggregate, facts, webrtc),
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
   };

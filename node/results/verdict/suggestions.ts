@@ -18,6 +18,7 @@ const MARGIN_STANDARD_ERRORS = 4;
 const SILENCE_CAUSES: ReadonlyMap<string, RegExp> = new Map([
   ['media-silent', /-in$/],
   ['media-lost', /-in$/],
+  ['media-declined', /-in$/],
   ['dropped', /^connection$/],
   ['transfer-unconfirmed', /^transfer$/],
 ]);

@@ -34,6 +34,7 @@ export interface WorkerPoolInit {
   readonly emit: (event: EventDraft) => void;
   readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
   readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
+  readonly onActivity?: (report: Uint8Array) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
 }
@@ -53,6 +54,7 @@ export interface WorkerPool {
   grant(untilMs: number): void;
   scale(scale: ScaleCommand): void;
   meetings(facts: readonly MeetingFacts[]): void;
+  shareActivity(reports: readonly Uint8Array[]): void;
   /** Applies a client fault on all workers, including those that start before it ends. */
   injectFault(fault: TimedClientFault): void;
   healFault(id: string): void;
@@ -234,6 +236,10 @@ class Pool implements WorkerPool {
     for (const message of factMessages(added)) this.#broadcast(message);
   }
 
+  shareActivity(reports: readonly Uint8Array[]): void {
+    this.#broadcast({ type: 'activity', reports });
+  }
+
   injectFault(fault: TimedClientFault): void {
     this.#faults = [...this.#activeFaults(), fault];
     this.#faultHits.set(fault.id, { endpoints: 0, awaited: new Set(this.#slots) });
@@ -337,6 +343,8 @@ class Pool implements WorkerPool {
         hits.awaited.delete(slot);
         return;
       }
+      case 'activity':
+        return this.#init.onActivity?.(message.report);
       case 'abort-wanted':
         return this.#init.onAbortWanted(message.message);
       case 'note':

@@ -13,6 +13,9 @@ import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
 import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
+import type { MeetingHost, MeetingMember } from '../../protocols/meetings/member.ts';
+import type { MeetingCall } from '../../protocols/meetings/types.ts';
+import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
 import type {
   AbandonedStay,
   Expectation,
@@ -51,6 +54,7 @@ export interface SessionScope {
   readonly iterations: ShardIterations;
   readonly seed: number;
   readonly runStartMs: number;
+  readonly meetings?: WorkerMeetings | undefined;
   /** Returns the impairments that faults currently apply to a session. */
   readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
   /** Returns a new object, which the session then owns. */
@@ -74,7 +78,7 @@ const CONNECTION_STREAM = 'connection';
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
+class EndpointSession implements RunningSession, ClientHost, MeetingHost, ExpectationOwner {
   readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
@@ -248,6 +252,10 @@ class EndpointSession implements RunningSession, ClientHost, ExpectationOwner {
 
   reportScore(media: ScoredMedia, score: number): void {
     this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
+  }
+
+  attendMeeting(call: MeetingCall): MeetingMember | null {
+    return this.#scope.meetings?.attend(this.planned, this, this.#part.recorder, call) ?? null;
   }
 
   startClient(name: string, start: ClientStart): ClientSession {

@@ -40,6 +40,7 @@ export interface GroupPart {
   readonly factory: EndpointFactory;
   /** The factories of the group's clients, by name. `factory` flushes and closes them. */
   readonly clients: ReadonlyMap<string, ClientFactory>;
+  readonly recorder: Recorder;
   readonly account: DeliveryAccount;
   readonly joinDuration: ReturnType<Recorder['trend']>;
   readonly startLateness: ReturnType<Recorder['trend']>;
@@ -173,6 +174,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     impairment: part ?? { up: null, down: null },
     tags,
     ...(await prepareWithClients(type, context, init.clients ?? [])),
+    recorder,
     account: new DeliveryAccount(recorder, () => clock.nowMs(), group.streams),
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),

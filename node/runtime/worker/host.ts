@@ -11,6 +11,7 @@ import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
+import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
 import { createStatistics } from '../../stats/stats.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
@@ -24,6 +25,7 @@ import { claimError, closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
 import { HookRun } from './hooks.ts';
 import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
+import { prepareMeetings } from './prepare-meetings.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker, type WorkerSetup } from './setup.ts';
@@ -53,6 +55,7 @@ interface ReadyState extends WorkerSetup {
   readonly types: EndpointRegistry;
   readonly meetingRegistry: MeetingRegistry;
   readonly clientFaults: ClientFaults;
+  readonly meetings: WorkerMeetings | undefined;
 }
 
 export function createWorkerHost(init: WorkerHostInit): WorkerHost {
@@ -124,6 +127,9 @@ class WorkerHostImpl implements WorkerHost {
           () => this.#ready?.meetingRegistry.learn(message.facts),
         );
         break;
+      case 'activity':
+        for (const report of message.reports) this.#ready?.meetings?.receive(report);
+        break;
       case 'run-hook':
         void this.#runHook(message.hook);
         break;
@@ -183,7 +189,7 @@ class WorkerHostImpl implements WorkerHost {
       redactor: this.#redactor,
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
-      health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
+      health: { taint: this.#health.taint, socketDrops: (count) => this.#onSocketDrops(count) },
       scalesNow: () => this.#scales,
       log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),
       onGeneratorError: (cause) => {
@@ -212,12 +218,19 @@ class WorkerHostImpl implements WorkerHost {
       running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
       onEnd: (id, endpoints) => this.#init.send({ type: 'fault-ended', id, endpoints }),
     });
-    this.#ready = { ...result.value, types, meetingRegistry, clientFaults };
+    const publish = (report: Uint8Array): void => this.#init.send({ type: 'activity', report });
+    const meetings = await prepareMeetings({ scenario, clock: this.#timers, batchMs: message.activityBatchMs ?? 0, publish });
+    this.#ready = { ...result.value, types, meetingRegistry, clientFaults, meetings };
     if (message.connections) growDescriptorTable(message.connections);
     // Discard the startup work (loading, parsing), which is not part of the run.
     this.#health.reset(this.#timers.nowMs());
     this.#deltas.start(message.windowDueAtMs);
     this.#init.send({ type: 'ready' });
+  }
+
+  #onSocketDrops(count: number): void {
+    this.#health.noteSocketDrops(count);
+    if (count > 0) this.#ready?.meetings?.noteDroppedPackets();
   }
 
   async #prepareSegment(id: ClaimId, shard: Shard): Promise<void> {
@@ -267,7 +280,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   #scopeOf(
-    { scenario, setupData, meetingRegistry, clientFaults }: ReadyState,
+    { scenario, setupData, meetingRegistry, clientFaults, meetings }: ReadyState,
     group: WorkerGroup,
     { t0Ms, shard, fromMs }: LoadMessage,
   ): SessionScope {
@@ -278,6 +291,7 @@ class WorkerHostImpl implements WorkerHost {
       partition: { ...partitionOf(shard), ...(fromMs > 0 && { isResumed: true }) },
       seed: scenario.seed,
       runStartMs: t0Ms,
+      meetings,
       impairmentsOf: clientFaults.impairmentsOf,
       valuesOf: (session) =>
         Object.assign(

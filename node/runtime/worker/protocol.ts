@@ -36,6 +36,8 @@ export type ToWorker =
       readonly types?: readonly string[];
       /** A time at which the node closes a window. Deltas are sent just before, so that samples land in the right second. */
       readonly windowDueAtMs?: number;
+      /** How long the nodes hold an activity report back. */
+      readonly activityBatchMs?: number;
     }
   /** Answered with 'segment-prepared'. */
   | { readonly type: 'prepare-segment'; readonly id: ClaimId; readonly shard: Shard }
@@ -57,6 +59,8 @@ export type ToWorker =
       readonly scales: readonly ScaleCommand[];
     }
   | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
+  /** What the members of meetings have sent, according to any workers of the swarm. */
+  | { readonly type: 'activity'; readonly reports: readonly Uint8Array[] }
   | { readonly type: 'grant'; readonly untilMs: number }
   | { readonly type: 'scale'; readonly scale: ScaleCommand }
   | { readonly type: 'client-fault'; readonly fault: TimedClientFault }
@@ -88,6 +92,7 @@ export type FromWorker =
   | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }
   /** Explains why the worker is blocked or about to exit. Any later delta shows that it has recovered. */
   | { readonly type: 'failing'; readonly message: string }
+  | { readonly type: 'activity'; readonly report: Uint8Array }
   | { readonly type: 'abort-wanted'; readonly message: string }
   | { readonly type: 'note'; readonly level: 'info' | 'warn' | 'error'; readonly message: string };
 

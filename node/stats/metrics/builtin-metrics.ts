@@ -3,6 +3,8 @@
 // metrics. A metric name has the same kind everywhere.
 
 import type { MetricDeclaration, Series } from '../stats-types.ts';
+import { SPEAKERS_STREAM } from './meeting-metrics.ts';
+import { PICTURES_STREAM } from './picture-metrics.ts';
 
 export const METRIC = {
   /** Recorded by the worker. */
@@ -65,6 +67,8 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
 /** The streams of the built-in endpoint types. A type with other streams lists them in its own `tagValues`. */
 const STREAMS = [
   ...['response', 'messages', 'playback', 'registration', 'call', 'connection', 'data', 'conversation', 'transfer', 'keep-alive'],
+  SPEAKERS_STREAM,
+  PICTURES_STREAM,
   ...['audio', 'video', 'content'].flatMap((media) => [`${media}-in`, `${media}-out`]),
 ];
 

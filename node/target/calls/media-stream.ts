@@ -2,6 +2,7 @@
 // The call owns it, and media.ts operates on it.
 
 import type { CallStats } from '../counters.ts';
+import type { MixerChannel } from '../mixer/channel.ts';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
 import { createReception, type Reception } from './reception.ts';
@@ -44,10 +45,14 @@ export interface TargetMediaStream {
   readonly reception: Reception;
   /** RTP timestamp of the last telephone event, which all packets of the event share (RFC 4733, 2.5.1.2). */
   eventTimestamp: number;
-  /** The bridge's SSRC, for the tone and for reports. */
+  /** The bridge's SSRC, for its own audio and for reports. */
   readonly ssrc: number;
-  /** The tone's start time, next packet number and count of sent packets. Null before the first packet. */
-  tone: { readonly sinceMs: number; next: number; sent: number } | null;
+  /** The tone's start time and next packet number. Null before the first packet. */
+  tone: { readonly sinceMs: number; next: number } | null;
+  /** What has been sent under `ssrc`, for sender reports. Null before the first packet. */
+  ownAudio: { readonly sinceMs: number; ticksPerMs: number; packets: number; octets: number } | null;
+  /** Null unless the stream is part of a mix. */
+  mixerChannel: MixerChannel | null;
 }
 
 export const formatsOutOf = ({ plan }: TargetMediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
@@ -64,5 +69,7 @@ export function createStream(seed: number, index: number, plan: StreamPlan, owne
     eventTimestamp: -1,
     ssrc: bitsAt(seed, RANDOM_STREAMS.ssrc, index),
     tone: null,
+    ownAudio: null,
+    mixerChannel: null,
   };
 }

@@ -1,14 +1,16 @@
-// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and then echoed or forwarded.
+// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and echoed, forwarded or mixed.
 // RTCP gets a report in response, so that the caller can measure the round-trip time. Packets from an address that no
 // caller announced are counted as `stranger`.
 
 import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
 import { incrementCount } from '../counters.ts';
-import type { TargetService } from '../service.ts';
+import { isMixerCodec } from '../mixer/codecs.ts';
+import { isMixed, type TargetService } from '../service.ts';
 import { createImpairedRtpSender } from './impairment.ts';
 import { createMediaPorts, type PortPair, type RemotePair, type TargetMediaPorts } from './media-ports.ts';
-import { createStream, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
+import { createStream, formatsOutOf, type StreamOwner, type StreamPlan, type TargetMediaStream } from './media-stream.ts';
 import { createMeetingMedia, leaveMeeting, type MeetingMedia, payloadTypeFor, tryAcquireSpeakerSlot } from './meeting-media.ts';
+import { ownAudioPacket } from './own-audio.ts';
 import { recordPacket } from './reception.ts';
 import { respondToRtcp } from './rtcp-response.ts';
 import { createTonePlayer } from './tone-player.ts';
@@ -50,6 +52,10 @@ function readDigit(stream: TargetMediaStream, bytes: Uint8Array, headerBytes: nu
   return DIGITS[bytes[headerBytes]!];
 }
 
+/** Returns the names of the incoming and the outgoing codec. A direction without an open channel has none. */
+const codecsOf = (stream: TargetMediaStream): (string | undefined)[] =>
+  [stream.plan.formats, formatsOutOf(stream)].map((formats) => formats.values().next().value?.name);
+
 export const createMediaHub = (service: TargetService, network: UdpNetwork, host: string): MediaHub => new Hub(service, network, host);
 
 class Hub implements MediaHub {
@@ -80,8 +86,11 @@ class Hub implements MediaHub {
   change(stream: TargetMediaStream, plan: StreamPlan): boolean {
     const to = this.#remoteOf(plan);
     if (stream.pair === null || to === null || !this.#ports.move(stream.pair, stream, stream.remote, to)) return false;
+    const previousCodecs = codecsOf(stream);
     stream.plan = plan;
     stream.remote = to;
+    if (codecsOf(stream).some((name, index) => name !== previousCodecs[index])) this.#leaveMixer(stream);
+    this.#updateMixing(stream);
     return true;
   }
 
@@ -91,10 +100,12 @@ class Hub implements MediaHub {
     this.#meetings.set(stream.owner.meetingId, meeting);
     meeting.streams.add(stream);
     this.#tones.add(stream);
+    this.#updateMixing(stream);
   }
 
   close(stream: TargetMediaStream): void {
     this.#tones.remove(stream);
+    this.#leaveMixer(stream);
     const meeting = this.#meetings.get(stream.owner.meetingId);
     if (meeting !== undefined) {
       leaveMeeting(meeting, stream);
@@ -105,6 +116,7 @@ class Hub implements MediaHub {
   }
 
   stop(): void {
+    for (const { streams } of this.#meetings.values()) for (const stream of streams) this.#leaveMixer(stream);
     this.#tones.stop();
     this.#sender.close();
     this.#ports.close();
@@ -137,10 +149,40 @@ class Hub implements MediaHub {
       }
     }
     if (!stream.isJoined) return;
+    this.#updateMixing(stream);
+    if (stream.mixerChannel === null) this.#route(stream, bytes, nowMs);
+    else if (format.name !== 'TELEPHONE-EVENT') stream.mixerChannel.receive(bytes.subarray(headerBytes), uint32At(bytes, 4), nowMs);
+  }
+
+  /** Connects the stream to the mixer or disconnects it, because the setting may change during a call. */
+  #updateMixing(stream: TargetMediaStream): void {
+    const { meetingId } = stream.owner;
+    if (stream.plan.kind !== 'audio' || !stream.isJoined || stream.pair === null) return;
+    if (!isMixed(this.#service, meetingId)) return this.#leaveMixer(stream);
+    if (stream.mixerChannel !== null) return;
+    const [codecIn, codecOut] = codecsOf(stream);
+    if (!isMixerCodec(codecIn) && !isMixerCodec(codecOut)) return;
+    stream.mixerChannel = this.#service.mixer.join({
+      meetingId,
+      codecIn: isMixerCodec(codecIn) ? codecIn : null,
+      codecOut: isMixerCodec(codecOut) ? codecOut : null,
+      send: (payload, frameMs) => {
+        if (stream.plan.sends && isMixed(this.#service, meetingId)) this.#sender.send(stream, ownAudioPacket(stream, payload, frameMs));
+      },
+    });
+  }
+
+  #leaveMixer(stream: TargetMediaStream): void {
+    if (stream.mixerChannel !== null) this.#service.mixer.leave(stream.mixerChannel);
+    stream.mixerChannel = null;
+  }
+
+  /** Forwards or echoes a packet that is not mixed. */
+  #route(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): void {
     const { sipMedia } = this.#service.settings;
     const isForOthers = stream.plan.kind === 'content' ? sipMedia !== 'none' : sipMedia === 'forward';
     if (isForOthers) this.#forward(stream, bytes, nowMs);
-    else if (sipMedia === 'echo') this.#relay(stream, stream, bytes);
+    else if (sipMedia === 'echo' || sipMedia === 'mix') this.#relay(stream, stream, bytes);
   }
 
   #forward(stream: TargetMediaStream, bytes: Uint8Array, nowMs: number): void {

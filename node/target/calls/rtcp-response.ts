@@ -1,5 +1,5 @@
 // Minimal RTCP for the bridge (RFC 3550, section 6). Each compound packet gets an immediate report in response, so that
-// the caller can measure the round-trip time (6.4.1, LSR and DLSR). It is a sender report while the tone plays.
+// the caller can measure the round-trip time (6.4.1, LSR and DLSR). It is a sender report for the tone and the mix.
 // Responding one for one needs no randomized timer (6.2) and cannot cause a flood.
 
 import type { TargetMediaStream } from './media-stream.ts';
@@ -10,7 +10,6 @@ const RECEIVER_REPORT = 201;
 const SOURCE_DESCRIPTION = 202;
 const BYE = 203;
 const NO_RESPONSE = new Uint8Array(0);
-const TONE_BYTES = 160;
 
 interface Compound {
   /** The middle 32 bits of the sender report's NTP time, or null if there is no sender report. */
@@ -50,8 +49,8 @@ function writeBlock(view: DataView, at: number, block: TargetReportBlock): void 
 
 /** Writes a report and the CNAME that every compound packet must have (6.1). */
 function writeCompound(stream: TargetMediaStream, block: TargetReportBlock | null, nowMs: number): Uint8Array {
-  const { ssrc, tone } = stream;
-  const isSender = tone !== null && tone.sent > 0;
+  const { ssrc, ownAudio } = stream;
+  const isSender = ownAudio !== null;
   const cname = Buffer.from(`bridge-${ssrc.toString(16)}`);
   const reportBytes = (isSender ? 28 : 8) + (block === null ? 0 : 24);
   const sdesBytes = 8 + 4 * Math.ceil((2 + cname.length + 1) / 4);
@@ -65,9 +64,9 @@ function writeCompound(stream: TargetMediaStream, block: TargetReportBlock | nul
     // Section 6.4.1 allows an arbitrary epoch.
     view.setUint32(8, Math.floor(nowMs / 1000));
     view.setUint32(12, Math.floor((nowMs % 1000) * 4_294_967.296));
-    view.setUint32(16, Math.floor((nowMs - tone.sinceMs) * 8) >>> 0);
-    view.setUint32(20, tone.sent >>> 0);
-    view.setUint32(24, (tone.sent * TONE_BYTES) >>> 0);
+    view.setUint32(16, Math.floor((nowMs - ownAudio.sinceMs) * ownAudio.ticksPerMs) >>> 0);
+    view.setUint32(20, ownAudio.packets >>> 0);
+    view.setUint32(24, ownAudio.octets >>> 0);
   }
   if (block !== null) writeBlock(view, reportBytes - 24, block);
   view.setUint8(reportBytes, 0x81);

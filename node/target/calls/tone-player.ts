@@ -4,6 +4,7 @@
 import type { TargetService } from '../service.ts';
 import type { ImpairedRtpSender } from './impairment.ts';
 import { formatsOutOf, type TargetMediaStream } from './media-stream.ts';
+import { ownAudioPacket } from './own-audio.ts';
 import { TONES } from './tone.ts';
 
 export interface TonePlayer {
@@ -18,28 +19,19 @@ const BURST_MAX = 5;
 
 export function createTonePlayer(service: TargetService, sender: ImpairedRtpSender): TonePlayer {
   const streams = new Set<TargetMediaStream>();
-  const packet = Buffer.alloc(12 + 160);
 
   function play(stream: TargetMediaStream, nowMs: number): void {
-    const [payloadType, format] = formatsOutOf(stream).entries().next().value ?? [];
+    const [format] = formatsOutOf(stream).values();
     const payload = format === undefined ? undefined : TONES.get(format.name);
-    if (payloadType === undefined || payload === undefined) return;
-    stream.tone ??= { sinceMs: nowMs, next: 0, sent: 0 };
+    if (payload === undefined) return;
+    stream.tone ??= { sinceMs: nowMs, next: 0 };
     const { tone } = stream;
     const dueCount = Math.floor((nowMs - tone.sinceMs) / PACKET_MS) + 1;
     const from = Math.max(tone.next, dueCount - BURST_MAX);
     tone.next = dueCount;
     if (!stream.plan.sends) return;
-    packet[0] = 0x80;
-    for (let number = from; number < dueCount; number += 1) {
-      packet[1] = (tone.sent === 0 ? 0x80 : 0) | payloadType;
-      packet.writeUInt16BE((stream.ssrc + tone.sent) & 0xffff, 2);
-      packet.writeUInt32BE((number * payload.length) >>> 0, 4);
-      packet.writeUInt32BE(stream.ssrc, 8);
-      packet.set(payload, 12);
-      tone.sent += 1;
-      sender.send(stream, packet);
-    }
+    for (let number = from; number < dueCount; number += 1)
+      sender.send(stream, ownAudioPacket(stream, payload, tone.sinceMs + number * PACKET_MS));
   }
 
   const stopTimer = service.clock.every(PACKET_MS, () => {

@@ -1,7 +1,7 @@
 // One participant of an SFU room: a WebSocket and a peer connection that end together. Only the server makes offers,
 // one at a time, with two m-lines for what the member publishes and two for each slot on which it receives another
 // member. A vacated slot is reused with new SSRCs, and media flows on it once the offer that announces them has been
-// answered.
+// answered. In a mixed meeting, the slots have only video, and one further m-line carries the mix.
 
 import type { WebSocket } from 'ws';
 import { parseJson } from '../../base/json-path.ts';
@@ -12,6 +12,7 @@ import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { TargetService } from '../service.ts';
 import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, ServerPeerConnection } from './connection.ts';
 import { type MediaLine, negotiateLine, offerSection } from './media-sections.ts';
+import { connectToMixer } from './mixed-audio.ts';
 import type { OutboundStream } from './outbound.ts';
 
 export interface SfuClient {
@@ -20,6 +21,8 @@ export interface SfuClient {
   readonly name: string;
   /** Maximum number of other members that it receives. */
   readonly others: number;
+  /** The meeting whose mix it joins, or null if audio is forwarded. */
+  readonly mixedMeetingId: string | null;
 }
 
 export interface MemberRoom {
@@ -48,6 +51,9 @@ export class SfuMember implements PeerConnectionOwner {
   readonly #client: SfuClient;
   readonly #room: MemberRoom;
   readonly #slots: (SubscriptionSlot | null)[] = [];
+  readonly #forwardedKinds: readonly RtcMediaKind[];
+  readonly #mix: OutboundStream | null;
+  #leaveMixer: (() => void) | null = null;
   #link: WebrtcLink | null = null;
   #answer: RtcDescription | null = null;
   /** Set while an offer is awaiting its answer. */
@@ -59,6 +65,9 @@ export class SfuMember implements PeerConnectionOwner {
     this.#service = service;
     this.#client = client;
     this.#room = room;
+    const isMixed = client.mixedMeetingId !== null;
+    this.#forwardedKinds = isMixed ? ['video'] : RTC_MEDIA_KINDS;
+    this.#mix = isMixed && client.others > 0 ? this.connection.send(this.#slotLine(0, 'audio', 'mix')) : null;
   }
 
   async open(): Promise<void> {
@@ -88,10 +97,11 @@ export class SfuMember implements PeerConnectionOwner {
     const { options, clock } = this.#service;
     const publishLines = RTC_MEDIA_KINDS.map((kind) => offerSection(kind, kind, 'in', options.webrtcCodec));
     const slots = this.#slots.flatMap((slot, index) =>
-      RTC_MEDIA_KINDS.map((kind) => slot?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#slotLine(index, kind, null)),
+      this.#forwardedKinds.map((kind) => slot?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#slotLine(index, kind, null)),
     );
+    const lines = [...publishLines, ...(this.#mix === null ? [] : [this.#mix.line]), ...slots];
     this.#cancelAnswerTimeout = clock.after(NEGOTIATION_TIMEOUT_MS, () => this.connection.close('no-answer'));
-    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...publishLines, ...slots]) });
+    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, lines) });
   }
 
   secured(): void {
@@ -102,6 +112,7 @@ export class SfuMember implements PeerConnectionOwner {
     this.#cancelAnswerTimeout?.();
     this.#cancelAnswerTimeout = null;
     this.#link = null;
+    this.#leaveMixer?.();
     this.#client.socket.close(CLOSE_CODES[reason] ?? 1008, reason);
     this.#room.left(this);
   }
@@ -129,7 +140,9 @@ export class SfuMember implements PeerConnectionOwner {
     const token = publisher.name.replace(/[^\w-]/g, '-').slice(-58);
     return {
       publisher,
-      streams: publisher.connection.inbound.map(({ line }) => this.connection.send(this.#slotLine(index, line.kind, token))),
+      streams: publisher.connection.inbound
+        .filter(({ line }) => this.#forwardedKinds.includes(line.kind))
+        .map(({ line }) => this.connection.send(this.#slotLine(index, line.kind, token))),
     };
   }
 
@@ -138,6 +151,10 @@ export class SfuMember implements PeerConnectionOwner {
     for (const { publisher, streams } of this.#slots.filter((slot) => slot !== null))
       for (const stream of streams)
         stream.follow(acceptedMids.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
+    const { mixedMeetingId } = this.#client;
+    if (mixedMeetingId === null) return;
+    const playback = this.#mix !== null && acceptedMids.has(this.#mix.line.mid) ? this.#mix : null;
+    this.#leaveMixer ??= connectToMixer(this.#service, mixedMeetingId, this.connection.feeds.audio, playback);
   }
 
   /** Returns an error message, or null. The first answer determines what the member publishes. */

@@ -6,7 +6,7 @@ import type { WebSocket } from 'ws';
 import { createUdpNetwork } from '../../protocols/media/udp/network.ts';
 import { createLinks } from '../../protocols/webrtc/link/links.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
-import type { TargetService } from '../service.ts';
+import { isMixed, type TargetService } from '../service.ts';
 import { isFull } from './connection.ts';
 import { rejectSocket, SfuMember } from './member.ts';
 import { SfuRoom } from './room.ts';
@@ -49,7 +49,9 @@ export function startWebrtc(service: TargetService): WebrtcServer {
     const room = rooms.get(pathname) ?? new SfuRoom(service.clock, () => rooms.delete(pathname));
     if (room.members.size >= MEMBERS_MAX) return rejectSocket(socket, `the room is full: the limit is ${MEMBERS_MAX}`);
     rooms.set(pathname, room);
-    const member = new SfuMember(service, links, room, { socket, address, name, others });
+    const meetingId = pathname.slice('/sfu/'.length);
+    const mixedMeetingId = isMixed(service, meetingId) ? meetingId : null;
+    const member = new SfuMember(service, links, room, { socket, address, name, others, mixedMeetingId });
     room.members.add(member);
     void member.open();
   }

@@ -258,7 +258,8 @@ describe('a file with nothing to send', () => {
     ['', 'is empty'],
     ['version https://git-lfs.github.com/spec/v1\n', 'is a Git LFS pointer'],
     ['\0\0\0\x0cftypisom\0\0\0\x7fmdat', 'is truncated or is only a segment'],
-    ['<html>Not found</html>', 'is not an MP4, WebM, Ogg, IVF or Annex B file'],
+    ['Not found', 'is not an MP4, WebM, Ogg, IVF or Annex B file'],
+    ['<html>Not found</html>', 'is an HTML or XML file, and not an MP4, WebM, Ogg, IVF or Annex B file'],
   ])('%j is refused', (content, cause) => {
     expect(problemOf(write('talk.mp4', content)).message).toContain(`talk.mp4 ${cause}`);
   });

@@ -121,6 +121,32 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await participants.leaveCleanly();
   });
 
+  it('AudioBridge sends its mix to a participant that only listens', async () => {
+    const listener = await startParticipants({ ...janusBehavior('audiobridge', ROOM), publish: 'viewer' });
+    await listener.waitForSamples('first_packet');
+    expect((await mediaOfKind('audio'))?.stats.in.packets).toBe(0);
+    await listener.leaveCleanly();
+  });
+
+  it.each([
+    [1, ['sdp-refused']],
+    [undefined, []],
+  ])("VideoRoom's answer to a publisher sends nothing, which with subscribe: %s gives %j", async (subscribe, causes) => {
+    const session = { transaction: 't', session_id: '${captured.session | json}' };
+    const created = (name: string) => ({ until: { json: '$.data.id' }, captures: { [name]: '$.data.id' } });
+    const body = { request: 'joinandconfigure', ptype: 'publisher', room: ROOM };
+    const publish = { janus: 'message', handle_id: '${captured.handle | json}', body, jsep: { type: 'offer', sdp: '${sdp.offer}' } };
+    const steps = [
+      { json: { janus: 'create', transaction: 't' }, ...created('session') },
+      { json: { janus: 'attach', plugin: 'janus.plugin.videoroom', ...session }, ...created('handle') },
+      { json: { ...publish, ...session }, until: { json: '$.jsep' }, captures: { answer: '$.jsep.sdp' } },
+    ];
+    const socket = { url: janus.url, subprotocols: ['janus-protocol'] };
+    const participants = await startParticipants({ custom: { socket, steps }, publish: 'audio', subscribe });
+    await expect.poll(participants.joined, { timeout: 20_000 }).toBe(1);
+    expect([...new Set(participants.causes())]).toEqual(causes);
+  });
+
   it('Streaming plays a mountpoint', async () => {
     const source = createSocket('udp4');
     const packet = Buffer.from('806f00000000000000000001f8fffe', 'hex');

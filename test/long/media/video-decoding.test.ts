@@ -48,7 +48,10 @@ const viaFfmpeg: Decoder = async (codec, port, test) => {
   return async () => {
     const code = await ffmpeg.ended;
     expect([code, ffmpeg.output().match(/^[^#0].*/gm)]).toEqual([0, null]);
-    return ffmpeg.output().match(/\b[0-9a-f]{32}$/gm) ?? [];
+    // The last lines can arrive after the process has exited.
+    const pictures = (): string[] => ffmpeg.output().match(/\b[0-9a-f]{32}$/gm) ?? [];
+    await test.expect.poll(pictures).toHaveLength(FRAMES);
+    return pictures();
   };
 };
 
@@ -105,7 +108,7 @@ async function startH323Peer(codec: VideoCodec, port: number, test: TestContext)
 async function behaviorOf([type, codec, source]: Case, port: number, test: TestContext): Promise<object> {
   const video = source === 'file' ? { codec, file: 'builtin', height: 180 } : { codec, framesPerSecond: 30, keyframeEvery: '1600ms' };
   if (type === 'rtp') return { streams: [{ to: `${HOST}:${port}`, video, receive: false }] };
-  const media = { video, firstPacketTimeout: '2m' };
+  const media = { video: codec.startsWith('VP') ? { ...video, pictureIds: true } : video, firstPacketTimeout: '2m' };
   if (type === 'sip') return { ...(await startSippVideoPeer(videoLines(codec, port), test.onTestFinished)), media };
   return { ...(await startH323Peer(codec, port, test)), media: { ...media, audio: false } };
 }

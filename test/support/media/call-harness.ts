@@ -138,6 +138,9 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
       received: 0,
       isExpecting: true,
       media: {
+        setTalking: () => {},
+        setMember: () => true,
+        expectsAudio: () => true,
         start(_atMs, onFirst) {
           onFirstPacket = onFirst;
           noteCall('media start');
@@ -154,6 +157,8 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
         packetsReceived: () => call.received,
         expectDelivery: (expectations) => expectations.setExpecting('audio', true),
         checkVideo: () => {},
+        checkDeclined: () => {},
+        unmeasured: () => [],
         silenceHint: () => null,
         rejection: () => null,
         leave: () => noteCall('media leave'),

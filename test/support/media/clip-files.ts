@@ -5,7 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
-import type { Problem } from '../../../node/base/errors.ts';
+import type { FileConverter } from '../../../node/app/media/convert-file.ts';
+import { fail, type Problem } from '../../../node/base/errors.ts';
 import { loadClip } from '../../../node/protocols/media/clip/load.ts';
 import { resolveClip } from '../../../node/protocols/media/clip/resolve.ts';
 import { CLIP_VIDEO_CODECS, type Clip, type ClipRequest, type ClipVideoCodec } from '../../../node/protocols/media/clip/types.ts';
@@ -17,6 +18,8 @@ export const PICTURE = '-f lavfi -i testsrc2=s=100x60:r=30:d=1';
 export const TONE = '-f lavfi -i sine=r=48000:d=1';
 export const BASELINE = '-c:v libx264 -profile:v baseline -g 10';
 export const AUDIO = { codecs: ['opus'] } as const;
+/** Stands for an operator's machine that cannot convert files. */
+export const WITHOUT_FFMPEG: FileConverter = () => fail();
 
 /** Returns functions that work in a new folder, which is deleted after the test file. */
 export function clipFolder() {
@@ -25,7 +28,7 @@ export function clipFolder() {
   const ffmpeg = (...args: string[]): string =>
     execFileSync('ffmpeg', ['-v', 'error', '-xerror', '-y', ...args], { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
   const resolve = (file: string, request: Partial<ClipRequest> = {}) =>
-    resolveClip({ file, codecs: CLIP_VIDEO_CODECS, ...request }, derivedFilesIn(folder), 'video.file');
+    resolveClip({ file, codecs: CLIP_VIDEO_CODECS, ...request }, derivedFilesIn(folder, WITHOUT_FFMPEG), 'video.file');
   const write = (file: string, bytes: Uint8Array | string): string => {
     writeFileSync(join(folder, file), bytes);
     return file;

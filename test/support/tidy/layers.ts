@@ -105,6 +105,7 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^koffi$/, allowedIn: ['node/protocols/media'] },
   { packages: /^node-datachannel$/, allowedIn: ['node/protocols/webrtc/link/library-security.ts', 'tools/bench'] },
   { packages: /^@livekit\//, allowedIn: ['node/endpoints/webrtc/signalling/livekit'] },
+  { packages: /^libopus-wasm$/, allowedIn: ['node/protocols/media/marks', 'node/app/media', 'node/target/mixer', 'tools'] },
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },

@@ -12,6 +12,7 @@ import { HlsViewerGroup, PlaybackSession } from '../../../node/protocols/hls/pla
 import type { RequestDispatcher } from '../../../node/protocols/http/exchange.ts';
 import { loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
 import type { HttpRequest } from '../../../node/protocols/http/types.ts';
+import type { StreamPolicies } from '../../../node/stats/delivery-account.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
 
@@ -31,7 +32,7 @@ const START_DATE_MS = 212_000;
 const optionsSchema = z.strictObject(streamFields);
 export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
 
-export async function watch(origin: MockHlsOrigin, seconds: number, overrides: MockViewerOptions = {}) {
+export async function watch(origin: MockHlsOrigin, seconds: number, overrides: MockViewerOptions = {}, policies: StreamPolicies = {}) {
   const clock = new ManualClock(0);
   const requests: (HttpRequest & { readonly atS: number })[] = [];
   const failures: string[] = [];
@@ -73,7 +74,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
   // The deadline sweep uses its own interval timer.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
-  const account = createSessionAccount(clock.nowMs);
+  const account = createSessionAccount(clock.nowMs, policies);
   /** Each login gets the next token: 1, 2, and so on. */
   const login = {
     captured: { 'captured.token': '1' },
@@ -85,6 +86,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
   const context = {
     values: {},
     expect: account.expect,
+    streamPolicy: (stream: string) => policies[stream],
     rng: createRng(1),
     fail,
     reportGeneratorError: fail,

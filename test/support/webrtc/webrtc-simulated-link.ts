@@ -9,7 +9,8 @@ import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { PeerScheduler } from '../../../node/protocols/webrtc/scheduler.ts';
 import { createPeerSeries } from '../../../node/protocols/webrtc/series.ts';
-import type { PairQuality, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
+import type { PairQuality, PeerInit, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
+import type { StreamPolicies } from '../../../node/stats/delivery-account.ts';
 import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
@@ -35,7 +36,13 @@ function createMetricLog() {
   return { recorder, values, of: valuesOf, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
-export function createSimulatedLink(sends: PublishProfile, expectsReports?: boolean, seed = 0) {
+export function createSimulatedLink(
+  sends: PublishProfile,
+  expectsReports?: boolean,
+  seed = 0,
+  policies: StreamPolicies = {},
+  audio: Pick<PeerInit, 'voice' | 'listener'> = {},
+) {
   let nowMs = 1_000_000;
   const clock = { ...new ManualClock(0), nowMs: () => nowMs };
   let receiveDelayMs = Number.NaN;
@@ -69,7 +76,7 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
   function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
     const metricLog = createMetricLog();
     const series = createPeerSeries(metricLog.recorder);
-    const account = createSessionAccount(clock.nowMs);
+    const account = createSessionAccount(clock.nowMs, policies);
     const reported = {
       troubles: [] as string[],
       failures: [] as string[],
@@ -113,9 +120,10 @@ export function createSimulatedLink(sends: PublishProfile, expectsReports?: bool
         ports: 'own',
         channels: null,
         timeoutMs: 4_000,
-        expectations: new TrackExpectations(account),
+        expectations: new TrackExpectations({ ...account, streamPolicy: (stream) => policies[stream] }),
         expectsReports,
         stamps: new SendStamps('run', 0),
+        ...audio,
         onConnected() {},
         onProblem: (cause, detail, side = 'target') => {
           reported.troubles.push(cause);

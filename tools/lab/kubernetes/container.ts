@@ -3,10 +3,10 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { shellJoin } from '../../../node/base/shell-quote.ts';
-import { cgroupOf } from '../../../node/faults/scout/cgroups.ts';
+import { createCpuLimit } from '../cpu-limit.ts';
 import type { LabHost } from '../network.ts';
 import { expand, type Mount, type Pod } from './pod-spec.ts';
 
@@ -27,7 +27,6 @@ export interface ContainerInit {
 }
 
 const IMAGE_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
-const CFS_PERIOD_US = 100_000;
 const KILLED = 137;
 
 const IMAGE_SCRIPT = `mkdir -p root; mount -t tmpfs -o mode=755 image root; cd root
@@ -39,13 +38,9 @@ mkdir -m 1777 tmp; mkdir dev proc sys; mount --rbind /dev dev; mount --rbind /sy
 /** Creates a cgroup that enforces the CPU limit. Returns null without a limit, and under cgroup v2, where it is not enforced. */
 function limitCpu({ pod, folder }: ContainerInit): string | null {
   const limit = pod.spec.containers[0].resources.limits?.cpu;
-  const parent = cgroupOf(process.pid, 'cpu');
-  if (limit === undefined || parent?.version !== 1) return null;
-  const cgroup = join(parent.folder, `quilt-pod-${basename(folder)}`);
+  if (limit === undefined) return null;
   const cores = Number.parseFloat(limit) / (limit.endsWith('m') ? 1000 : 1);
-  mkdirSync(cgroup);
-  writeFileSync(join(cgroup, 'cpu.cfs_quota_us'), String(Math.round(cores * CFS_PERIOD_US)));
-  return cgroup;
+  return createCpuLimit(`quilt-pod-${basename(folder)}`, cores);
 }
 
 function scriptOf({ pod, mounts, variables }: ContainerInit, cgroup: string | null): string {

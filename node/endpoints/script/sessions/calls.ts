@@ -36,7 +36,8 @@ function phoneCallOf(handle: ClientHandle<PhoneControls>): PhoneCall {
     resume: () => handle.request((phone) => phone.setHeld(false)),
     sendDtmf(digits) {
       // The digits are not quoted, because they are often a PIN.
-      if (typeof digits !== 'string' || !/^[\d*#A-D]+$/i.test(digits)) throw new TypeError('sendDtmf takes a string of 0-9, *, # and A-D');
+      if (typeof digits !== 'string' || !/^[\d*#A-D,]+$/i.test(digits))
+        throw new TypeError('sendDtmf takes a string of 0-9, *, # and A-D, with commas for pauses');
       return handle.request((phone) => phone.sendDtmf(digits));
     },
   };

@@ -44,7 +44,7 @@ export interface PhoneCall extends Call {
   /** Resolves when the peer has accepted the hold. */
   hold(): Promise<void>;
   resume(): Promise<void>;
-  /** Sends the digits 0-9, *, # and A-D. Resolves after the last one. */
+  /** Sends the digits 0-9, *, # and A-D. Each comma is a pause of 2 s. Resolves after the last one. */
   sendDtmf(digits: string): Promise<void>;
 }
 

@@ -2,7 +2,7 @@
 // send. G.722.1 follows its Annex A, H.264 follows H.241, and content follows H.239. Payloads are opaque, so picture
 // size matters only in that a channel must not claim more than its receiver offered.
 
-import { h241LevelOf, macroblocksOfH241Level } from '../../media/codec/video/h264-levels.ts';
+import { h241LevelOf, macroblockRateOfH241Level, macroblocksOfH241Level } from '../../media/codec/video/h264-levels.ts';
 import type { AudioCapability, VideoCapability } from '../codec/h245-capabilities.ts';
 import type { DataType, ModeElement } from '../codec/h245-channels.ts';
 import { type GenericCapability, genericParameter, genericParameterValue } from '../codec/h245-common.ts';
@@ -20,6 +20,8 @@ export interface H245Format {
   readonly bitsPerSecond?: number;
   /** H.264 only: CustomMaxFS, a picture size above that of the level, in units of 256 macroblocks. */
   readonly customFrameSize?: number | undefined;
+  /** H.264 only: CustomMaxMBPS, in units of 500 macroblocks per second. */
+  readonly customRate?: number | undefined;
   /** H.263 only: the minimum picture interval for each supported entry of `PICTURE_FORMATS`, in units of 1/29.97 s. */
   readonly intervals?: readonly (number | undefined)[];
 }
@@ -48,7 +50,7 @@ export const OIDS = {
   h239Message: '0.0.8.239.2',
 } as const;
 
-const PARAMETER = { framesPerPacket: 1, roleLabel: 1, customFrameSize: 4, profile: 41, level: 42 } as const;
+const PARAMETER = { framesPerPacket: 1, roleLabel: 1, customRate: 3, customFrameSize: 4, profile: 41, level: 42 } as const;
 const PRESENTATION_ROLE = 1;
 const BASELINE_PROFILE = 64;
 const LEVEL_3_1 = 71;
@@ -90,6 +92,9 @@ export function commonFormat(ours: H245Format, theirs: H245Format): H245Format {
 /** Returns the largest picture of an H.264 format. */
 export const macroblocksMaxOf = ({ size, customFrameSize = 0 }: H245Format): number =>
   Math.max(macroblocksOfH241Level(size), 256 * customFrameSize);
+
+export const macroblockRateMaxOf = ({ size, customRate = 0 }: H245Format): number =>
+  Math.max(macroblockRateOfH241Level(size), 500 * customRate);
 
 function audioCapabilityOf({ codec, size }: H245Format): AudioCapability {
   if (codec === PCMU) return { g711Ulaw64k: size };
@@ -159,7 +164,8 @@ function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoC
   if (((genericParameterValue(generic.collapsing, PARAMETER.profile) ?? BASELINE_PROFILE) & BASELINE_PROFILE) === 0) return [];
   const size = Math.min(UNSIGNED_MAX, genericParameterValue(generic.collapsing, PARAMETER.level) ?? LEVEL_3_1);
   const customFrameSize = genericParameterValue(generic.collapsing, PARAMETER.customFrameSize);
-  return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100, customFrameSize }];
+  const customRate = genericParameterValue(generic.collapsing, PARAMETER.customRate);
+  return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100, customFrameSize, customRate }];
 }
 
 /** Returns the supported formats of a data type. Only content can have several. */

@@ -4,7 +4,16 @@
 
 import type { H323Address } from '../addresses.ts';
 import type { OpenLogicalChannelAck } from '../codec/h245-channels.ts';
-import { commonFormat, type H245Codec, type H245Format, H264, isSameCodec, macroblocksMaxOf, payloadTypeOf } from './formats.ts';
+import {
+  commonFormat,
+  type H245Codec,
+  type H245Format,
+  H264,
+  isSameCodec,
+  macroblockRateMaxOf,
+  macroblocksMaxOf,
+  payloadTypeOf,
+} from './formats.ts';
 import type { IncomingChannels } from './incoming-channels.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';
 import { type ChannelProposal, readAddress, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
@@ -63,6 +72,7 @@ export class OutgoingChannel {
       dtmfPayloadType: hasEvents ? (peer?.eventsPayloadType ?? null) : null,
       bitsPerSecondMax: limit === Infinity ? undefined : limit,
       limits: codec === H264 ? { isSingleNalUnit: !isNonInterleaved, macroblocksMax: macroblocksMaxOf(format) } : undefined,
+      macroblocksPerSecondMax: codec === H264 ? macroblockRateMaxOf(format) : undefined,
       rtp,
       rtcp: rtcp ?? rtcpAddressFor(rtp),
     };

@@ -37,6 +37,7 @@ export interface LogicalChannel {
   readonly bitsPerSecondMax?: number;
   /** Outgoing H.264 only: the packetization mode, and the largest picture that the receiver accepts. */
   readonly limits?: { readonly isSingleNalUnit: boolean; readonly macroblocksMax: number } | undefined;
+  readonly macroblocksPerSecondMax?: number | undefined;
   /** The peer's addresses. For an incoming channel, the RTP port is assumed to be one below the RTCP port. */
   readonly rtp: H323Address;
   readonly rtcp: H323Address;

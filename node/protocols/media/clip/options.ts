@@ -13,4 +13,7 @@ export const videoFileSchema = z
 export const audioFileSchema = z
   .string()
   .min(1)
-  .describe('Opus audio to loop: an Ogg, WebM or MP4 file relative to the scenario, or `builtin` for the built-in speech.');
+  .describe(
+    'Audio to loop: a file relative to the scenario, or `builtin` for the built-in speech. Opus in Ogg, WebM or MP4, WAV for G.711, and ' +
+      'raw frames are sent as they are, and other formats need ffmpeg. `${endpoint.index}` in the name selects one of up to 200 files.',
+  );

@@ -57,13 +57,17 @@ export interface ClipSummary extends ClipInfo {
   readonly name: string;
   /** SHA-256 of the derived file. */
   readonly hash: string;
+  /** The frames are not the file's own, but a conversion by ffmpeg. */
+  readonly isConverted?: true;
 }
 
 export interface ClipRequest {
   /** A path relative to the scenario, or BUILTIN_CLIP. */
   readonly file: string;
-  /** The codecs that the caller can send: video codecs, or only `opus`. The built-in clip and a suggested conversion use the first. */
+  /** The codecs that the caller can send: video codecs, or only `opus`. The built-in clip and a conversion use the first. */
   readonly codecs: readonly [ClipCodec, ...ClipCodec[]];
+  /** The caller signals only the Baseline profile of H.264. */
+  readonly isBaselineOnly?: boolean;
   /** Selects the largest size of the built-in clip that is not higher, or else its smallest. Default: 360. */
   readonly height?: number | undefined;
   /** The frame rate of an Annex B stream that does not state its own. */

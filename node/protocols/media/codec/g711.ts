@@ -39,7 +39,8 @@ function decodeAlaw(byte: number): number {
   return (code & 0x80) !== 0 ? magnitude : -magnitude;
 }
 
-const DECODED: Readonly<Record<G711Law, Int16Array>> = {
+/** The sample of each byte. */
+export const G711_SAMPLES: Readonly<Record<G711Law, Int16Array>> = {
   PCMU: Int16Array.from({ length: 256 }, (_, byte) => decodeMulaw(byte)),
   PCMA: Int16Array.from({ length: 256 }, (_, byte) => decodeAlaw(byte)),
 };
@@ -52,7 +53,7 @@ export function encodeG711(law: G711Law, samples: Int16Array): Uint8Array {
 }
 
 export function decodeG711(law: G711Law, bytes: Uint8Array): Int16Array {
-  const decoded = DECODED[law];
+  const decoded = G711_SAMPLES[law];
   const samples = new Int16Array(bytes.length);
   for (let index = 0; index < samples.length; index++) samples[index] = decoded[bytes[index] as number] as number;
   return samples;

@@ -18,6 +18,8 @@ export interface CapturedStream {
   readonly ssrc: number;
   readonly payloadType: number;
   readonly packets: readonly CapturedRtp[];
+  /** The capture holds only the beginning of some packets. */
+  readonly isTruncated: boolean;
 }
 
 export interface RtpStreamFilter {
@@ -25,17 +27,16 @@ export interface RtpStreamFilter {
   /** Source or destination port. */
   readonly port?: number;
   readonly payloadType?: number;
-  /** If set, static audio payload types (RFC 3551) are excluded, and streams are ranked by bytes instead of packets. */
+  /** If set, the size of a stream is measured in bytes instead of packets. */
   readonly isVideo?: boolean;
+  /** A stream with a higher rank is preferred to a larger one. */
+  readonly rankOf?: (stream: CapturedStream) => number;
 }
-
-/** The first static video payload type in RFC 3551. */
-const VIDEO_TYPE_FIRST = 24;
 
 export type CaptureFailureKind = PcapFailureKind | 'link-type' | 'no-udp' | 'no-rtp' | 'snapped';
 
 export type StreamResult =
-  | { readonly ok: true; readonly stream: CapturedStream }
+  | { readonly ok: true; readonly stream: CapturedStream; readonly others: readonly CapturedStream[] }
   | { readonly ok: false; readonly failure: { readonly kind: CaptureFailureKind; readonly detail: string } };
 
 interface RtpPacket extends CapturedDatagram {
@@ -49,7 +50,7 @@ interface RtpPacket extends CapturedDatagram {
 
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
-/** Returns the largest stream in a capture file that matches `filter`. Never throws. */
+/** Returns the largest stream in a capture file that matches `filter`, and the others that do. Never throws. */
 export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;
@@ -69,20 +70,24 @@ export function readRtpStream(bytes: Uint8Array, filter: RtpStreamFilter = {}): 
     streams.set(key, packets);
     packets.push(packet);
   }
-  const sizeOf = (packets: readonly RtpPacket[]): number =>
-    filter.isVideo === true ? packets.reduce((sum, { media }) => sum + media.length, 0) : packets.length;
-  const largest = [...streams.values()].sort((a, b) => sizeOf(b) - sizeOf(a))[0];
-  // A single packet has no rate, and stray datagrams often look like RTP.
-  if (largest === undefined || largest.length < 2) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
+  const sizeOf = ({ packets }: CapturedStream): number =>
+    filter.isVideo === true ? packets.reduce((sum, { payload }) => sum + payload.length, 0) : packets.length;
+  const [best, ...others] = [...streams.values()]
+    .map(streamOf)
+    // A single packet has no rate, and stray datagrams often look like RTP.
+    .filter(({ packets }) => packets.length >= 2)
+    .map((stream) => ({ stream, rank: filter.rankOf?.(stream) ?? 0, size: sizeOf(stream) }))
+    .sort((a, b) => b.rank - a.rank || b.size - a.size)
+    .map(({ stream }) => stream);
+  if (best === undefined) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
   // Truncation of other packets does not matter.
-  if (largest.some(({ isTruncated }) => isTruncated)) return fail('snapped', 'packets of the stream were truncated; capture with -s 0');
-  return { ok: true, stream: streamOf(largest) };
+  if (best.isTruncated) return fail('snapped', 'packets of the stream were truncated; capture with -s 0');
+  return { ok: true, stream: best, others };
 }
 
 function matchesFilter({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, filter: RtpStreamFilter): boolean {
   if (filter.ssrc !== undefined && filter.ssrc !== ssrc) return false;
   if (filter.payloadType !== undefined && filter.payloadType !== payloadType) return false;
-  if (filter.isVideo === true && payloadType < VIDEO_TYPE_FIRST) return false;
   return filter.port === undefined || filter.port === sourcePort || filter.port === destinationPort;
 }
 
@@ -135,5 +140,5 @@ function streamOf(captured: readonly RtpPacket[]): CapturedStream {
     previousTimestamp = packet.timestamp;
     return { atMs, ticks, marker: packet.marker, payload: packet.media };
   });
-  return { ssrc: first.ssrc, payloadType: first.payloadType, packets };
+  return { ssrc: first.ssrc, payloadType: first.payloadType, packets, isTruncated: captured.some(({ isTruncated }) => isTruncated) };
 }

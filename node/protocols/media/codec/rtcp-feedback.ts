@@ -53,7 +53,16 @@ export function keyframeRequestsOf(packet: RtcpPacket): number[] {
   return ssrcs;
 }
 
-function readNacks(body: Uint8Array, ssrc: number, listener: FeedbackListener): void {
+/** Returns the sequence numbers that a packet requests again, or null if it is no NACK. */
+export function nackOf(packet: RtcpPacket): { ssrc: number; sequences: number[] } | null {
+  if (packet.type !== 'unknown' || packet.packetType !== RTPFB || packet.count !== NACK || packet.body.length < 8) return null;
+  const ssrc = read32(packet.body, 4) >>> 0;
+  const sequences: number[] = [];
+  readNacks(packet.body, ssrc, { nack: (_ssrc, sequence) => sequences.push(sequence) });
+  return { ssrc, sequences };
+}
+
+function readNacks(body: Uint8Array, ssrc: number, listener: Pick<FeedbackListener, 'nack'>): void {
   for (let at = 8; at + 4 <= body.length; at += 4)
     for (let sequence = read16(body, at), bits = (read16(body, at + 2) << 1) | 1; bits !== 0; sequence++, bits >>= 1)
       if ((bits & 1) === 1) listener.nack(ssrc, sequence & 0xffff);
@@ -177,4 +186,11 @@ export function writeTransportFeedback(
     chunkAt = write16(into, chunkAt, chunk);
   }
   return finishPacket(into, at, end, RTPFB, TRANSPORT_CC, feedbackSsrcs);
+}
+
+/** Returns a picture loss indication as a packet of its own, which is a header and two SSRCs. */
+export function pliOf(ssrcs: FeedbackSsrcs): Uint8Array {
+  const bytes = new Uint8Array(BODY_OFFSET);
+  writePli(bytes, 0, ssrcs);
+  return bytes;
 }

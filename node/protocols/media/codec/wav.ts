@@ -1,7 +1,6 @@
 // Reads a WAV file as 8 kHz mono samples for telephone audio. It accepts PCM, floats or G.711, mono or stereo, at 8 kHz
 // or more; stereo is averaged, and higher rates are resampled through a windowed-sinc low-pass filter at 3.6 kHz. A
-// recorder that was killed leaves a size of 0 or 4 GiB in the header, in which case all available bytes are used. Other
-// files are rejected with a hint on converting them.
+// recorder that was killed leaves a size of 0 or 4 GiB in the header, in which case all available bytes are used.
 
 import { decodeG711 } from './g711.ts';
 
@@ -16,7 +15,6 @@ export const SPEECH_RATE_HZ = 8000;
 /** Limited because a media script keeps every packet in memory: 90,000 packets of 20 ms. */
 const SECONDS_MAX = 1800;
 const RATE_HZ_MAX = 192_000;
-const CONVERSION_HINT = 'convert it: ffmpeg -i in.wav -ar 8000 -ac 1 -c:a pcm_s16le out.wav';
 
 const FORMAT_PCM = 1;
 const FORMAT_FLOAT = 3;
@@ -39,18 +37,16 @@ const tagAt = (bytes: Uint8Array, at: number): string => String.fromCharCode(...
 /** Reads a WAV file as 8 kHz mono. Never throws. */
 export function readWav(bytes: Uint8Array): WavResult {
   if (bytes.length < 12 || tagAt(bytes, 0) !== 'RIFF' || tagAt(bytes, 8) !== 'WAVE')
-    return fail('not-wav', `does not begin with RIFF and WAVE; ${CONVERSION_HINT}`);
+    return fail('not-wav', 'does not begin with RIFF and WAVE');
   const { format, data } = findChunks(bytes);
   if (format === null) return fail('truncated', 'no fmt chunk before the end');
   if (data === null) return fail('truncated', 'no data chunk before the end');
   const { code, channels, rateHz, bits } = format;
-  if (channels !== 1 && channels !== 2)
-    return fail('channels', `${channels} channels; only mono and stereo are supported; ${CONVERSION_HINT}`);
+  if (channels !== 1 && channels !== 2) return fail('channels', `${channels} channels; only mono and stereo are supported`);
   if (rateHz < SPEECH_RATE_HZ || rateHz > RATE_HZ_MAX)
-    return fail('rate', `${rateHz} Hz; only ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} Hz are supported; ${CONVERSION_HINT}`);
+    return fail('rate', `${rateHz} Hz; only ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} Hz are supported`);
   const decode = decoderOf(code, bits);
-  if (decode === null)
-    return fail('encoding', `format ${code} with ${bits} bits; only PCM, floats, mu-law and A-law are supported; ${CONVERSION_HINT}`);
+  if (decode === null) return fail('encoding', `format ${code} with ${bits} bits; only PCM, floats, mu-law and A-law are supported`);
   const seconds = data.length / ((bits / 8) * channels * rateHz);
   if (seconds > SECONDS_MAX) return fail('too-long', `${Math.round(seconds)} s; at most ${SECONDS_MAX} s are supported`);
   const samples = decode(data);

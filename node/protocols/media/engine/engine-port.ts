@@ -1,4 +1,4 @@
-// Opens the packet engine's ports: one socket if RTCP is multiplexed (RFC 5761), or else an even port for RTP and the
+// Opens the packet engine's ports: one socket if RTCP is always multiplexed (RFC 5761), or else an even port for RTP and the
 // next one for RTCP (RFC 3550, 11). Each received packet is tagged with its port's ID, which is reused after the port
 // closes.
 
@@ -15,7 +15,7 @@ export interface EnginePort extends MediaPort {
   readonly id: number;
   readonly isMuxed: boolean;
   readonly rtpSocket: PacketSocket;
-  /** The same as `rtpSocket` when multiplexed. */
+  /** The same as `rtpSocket` if the port is not a pair. */
   readonly rtcpSocket: PacketSocket;
   /** Counts of the last stream opened on this port. Packets that match no stream are counted there. */
   counts: SeriesCounts | null;
@@ -37,10 +37,11 @@ export const isRtcpTag = (tag: number): boolean => (tag & 1) === 1;
 export async function openEnginePort(
   network: PacketNetwork,
   id: number,
-  { host, isMuxed, port = 0 }: MediaPortInit,
+  { host, isMuxed, hasFallback = false, port = 0 }: MediaPortInit,
   onClose: (port: EnginePort) => void,
 ): Promise<EnginePort> {
-  const [rtpSocket, rtcpSocket] = isMuxed ? await openOne(network, id, host, port) : await openPair(network, id, host, port);
+  const isPair = !isMuxed || hasFallback;
+  const [rtpSocket, rtcpSocket] = await (isPair ? openPair : openOne)(network, id, host, port);
   const discarded = { reason: 'stranger' as DiscardReason, value: 0, atMs: Number.NEGATIVE_INFINITY };
   const enginePort: EnginePort = {
     id,
@@ -73,7 +74,7 @@ export async function openEnginePort(
       onClose(enginePort);
       enginePort.isOpen = false;
       rtpSocket.close();
-      if (!isMuxed) rtcpSocket.close();
+      if (isPair) rtcpSocket.close();
     },
   };
   return enginePort;

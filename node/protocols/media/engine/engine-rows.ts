@@ -29,6 +29,8 @@ export const IS_UP_IMPAIRED = 12;
 export const IS_DOWN_IMPAIRED = 13;
 /** Packets to send before the next one that carries a send time. */
 export const PACKETS_TO_STAMP = 14;
+/** Counts down to the next received packet that the stream's tap needs. 0 if it needs none. */
+export const PACKETS_TO_TAP = 15;
 export const ROW_INTS = 16;
 
 /** Initial values of a row. Each field sets the column of the same name. */

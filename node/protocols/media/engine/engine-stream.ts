@@ -2,11 +2,10 @@
 // the controls for its owner. Pacing, receive statistics, demultiplexing and periodic timers are shared, and come from
 // the engine.
 
-import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { ReportBlock, RtcpPacket } from '../codec/rtcp.ts';
-import { keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
+import { keyframeRequestsOf, nackOf, pliOf } from '../codec/rtcp-feedback.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
@@ -15,13 +14,13 @@ import { fastestCipher } from '../openssl-ciphers.ts';
 import { alignToGrid, type CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
 import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
-import { PeerReports } from '../peer-reports.ts';
 import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
 import { DUPLICATE, REJECTION_KINDS, REORDERED, RESTARTED, VALIDATED } from '../receive-stats.ts';
 import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
 import { NO_DELAY, STAMP_INTERVAL_MS } from '../send-stamp.ts';
 import type { SeriesCounts } from '../series-counts.ts';
 import type { NetAddress } from '../udp/udp.ts';
+import { CopySender } from './copy-sender.ts';
 import type { EngineShared } from './engine-context.ts';
 import { StreamImpairment } from './engine-impairment.ts';
 import type { EnginePort } from './engine-port.ts';
@@ -34,17 +33,21 @@ import {
   OCTETS_SENT,
   PACKETS_SENT,
   PACKETS_TO_STAMP,
+  PACKETS_TO_TAP,
   RECEIVE_TYPE,
   REMOTE,
 } from './engine-rows.ts';
+import { EngineTap } from './engine-tap.ts';
 import type { MediaPause, MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
-import { copyPacket, scratch } from './packet-copy.ts';
+import { EngineVoice } from './engine-voice.ts';
+import { scratch } from './packet-copy.ts';
+import { SentDelivery } from './sent-delivery.ts';
+import { SentHistory } from './sent-history.ts';
 import { Silence, type SilenceMode } from './silence.ts';
+import { VideoTap } from './video-tap.ts';
 
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
-/** A shorter media timeout counts as loss, but not as an error. */
-const MEDIA_TIMEOUT_MS = 5_000;
 
 const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
   (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
@@ -60,6 +63,9 @@ export class EngineStream implements MediaStream {
   readonly ssrc: number;
   readonly srtpSender: SrtpSender | null;
   readonly srtpReceiver: SrtpReceiver | null;
+  /** Video only. */
+  readonly history: SentHistory | null;
+  readonly #copies: CopySender;
   readonly #shared: EngineShared;
   #quality: QualityMeter | null = null;
   readonly #dtmfReceiver: DtmfDetector | null;
@@ -71,17 +77,18 @@ export class EngineStream implements MediaStream {
   #remoteRtcp: NetAddress;
   readonly #digits = new DigitQueue();
   #silence: Silence | null = null;
+  readonly #voice: EngineVoice | null;
+  readonly tap: EngineTap | VideoTap | null;
   #isOpen = true;
   #hasSentBye = false;
   #hasReceivedFirst = false;
   #isSending = true;
   #isExpecting = true;
   #unusablePackets = 0;
-  #hasReportedTimeout = false;
   /** The local sender report that the last round-trip time was measured with. */
   #answeredReport = 0;
   /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
-  readonly #peerReports = new PeerReports();
+  readonly #peerReports: SentDelivery;
   #finalTotals: MediaTotals | null = null;
 
   /** `countsIndex` is the index of `counts` in the engine's list. */
@@ -99,9 +106,11 @@ export class EngineStream implements MediaStream {
     this.port = port as EnginePort;
     this.counts = counts;
     this.#shared = shared;
+    this.#copies = new CopySender(this, shared);
     this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
+    this.history = init.script?.kind === 'video' ? new SentHistory(init.script) : null;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
     this.srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
     this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
@@ -123,23 +132,26 @@ export class EngineStream implements MediaStream {
       isGuessed: false,
       candidate: null,
     };
+    this.#voice = init.voice !== undefined && init.script?.kind === 'audio' ? new EngineVoice(init.voice, id, init.script, shared) : null;
+    this.tap = init.listener !== undefined && receive?.codec ? new EngineTap(init.listener, receive) : null;
+    if (init.sampleVideo && receive) this.tap = new VideoTap(init.sampleVideo, receive, () => this.#requestKeyframe());
+    this.#peerReports = new SentDelivery(init);
     this.#start(compiled, countsIndex);
   }
 
   #newMeter(): QualityMeter | null {
     const { receive, script, series, onMos, onUsable } = this.init;
     if (receive === null) return null;
-    const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
+    const { expectedPacketsPerSecond } = receive;
     const { table } = this.#shared;
     const meter = new QualityMeter({
       table,
       row: this.id,
       series,
-      codec,
-      expectedBitsPerSecond,
-      expectedPacketsPerSecond,
+      ...receive,
       nominalPacketsPerSecond: expectedPacketsPerSecond ?? (script === null ? PACKETS_PER_SECOND_DEFAULT : scriptPacketsPerSecond(script)),
       onMos,
+      judge: this.init.judge,
       onUsable: (ratio) => onUsable?.('in', ratio),
     });
     meter.setExpecting(this.#isExpecting, this.#shared.nowMs());
@@ -161,6 +173,7 @@ export class EngineStream implements MediaStream {
       isProtected: this.srtpSender !== null,
       isReceiving: receive !== null,
     });
+    if (this.tap !== null) rows.set(this.id, PACKETS_TO_TAP, 1);
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
     pacer.open(this.id, { compiled, group: this.port.id, startMs: alignToGrid(startAtMs), firstSequence, firstTimestamp, firstPacket });
     const beginMs = Math.max(nowMs(), startAtMs);
@@ -178,7 +191,7 @@ export class EngineStream implements MediaStream {
     const { id, port } = this;
     const { rows, impairments } = this.#shared;
     const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote, id);
-    const sendRtcp: PacketDelivery = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
+    const sendRtcp: PacketDelivery = (packet, length) => this.#transmitRtcp(packet.head(length));
     this.#impairment ??= new StreamImpairment({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#shared);
     this.#impairment.up = up;
     this.#impairment.down = down;
@@ -189,37 +202,33 @@ export class EngineStream implements MediaStream {
 
   // ---- sending ----
 
-  /** Sends a script packet that cannot use the stored payload directly, because of a send time, or of SRTP on an impaired link. */
+  /** Sends a script packet that cannot use the stored payload directly, because of a send time, a picture ID, or SRTP on an impaired link. */
   sendCopy(markerAndType: number, sequence: number, timestamp: number, packet: number, dueMs: number, isStamped: boolean): void {
     const script = this.init.script as PacketScript;
     if (isStamped) this.#shared.rows.set(this.id, PACKETS_TO_STAMP, (scriptPacketsPerSecond(script) * STAMP_INTERVAL_MS) / 1000 - 1);
-    this.#sendCopied(markerAndType, sequence, timestamp, (script.packets[packet] as ScriptPacket).payload, dueMs, isStamped);
+    this.#copies.send(markerAndType, sequence, timestamp, (script.packets[packet] as ScriptPacket).payload, dueMs, isStamped);
   }
 
-  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number, isStamped = false): void {
-    const { bytes } = scratch;
-    let length = copyPacket(markerAndType, sequence, timestamp, this.ssrc, payload);
-    const impairment = this.#impairment;
-    // The generator's lateness is no delay of the target. An impaired link counts its delay from the due time.
-    if (isStamped) this.init.stamps?.write(bytes, length, impairment?.up ? dueMs : this.#shared.nowMs());
-    if (this.srtpSender !== null) length = this.#shared.srtpSenders.protect(this.id, bytes, 0, length);
-    if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
-    else this.port.rtpSocket.send(scratch.head(length), this.remote, this.id);
-    const { rows } = this.#shared;
-    rows.add(this.id, PACKETS_SENT, 1);
-    rows.add(this.id, OCTETS_SENT, payload.length);
-    this.counts.packetsSent += 1;
-    this.counts.bytesSent += length + IP_UDP_BYTES;
+  /** Handles a script packet that a mute or a speaker mark may replace. */
+  sendDiverted(packet: number, timestamp: number, dueMs: number, lateMs: number): void {
+    if (this.#voice === null || this.#silence?.isActive) return this.#sendMuted(packet, timestamp, dueMs);
+    this.counts.series.sendLatenessMs.record(lateMs);
+    const payload = this.#voice.payloadFor(packet, dueMs, lateMs);
+    this.#copies.send(this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
+  }
+
+  #updateVoice(): void {
+    this.#voice?.setOpen(this.#isSending && !this.#hasSentBye && !this.#silence?.isMuted);
   }
 
   /** Sends what takes the place of a script packet during a mute, or the first packet after it. */
-  sendMuted(packet: number, timestamp: number, dueMs: number): void {
+  #sendMuted(packet: number, timestamp: number, dueMs: number): void {
     const { pacer } = this.#shared;
     const next = (this.#silence as Silence).next(dueMs);
     if (next === null) return;
     const sequence = pacer.takeSequence(this.id);
-    if (next !== 'talkspurt') return this.#sendCopied(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
-    pacer.setDiverted(this.id, false);
+    if (next !== 'talkspurt') return this.#copies.send(next.payloadType ?? this.sendPayloadType, sequence, timestamp, next.payload, dueMs);
+    pacer.setDiverted(this.id, this.init.voice?.isBusy === true && this.#voice !== null);
     this.sendCopy(0x80 | this.sendPayloadType, sequence, timestamp, packet, dueMs, false);
   }
 
@@ -231,14 +240,15 @@ export class EngineStream implements MediaStream {
   }
 
   sendDtmf(digits: string, options: { readonly durationMs?: number; readonly gapMs?: number } = {}): number {
-    if (this.init.dtmfPayloadType === null) throw new Error('telephone-event was not negotiated');
+    const { script, dtmfPayloadType } = this.init;
+    const toneCodec = dtmfPayloadType === null && (script?.codec === 'PCMU' || script?.codec === 'PCMA') ? script.codec : undefined;
+    if (dtmfPayloadType === null && toneCodec === undefined) throw new Error('telephone-event was not negotiated');
     const { pacer, network, nowMs } = this.#shared;
     if (this.#hasSentBye) return nowMs();
-    const { script } = this.init;
     const ptimeMs = script === null ? undefined : script.cycleMs / script.packets.length;
     const clockRateHz = this.#clockRateHz();
     const timestampAt = (atMs: number): number => pacer.timestampAt(this.id, atMs, clockRateHz);
-    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, nowMs: nowMs(), timestampAt });
+    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, toneCodec, nowMs: nowMs(), timestampAt });
     pacer.setQuiet(this.id, this.#digits.quietUntilMs);
     pacer.wakeAt(this.id, this.#digits.nextMs);
     network.wake();
@@ -249,8 +259,9 @@ export class EngineStream implements MediaStream {
   sendDueDigits(nowMs: number): void {
     const { pacer } = this.#shared;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
-      const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType as number);
-      this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
+      const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType ?? this.sendPayloadType);
+      this.#copies.send(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
+      this.#voice?.excludePacket();
     }
     pacer.wakeAt(this.id, this.#digits.nextMs);
   }
@@ -318,11 +329,15 @@ export class EngineStream implements MediaStream {
     }
     const { ownSsrc, remoteSsrc } = this.demuxStream;
     if (packet.type === 'unknown' && keyframeRequestsOf(packet).includes(ownSsrc)) this.sendKeyframe();
+    const nack = nackOf(packet);
+    if (nack?.ssrc === ownSsrc && this.#isSending && !this.#hasSentBye)
+      for (const sequence of nack.sequences) this.#copies.resend(sequence);
     if (packet.type !== 'sr' && packet.type !== 'rr') return;
     if (this.#isSending) this.#peerReports.record(atMs);
     if (packet.ssrc === ownSsrc) return this.#recordRoundTrip(packet.type === 'sr' ? this.rtcp.onEchoedReport(packet, atMs) : null);
     if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
     if (packet.ssrc === remoteSsrc) this.#quality?.onSourceReport(packet.type === 'sr' ? packet.packetCount : null, atMs);
+    if (remoteSsrc === null) this.#quality?.onEarlyReport(packet.type === 'sr' ? packet.packetCount : 0);
     const block = packet.reports.find(({ ssrc }) => ssrc === ownSsrc) ?? null;
     // Blocks about other sources say nothing, because a relay may have changed the SSRC.
     if (block !== null || (packet.reports.length === 0 && this.init.expectsReports !== false)) this.#receiveReportBlock(block, atMs);
@@ -335,26 +350,11 @@ export class EngineStream implements MediaStream {
       this.#recordRoundTrip(this.rtcp.onReportBlock(block, atMs));
     }
     if (!this.#isSending || this.#hasSentBye) return;
-    const lossRatio = this.#peerReports.lossRatioOf(block, atMs, this.#shared.rows.get(this.id, PACKETS_SENT));
-    if (lossRatio !== null) this.#recordSentLoss(lossRatio, atMs, "the peer's RTCP reports confirm no packet");
+    this.#peerReports.receiveBlock(block, atMs, this.#shared.rows.get(this.id, PACKETS_SENT));
   }
 
   #recordRoundTrip(ms: number | null): void {
     if (ms !== null) this.counts.series.roundTripMs.record(ms);
-  }
-
-  #recordSentLoss(lossRatio: number, atMs: number, evidence: string): void {
-    this.counts.series.sentLossRatio.record(lossRatio);
-    this.init.onUsable?.('out', 1 - lossRatio);
-    const unconfirmedMs = this.#peerReports.unconfirmedMs(atMs);
-    if (unconfirmedMs < MEDIA_TIMEOUT_MS || this.#hasReportedTimeout) return;
-    this.#hasReportedTimeout = true;
-    const hint = this.#peerReports.hasConfirmed ? '' : '; if its reports never confirm any, set expectReports: false';
-    this.init.onMediaTimeout?.(`${evidence} in ${Math.round(unconfirmedMs)} ms of sending${hint}`);
-  }
-
-  #checkRtcpTimeout(nowMs: number): void {
-    if (this.#peerReports.hasTimedOut(nowMs)) this.#recordSentLoss(1, nowMs, 'the peer has sent no RTCP report');
   }
 
   #resetPeerReports(): void {
@@ -402,7 +402,12 @@ export class EngineStream implements MediaStream {
   sendReport(nowMs: number): void {
     this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
     this.#scheduleReport(nowMs, false);
-    this.#checkRtcpTimeout(nowMs);
+    this.#peerReports.checkTimeout(nowMs);
+  }
+
+  #requestKeyframe(): void {
+    const pli = pliOf({ from: this.ssrc, about: this.demuxStream.remoteSsrc ?? 0 });
+    if (!this.#hasSentBye) this.#sendRtcp(Buffer.concat([this.rtcp.report(this.#reportInputs(this.#shared.nowMs())), pli]));
   }
 
   #scheduleReport(nowMs: number, isFirst: boolean): void {
@@ -416,7 +421,13 @@ export class EngineStream implements MediaStream {
     const impairment = this.#impairment;
     // A BYE bypasses the impaired link, because its port may close immediately afterwards.
     if (impairment?.up && !this.#hasSentBye) impairment.rtcpOut.carry(impairment.up, scratch.bytes, 0, length, this.#shared.nowMs());
-    else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
+    else this.#transmitRtcp(scratch.head(length));
+  }
+
+  #transmitRtcp(bytes: Uint8Array): void {
+    const { isMuxed, rtpSocket, rtcpSocket } = this.port;
+    const socket = isMuxed && this.#remoteRtcp === this.remote ? rtpSocket : rtcpSocket;
+    socket.send(bytes, this.#remoteRtcp);
   }
 
   #reportInputs(nowMs: number): RtcpReportInputs {
@@ -444,6 +455,7 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || isSending === this.#isSending) return;
     const { pacer, tasks, rows, network, nowMs } = this.#shared;
     this.#isSending = isSending;
+    this.#updateVoice();
     this.#resetPeerReports();
     pacer.setSending(this.id, isSending, nowMs());
     if (!isSending) this.#quality?.onMuted(nowMs());
@@ -459,6 +471,7 @@ export class EngineStream implements MediaStream {
     if (!this.#isOpen || this.init.script === null) return;
     this.#silence ??= new Silence(this.init.script);
     this.#shared.pacer.setDiverted(this.id, this.#silence.setMode(mode, Math.max(this.#shared.nowMs(), this.init.startAtMs)));
+    this.#updateVoice();
   }
 
   setExpecting(isExpecting: boolean): void {
@@ -514,6 +527,7 @@ export class EngineStream implements MediaStream {
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
     rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
     if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
+    this.tap?.setFormat(receive);
     const wasReceiving = this.#isReceiving();
     this.setReceiving(false);
     table.open(this.id, receive.clockRateHz);
@@ -533,8 +547,9 @@ export class EngineStream implements MediaStream {
     if (silentMs >= SILENCE_MS_MIN) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
     tasks.remove(this.id * 2 + 1);
-    this.#checkRtcpTimeout(nowMs());
+    this.#peerReports.checkTimeout(nowMs());
     this.#hasSentBye = true;
+    this.#updateVoice();
     this.setExpecting(false);
     this.#impairment?.endSending();
     if (this.init.impairedLink?.isCut !== true) this.#sendRtcp(this.rtcp.bye(this.#reportInputs(nowMs())));
@@ -575,6 +590,7 @@ export class EngineStream implements MediaStream {
     this.sendBye();
     this.#finalTotals = this.totals();
     this.#isOpen = false;
+    this.tap?.close();
     this.init.impairedLink?.unwatch(this);
     this.#impairment?.close();
     this.#shared.removeStream(this.id);

@@ -4,8 +4,12 @@
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { SrtpKey } from '../codec/srtp.ts';
+import type { AudioJudge } from '../emodel.ts';
+import type { AudioListener } from '../marks/audio-tap.ts';
+import type { Voice } from '../marks/voice.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
+import type { SampleVideo } from '../pictures/picture-sample.ts';
 import type { SendStamps } from '../send-stamp.ts';
 import type { NetAddress } from '../udp/udp.ts';
 import type { SilenceMode } from './silence.ts';
@@ -26,6 +30,8 @@ export interface MediaPortInit {
   readonly host: string;
   /** RTCP shares the RTP port. Otherwise the pair is an even port and the next one (RFC 3550, 11). */
   readonly isMuxed: boolean;
+  /** Opens the pair despite `isMuxed`, for peers that decline multiplexing (RFC 5761, 5.1.1). */
+  readonly hasFallback?: boolean;
   /** 0 or absent picks any free port. */
   readonly port?: number;
 }
@@ -66,6 +72,7 @@ export interface MediaStreamInit {
     readonly clockRateHz: number;
     /** Selects the E-model's Ie and Bpl. Null disables MOS (video). */
     readonly codec: string | null;
+    readonly videoCodec?: string | undefined;
     /** Expected incoming bitrate on the wire, or null if unknown. */
     readonly expectedBitsPerSecond: number | null;
     /**
@@ -82,6 +89,13 @@ export interface MediaStreamInit {
   readonly impairedLink?: ImpairedLink | undefined;
   /** Writes and reads the send times from which the end-to-end delay is measured. */
   readonly stamps?: SendStamps | undefined;
+  /** Offers the received video for decoding. It needs `receive.videoCodec`. */
+  readonly sampleVideo?: SampleVideo | undefined;
+  readonly judge?: AudioJudge | undefined;
+  /** Inserts speaker marks into the sent audio, and tells how much sound was sent. */
+  readonly voice?: Voice | undefined;
+  /** Is told about sound and speaker marks in the received audio. */
+  readonly listener?: AudioListener | undefined;
   /**
    * Called with the usable fraction of the media since the last call: after each interval for `in`, and after each report
    * of the peer for `out`. Null means that nothing was expected or that nothing is known.
@@ -121,7 +135,7 @@ export interface MediaStream {
   readonly sendKeyframe: () => void;
   /**
    * Sends the digits 0-9 * # A-D and returns the clock time at which the last one ends. Audio packets are suppressed
-   * meanwhile, as RFC 4733 specifies.
+   * meanwhile, as RFC 4733 specifies. Without telephone-event, a G.711 stream sends tones.
    */
   readonly sendDtmf: (digits: string, options?: { readonly durationMs?: number; readonly gapMs?: number }) => number;
   /** Sends an RTCP BYE and nothing after it (RFC 3550, 6.3.7). Incoming packets are measured until `close`. */

@@ -7,11 +7,12 @@
 
 import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
-import { isFeedback, keyframeRequestsOf } from '../codec/rtcp-feedback.ts';
+import { isFeedback, keyframeRequestsOf, nackOf } from '../codec/rtcp-feedback.ts';
 import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
+import { withoutNoise } from '../marks/payloads.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
@@ -35,6 +36,7 @@ import {
   OCTETS_SENT,
   PACKETS_SENT,
   PACKETS_TO_STAMP,
+  PACKETS_TO_TAP,
   PORT,
   RECEIVE_TYPE,
   REMOTE,
@@ -47,6 +49,7 @@ import { EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
 import { hashOf } from './flow-table.ts';
 import { copyPacket, scratch } from './packet-copy.ts';
+import type { SentHistory } from './sent-history.ts';
 import { COMFORT_NOISE } from './silence.ts';
 import { SrtpTable } from './srtp-table.ts';
 import { IndexedTimerWheel } from './wheel.ts';
@@ -89,6 +92,7 @@ class Engine implements MediaEngine, PacketSink {
   /** By stream, so that a protected packet does not have to fetch its stream from memory. */
   readonly #srtpSenders = new SrtpTable<SrtpSender>();
   readonly #srtpReceivers = new SrtpTable<SrtpReceiver>();
+  readonly #histories: (SentHistory | null)[] = [];
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
@@ -110,7 +114,10 @@ class Engine implements MediaEngine, PacketSink {
       },
       packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
         this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
-      diverted: (stream, packet, timestamp, dueMs) => this.#streams[stream]?.sendMuted(packet, timestamp, dueMs),
+      diverted: (stream, packet, timestamp, dueMs) => {
+        this.#lateness.add(this.#nowMs - dueMs);
+        this.#streams[stream]?.sendDiverted(packet, timestamp, dueMs, this.#nowMs - dueMs);
+      },
       wake: (stream, dueNowMs) => this.#streams[stream]?.sendDueDigits(dueNowMs),
       skipped: (count) => {
         this.#skipped += count;
@@ -163,7 +170,8 @@ class Engine implements MediaEngine, PacketSink {
     this.#freePorts.push(port.id);
   }
 
-  openStream(init: MediaStreamInit): MediaStream {
+  openStream(given: MediaStreamInit): MediaStream {
+    const init = given.voice?.sendsMarks && given.script !== null ? { ...given, script: withoutNoise(given.script) } : given;
     const { script, series } = init;
     const port = init.port as EnginePort;
     if (!port.isOpen) throw new Error('the media port is closed');
@@ -178,6 +186,7 @@ class Engine implements MediaEngine, PacketSink {
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
     const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
+    this.#histories[id] = stream.history;
     this.#srtpSenders.set(id, stream.srtpSender);
     this.#srtpReceivers.set(id, stream.srtpReceiver);
     this.#streamCount += 1;
@@ -201,6 +210,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#tasks.remove(id * 2 + 1);
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
+    this.#histories[id] = null;
     this.#impairments[id] = null;
     this.#srtpSenders.set(id, null);
     this.#srtpReceivers.set(id, null);
@@ -239,7 +249,8 @@ class Engine implements MediaEngine, PacketSink {
     if (packetsToStamp >= 0) row[at + PACKETS_TO_STAMP] = packetsToStamp;
     const isStamped = packetsToStamp < 0 && script.packets[packet]?.hasFiller === true;
     const isProtected = row[at + IS_PROTECTED] === 1;
-    if (isStamped || (isProtected && row[at + IS_UP_IMPAIRED] === 1))
+    if (script.kind === 'video') this.#histories[id]?.add(sequence, packet, timestamp, markers[packet] !== 0);
+    if (isStamped || script.hasPictureIds === true || (isProtected && row[at + IS_UP_IMPAIRED] === 1))
       return (this.#streams[id] as EngineStream).sendCopy(markerAndType, sequence, timestamp, packet, this.#nowMs - lateMs, isStamped);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
@@ -301,7 +312,8 @@ class Engine implements MediaEngine, PacketSink {
     const firstWord = this.#view.getInt32(offset);
     const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
     const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
-    if (isHeaderEnough && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
+    const isTapped = this.#rows.get(id, PACKETS_TO_TAP) > 0;
+    if (isHeaderEnough && !isTapped && !hasStampMarker(this.#received, offset + RTP_HEADER_BYTES, offset + length))
       impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
     else impairment.rtpIn.carry(impairment.down as ImpairedDirection, this.#received, offset, offset + length, atMs);
   }
@@ -342,10 +354,18 @@ class Engine implements MediaEngine, PacketSink {
       if (this.#table.gapMs > 0) counts.series.gapMs.record(this.#table.gapMs);
     } else this.#streams[id]?.receiveOther(outcome, atMs, wireBytes);
     if (outcome === DUPLICATE) return;
+    if (row[at + PACKETS_TO_TAP] !== 0 && !isDigit && !isUnexpectedType) this.#tap(id, bytes, offset, payloadStart, payloadEnd, atMs);
     if (isDigit) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp, atMs);
     else if (payloadType === COMFORT_NOISE || payloadEnd - payloadStart <= SILENCE_FRAME_BYTES_MAX)
       this.#streams[id]?.receiveComfortNoise(atMs);
     else if (hasStampMarker(bytes, payloadStart, payloadEnd)) this.#streams[id]?.receiveStamp(bytes, payloadStart, payloadEnd, atMs);
+  }
+
+  #tap(id: number, bytes: Uint8Array, offset: number, payloadStart: number, payloadEnd: number, atMs: number): void {
+    const remaining = this.#rows.get(id, PACKETS_TO_TAP) - 1;
+    if (remaining > 0) return this.#rows.set(id, PACKETS_TO_TAP, remaining);
+    const skipped = this.#streams[id]?.tap?.packet(bytes, offset, payloadStart, payloadEnd, atMs) ?? 0;
+    this.#rows.set(id, PACKETS_TO_TAP, skipped + 1);
   }
 
   /** Finds the stream for a packet with no cached flow. Returns -1 after counting the reason if there is none. */
@@ -403,7 +423,9 @@ class Engine implements MediaEngine, PacketSink {
     const affectedStreams = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
     for (const packet of parsed.packets) {
       const isReport = packet.type === 'sr' || packet.type === 'rr';
-      for (const ssrc of isReport ? packet.reports.map((block) => block.ssrc) : keyframeRequestsOf(packet)) {
+      for (const ssrc of isReport
+        ? packet.reports.map((block) => block.ssrc)
+        : keyframeRequestsOf(packet).concat(nackOf(packet)?.ssrc ?? [])) {
         const reported = this.#demux.byOwnSsrc(port.id, ssrc);
         if (reported !== undefined) affectedStreams.add(reported);
       }

@@ -44,6 +44,9 @@ function createPackets({ codec, packets, cycleMs }: PacketScript): { silence: Si
   return { silence: { payload, payloadType: null }, update: { payload: header, payloadType: null } };
 }
 
+/** Returns encoded silence with the codec and packet time of the script. */
+export const silentPayloadOf = (script: PacketScript): Uint8Array => createPackets(script).silence.payload;
+
 export class Silence {
   readonly #packets: ReturnType<typeof createPackets>;
   #mode: SilenceMode | null = null;
@@ -61,7 +64,15 @@ export class Silence {
   setMode(mode: SilenceMode | null, nowMs: number): boolean {
     if (this.#mode === null) this.#hangoverEndMs = nowMs + HANGOVER_MS;
     this.#mode = mode;
-    return mode !== null || this.#isDiscontinuous;
+    return this.isActive;
+  }
+
+  get isMuted(): boolean {
+    return this.#mode !== null;
+  }
+
+  get isActive(): boolean {
+    return this.isMuted || this.#isDiscontinuous;
   }
 
   /** Returns what replaces the packet that is due: nothing (null), another packet, or the packet itself with the marker bit. */

@@ -5,8 +5,8 @@
 // Offers are built in sdp-offer.ts.
 
 import type { SrtpKey } from '../codec/srtp.ts';
-import { macroblocksOfLevel, parseProfileLevelId } from '../codec/video/h264-levels.ts';
-import type { ReceiverLimits } from '../codec/video/types.ts';
+import { macroblockRateOfLevel, macroblocksOfLevel, parseProfileLevelId } from '../codec/video/h264-levels.ts';
+import type { RateLimits, ReceiverLimits } from '../codec/video/types.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
   buildDescription,
@@ -59,6 +59,8 @@ export interface AcceptedMedia {
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
   /** The packet time that the peer requested. */
   readonly ptimeMs: number | null;
+  /** Video only. */
+  readonly rateLimits?: RateLimits | undefined;
 }
 
 export type SdpMediaOutcome = RejectedMedia | AcceptedMedia;
@@ -139,6 +141,7 @@ function matchOffer(offered: MediaDescription, local: LocalSession, unassigned: 
   const localIndex = [...unassigned].find((index) => local.media[index]?.kind === offered.kind);
   if (localIndex === undefined) return 'kind';
   const media = local.media[localIndex] as LocalMedia;
+  if (media.isForwarded === true && receives(offered.direction)) return 'kind';
   const protocol = PROTOCOLS.get(offered.protocol);
   if (protocol === undefined) return 'protocol';
   const sdes = protocol.isSecure ? (offered.crypto.find(isSupportedCrypto) ?? null) : null;
@@ -171,10 +174,24 @@ function profileLevelOf({ fmtp = '' }: SdpCodec): ReturnType<typeof parseProfile
   return id === undefined ? undefined : parseProfileLevelId(id);
 }
 
+/** Returns 0 if the format lacks the parameter. */
+const numericParameter = ({ fmtp = '' }: SdpCodec, name: string): number =>
+  Number(new RegExp(`(?:^|;)\\s*${name}\\s*=\\s*(\\d+)`, 'i').exec(fmtp)?.[1] ?? 0);
+
+/** In H.264, max-mbps extends the level (RFC 6184, 8.1). VP8 and VP9 have max-fr. */
+export function rateLimitsOf(codec: SdpCodec, { bandwidthKbps = 0, framesPerSecond }: MediaDescription): RateLimits {
+  const level = profileLevelOf(codec)?.level;
+  return {
+    bitsPerSecondMax: 1000 * bandwidthKbps,
+    framesPerSecondMax: numericParameter(codec, 'max-fr') || framesPerSecond,
+    macroblocksPerSecondMax: Math.max(numericParameter(codec, 'max-mbps'), level === undefined ? 0 : macroblockRateOfLevel(level)),
+  };
+}
+
 /** Reads the limits of a peer's video format. In H.264, max-fs extends the level (RFC 6184, 8.1). */
 export function receiverLimitsOf(codec: SdpCodec): ReceiverLimits {
   const profileLevel = profileLevelOf(codec);
-  const frameSize = Number(/(?:^|;)\s*max-fs\s*=\s*(\d+)/i.exec(codec.fmtp ?? '')?.[1] ?? 0);
+  const frameSize = numericParameter(codec, 'max-fs');
   return {
     isSingleNalUnit: codec.name.toUpperCase() === 'H264' && packetizationMode(codec) === '0',
     profile: profileLevel?.profile,
@@ -199,7 +216,7 @@ function answerLine(offered: MediaDescription, { media, codec, sdes }: Match, ho
     dtmf,
     crypto: sdes === null || media.srtp === null ? [] : [cryptoLine(media.srtp, sdes.tag)],
     mid: offered.mid,
-    feedback: line.feedback && offered.feedback,
+    feedback: line.feedback && offered.feedback?.filter((name) => line.feedback?.includes(name)),
   };
 }
 
@@ -235,6 +252,7 @@ function toAcceptedMedia(
     isMuxed,
     srtp: sdes === null || media.srtp === null ? null : { send: media.srtp, receive: { suite: SUITE, keyAndSalt: sdes.keyAndSalt } },
     ptimeMs: theirs.ptimeMs,
+    rateLimits: media.kind === 'video' ? rateLimitsOf(codec, theirs) : undefined,
   };
 }
 

@@ -4,7 +4,7 @@
 
 import type { SrtpKey } from '../codec/srtp.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
-import { KEYFRAME_FEEDBACK, writeSdp } from './sdp.ts';
+import { KEYFRAME_FEEDBACK, VIDEO_FEEDBACK, writeSdp } from './sdp.ts';
 
 /** The local capabilities for one m-line. */
 export interface LocalMedia {
@@ -28,6 +28,10 @@ export interface LocalMedia {
   readonly dtmf: boolean;
   /** Offer and accept comfort noise (RFC 3389) for codecs at 8,000 Hz. */
   readonly comfortNoise?: boolean;
+  /** Accepts an additional line on which the peer only sends. It must follow the main medium of its kind. */
+  readonly isForwarded?: boolean;
+  /** Offer and accept NACKs for video. */
+  readonly retransmits?: boolean;
   readonly ptimeMs?: number | null;
   readonly bandwidthKbps?: number | undefined;
 }
@@ -39,7 +43,7 @@ export interface LocalSession {
   readonly sessionId: string;
   /** The local address for receiving media. */
   readonly host: string;
-  /** At most one of each kind, so that m-lines stay identifiable across re-offers. */
+  /** At most one of each kind besides forwarded ones, so that m-lines stay identifiable across re-offers. */
   readonly media: readonly LocalMedia[];
 }
 
@@ -105,6 +109,7 @@ export function buildDescription(local: LocalSession, media: MediaDescription[],
 export function offerLine(media: LocalMedia, host: string): MediaDescription {
   const { kind, port, isMuxed, direction, ssrc, cname = null, srtp, ptimeMs = null } = media;
   const codecs = media.comfortNoise === true ? withComfortNoise(media.codecs) : media.codecs;
+  const videoFeedback = media.retransmits === true ? VIDEO_FEEDBACK : KEYFRAME_FEEDBACK;
   const dtmf = media.dtmf ? dtmfFormats(codecs) : [];
   return {
     kind,
@@ -122,7 +127,7 @@ export function offerLine(media: LocalMedia, host: string): MediaDescription {
     cname,
     crypto: srtp === null ? [] : [cryptoLine(srtp, 1)],
     mid: null,
-    feedback: kind === 'video' ? KEYFRAME_FEEDBACK : undefined,
+    feedback: kind === 'video' ? videoFeedback : undefined,
     bandwidthKbps: media.bandwidthKbps,
   };
 }

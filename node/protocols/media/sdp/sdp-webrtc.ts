@@ -174,10 +174,26 @@ function readSource({ ssrcs, ssrcGroups }: SplitMedia): RtcSource | null {
   return ssrc === null ? null : { ssrc, repairSsrc: parseSdpInteger(second, 0xffff_ffff) };
 }
 
+/** In order of the likelihood that they work. */
+const DEFAULT_CANDIDATE_TYPES = ['relay', 'srflx', 'host'];
+const NO_CANDIDATE = { port: '9', address: 'IP4 0.0.0.0' };
+
+/** Returns the default candidate for m= and c= (RFC 8839, 4.2.1.2). SIP servers take the placeholder address for a hold. */
+function defaultCandidateOf(candidates: readonly string[]): typeof NO_CANDIDATE {
+  const usable = candidates.flatMap((line) => {
+    const [, , protocol, , host = '', port = '', , type = ''] = line.split(' ');
+    const family = host.includes(':') ? 6 : 4;
+    const rank = protocol === 'udp' ? DEFAULT_CANDIDATE_TYPES.indexOf(type) : DEFAULT_CANDIDATE_TYPES.length;
+    return host.endsWith('.local') ? [] : { port, address: `IP${family} ${host}`, rank };
+  });
+  return usable.sort((one, other) => one.rank - other.rank)[0] ?? NO_CANDIDATE;
+}
+
 /** Repeats the transport on every m-line, as browsers do. The first one carries the candidates. */
 export function writeRtcDescription(description: RtcDescription, sessionId: number, version: number): string {
   const { transport, candidates, sections } = description;
   const activeMedia = sections.filter((section) => !section.isRejected);
+  const { port, address } = defaultCandidateOf(candidates);
   let transportLines = `a=ice-ufrag:${transport.ufrag}\r\na=ice-pwd:${transport.password}\r\na=ice-options:trickle\r\n`;
   for (const { algorithm, value } of transport.fingerprints) transportLines += `a=fingerprint:${algorithm} ${value}\r\n`;
   transportLines += `a=setup:${transport.setup}\r\n`;
@@ -186,7 +202,7 @@ export function writeRtcDescription(description: RtcDescription, sessionId: numb
   for (const section of sections) {
     const { kind, mid, protocol, formats, codecs } = section;
     const types = codecs.flatMap(({ payloadType, repairType }) => (repairType === null ? [payloadType] : [payloadType, repairType]));
-    text += `m=${kind} ${section.isRejected ? 0 : 9} ${protocol} ${types.join(' ') || formats}\r\nc=IN IP4 0.0.0.0\r\n`;
+    text += `m=${kind} ${section.isRejected ? 0 : port} ${protocol} ${types.join(' ') || formats}\r\nc=IN ${address}\r\n`;
     if (section.rateBpsMax !== null) text += `b=TIAS:${section.rateBpsMax}\r\n`;
     text += `a=mid:${mid}\r\n${transportLines}`;
     if (section.isRejected) text += 'a=inactive\r\n';

@@ -66,14 +66,18 @@ export interface MediaDescription {
   readonly crypto: readonly SdpCrypto[];
   /** a=mid (RFC 5888), repeated by an answer. */
   readonly mid: string | null;
-  /** The entries of KEYFRAME_FEEDBACK that a=rtcp-fb lists. */
+  /** The entries of VIDEO_FEEDBACK that a=rtcp-fb lists. */
   readonly feedback?: readonly string[] | undefined;
   /** b=AS. It is written, but not read. */
   readonly bandwidthKbps?: number | undefined;
+  /** a=framerate, rounded up. */
+  readonly framesPerSecond?: number | undefined;
 }
 
 /** The RTCP messages that request a keyframe (RFC 4585, RFC 5104). */
 export const KEYFRAME_FEEDBACK = ['nack pli', 'ccm fir'];
+/** Adds requests for retransmission (RFC 4585, 6.2.1). */
+export const VIDEO_FEEDBACK = ['nack', ...KEYFRAME_FEEDBACK];
 
 export interface SessionDescription {
   readonly originUser: string;
@@ -206,8 +210,18 @@ function readMedia(lines: SplitMedia, sessionHost: string | null, sessionDirecti
     cname: cname === undefined ? null : String(cname),
     crypto: (lines.crypto ?? []).flatMap(readCrypto),
     mid: lines.mid === undefined ? null : String(lines.mid),
-    feedback: lines.rtcpFb && KEYFRAME_FEEDBACK.filter((name) => lines.rtcpFb?.some(({ type, subtype }) => `${type} ${subtype}` === name)),
+    feedback:
+      lines.rtcpFb && VIDEO_FEEDBACK.filter((name) => lines.rtcpFb?.some(({ type, subtype = '' }) => `${type} ${subtype}`.trim() === name)),
+    bandwidthKbps: readBandwidthKbps(lines),
+    framesPerSecond: parseSdpInteger(Math.ceil(Number(lines.framerate)), 1000) ?? undefined,
   };
+}
+
+/** b=AS is in kbit/s, and b=TIAS in bit/s (RFC 3890). */
+function readBandwidthKbps({ bandwidth = [] }: SplitMedia): number | undefined {
+  const line = bandwidth.find(({ type }) => type === 'AS' || type === 'TIAS');
+  const limit = parseSdpInteger(line?.limit, 0xffff_ffff);
+  return limit === null ? undefined : Math.ceil(limit / (line?.type === 'AS' ? 1 : 1000));
 }
 
 function readRtcp(rtcp: SplitMedia['rtcp']): MediaDescription['rtcp'] {
@@ -281,6 +295,7 @@ function writeMedia(media: MediaDescription, sessionHost: string): string {
   let text = `m=${media.kind} ${media.port} ${media.protocol} ${media.formats}\r\n`;
   if (media.host !== sessionHost && media.host !== '') text += `c=${addressOf(media.host)}\r\n`;
   if (media.bandwidthKbps !== undefined) text += `b=AS:${media.bandwidthKbps}\r\n`;
+  if (media.framesPerSecond !== undefined) text += `a=framerate:${media.framesPerSecond}\r\n`;
   if (media.mid !== null) text += `a=mid:${media.mid}\r\n`;
   for (const codec of media.codecs) {
     text += writeCodec(codec);

@@ -37,7 +37,7 @@ const JITTER_FRACTION = 0.2;
 /** The keep-alives of one registration. A request without any response means that the flow has failed. */
 export class AgentKeepAlive {
   readonly #identity: AgentIdentity;
-  readonly #path: SipPath;
+  readonly path: SipPath;
   readonly #registrar: string;
   readonly #options: SipKeepAlive;
   readonly #binding: PathBinding;
@@ -47,7 +47,7 @@ export class AgentKeepAlive {
 
   constructor(identity: AgentIdentity, path: SipPath, registrar: string, options: SipKeepAlive, binding: PathBinding) {
     this.#identity = identity;
-    this.#path = path;
+    this.path = path;
     this.#registrar = registrar;
     this.#options = options;
     this.#binding = binding;
@@ -74,7 +74,7 @@ export class AgentKeepAlive {
   #send(): void {
     const { method } = this.#options;
     if (method === 'crlf') {
-      this.#path.send('\r\n\r\n');
+      this.path.send('\r\n\r\n');
       return this.#schedule(JITTER_FRACTION);
     }
     this.#options.onRequest?.();
@@ -99,7 +99,7 @@ export class AgentKeepAlive {
     const repeat = start2xxRetransmission(startedMs, timers);
     const step = (action: ReturnType<typeof stepRetransmission>): void => {
       if (action === 'give-up') return this.#onResult(null);
-      if (action === 'send') this.#path.send(request);
+      if (action === 'send') this.path.send(request);
       this.#timer = clock.at(retransmissionWakeAtMs(repeat), () => step(stepRetransmission(repeat, clock.nowMs())));
     };
     step('send');

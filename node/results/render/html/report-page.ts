@@ -16,7 +16,7 @@ import { reportContextOf } from './report-context.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
-import { mediaSection } from './run-metrics.ts';
+import { conversationSection, mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
 
 function requestsSection({ summary }: Analysis): HtmlContent {
@@ -82,6 +82,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Verdict', body: verdictSection(view) },
       { title: 'Requests', body: requestsSection(view) },
       { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Conversation', body: conversationSection(view) },
       { title: 'Delivery', body: deliverySection(view) },
       { title: 'Load', body: loadSection(view) },
       { title: 'Biggest changes', body: changesSection(view) },

@@ -1,9 +1,11 @@
-// The metric tables and the media quality section of the report.
+// The metric tables, and the conversation and media quality sections of the report.
 
-import { isMediaMetric } from '../../analysis/quality.ts';
+import { isConversationMetric, isMediaMetric } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
+import { conversationProblemTable, conversationTable } from '../view/conversation.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../view/metrics.ts';
-import { collapsible, modelTable, titled } from './components.ts';
+import { pictureTable } from '../view/pictures.ts';
+import { collapsible, modelTable, note, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 
@@ -19,12 +21,29 @@ function qualityChart(view: ReportContext, { metric, kind, unit, help }: MetricS
   return timeChart(view, `${metric}, ${kind === 'rate' ? 'rate' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
 }
 
+export function conversationSection(view: ReportContext): HtmlContent {
+  const [groups, problems] = [conversationTable(view.summary), conversationProblemTable(view.summary)];
+  const explanation = `The members of a meeting take turns to send a short mark, which the others must hear. Results are ${groups.note}.`;
+  return (
+    groups.rows.length > 0 && [
+      modelTable(groups, 20),
+      note(explanation),
+      titled(problems.title, modelTable(problems, 12)),
+      gallery(view.metrics.filter(isConversationMetric), (metricSummary) => qualityChart(view, metricSummary)),
+    ]
+  );
+}
+
 export function mediaSection(view: ReportContext): HtmlContent {
   const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
-  const media = view.metrics.filter(isMediaMetric).sort((left, right) => rank(left) - rank(right));
+  const media = view.metrics
+    .filter((metric) => isMediaMetric(metric) && !isConversationMetric(metric))
+    .sort((left, right) => rank(left) - rank(right));
   const [streams, browsers] = [worstStreamTable(view.summary), browserTable(view.summary)];
   const transports = transportTable(view.summary);
+  const pictures = pictureTable(view.summary.pictures);
   return [
+    titled(`${pictures.title} ${pictures.note}`, modelTable(pictures)),
     titled(transports.title, modelTable(transports)),
     gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
     metricsContent(media),

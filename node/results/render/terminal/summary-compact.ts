@@ -5,10 +5,13 @@
 import { shellJoin } from '../../../base/shell-quote.ts';
 import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { mainReasonOf } from '../../summary/main-reason.ts';
-import { qualityValues } from '../../summary/quality-metrics.ts';
+import { CONVERSATION_CATEGORY, qualityValues } from '../../summary/quality-metrics.ts';
 import { isStreamDegraded, isStreamLost } from '../../verdict/delivery.ts';
+import { conversationTable } from '../view/conversation.ts';
 import { deliveryTable } from '../view/delivery.ts';
 import { transportTable } from '../view/metrics.ts';
+import { pictureTable } from '../view/pictures.ts';
+import type { TableSection } from '../view/table.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
 import { sectionLines } from './sections.ts';
@@ -25,6 +28,7 @@ const LINES_GOAL = 60;
 const LINES_GOAL_ONE_GROUP = 30;
 const THRESHOLDS_SHOWN = 10;
 const STREAMS_SHOWN = 8;
+const GROUPS_SHOWN = 8;
 const PROGRAM_METRICS_SHOWN = 6;
 /** Categories whose metrics the user's own program defines, and that no other section covers. */
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
@@ -36,6 +40,7 @@ export interface CompactFormat extends TerminalFormat {
 
 function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
   const quality = categories
+    .filter(({ category }) => category !== CONVERSATION_CATEGORY)
     .map(({ category, metrics }) => ({
       type: category,
       values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
@@ -49,6 +54,17 @@ function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
       .map((line) => `    ${line}`),
   ];
 }
+
+/** Draws a table with one row for each group, those with a bad value first. */
+function groupLines(section: TableSection, page: TerminalPage): string[] {
+  const { bad = [], other = [] } = Object.groupBy(section.rows, (row) => (row.some(({ tone }) => tone === 'bad') ? 'bad' : 'other'));
+  const rows = [...bad, ...other].slice(0, GROUPS_SHOWN);
+  return [...sectionLines({ ...section, rows }, page), ...omittedLines(section.rows.length - rows.length, 'group', page)];
+}
+
+/** Leaves out the groups that saw only the generator's own gray image. */
+const pictureLines = ({ pictures = [] }: Summary, page: TerminalPage): string[] =>
+  groupLines(pictureTable(pictures.filter(({ excerpts, gray }) => excerpts === 0 || gray < excerpts)), page);
 
 /** Lists only the streams that fell short, the lost ones first. */
 function deliveryLines({ delivery = [] }: Summary, page: TerminalPage): string[] {
@@ -106,6 +122,8 @@ export function renderCompactSummary(summary: Summary, format: CompactFormat): s
   const below = joinSections([
     programMetricLines(summary, page),
     mediaLines(summary, page),
+    groupLines(conversationTable(summary), page),
+    pictureLines(summary, page),
     sectionLines(transportTable(summary), page),
     deliveryLines(summary, page),
     compactImpactLines(summary, page),

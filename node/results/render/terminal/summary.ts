@@ -3,8 +3,10 @@
 // results/summary/summary.ts, and the default, short form is summary-compact.ts.
 
 import type { Summary } from '../../schemas/summary-types.ts';
+import { conversationTable } from '../view/conversation.ts';
 import { deliveryTable } from '../view/delivery.ts';
 import { browserTable, transportTable, worstStreamTable } from '../view/metrics.ts';
+import { pictureTable } from '../view/pictures.ts';
 import { costText, fileTable } from '../view/run.ts';
 import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';
@@ -38,6 +40,8 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
     impactLines(summary, page),
     requestLines(summary, page),
     sectionLines(deliveryTable(summary.delivery), page),
+    sectionLines(conversationTable(summary), page),
+    sectionLines(pictureTable(summary.pictures), page),
     loadLines(summary, page),
     ...categoryLines(summary, page),
     sectionLines(transportTable(summary), page),

@@ -46,7 +46,7 @@ it.each([
   [{ video: { file: 'vp8-180p.ivf', keyFrameEvery: '1s', temporalLayers: true } }, ['video.keyFrameEvery', 'video.temporalLayers']],
   [{ video: { file: ['vp9-180p.ivf', 'vp8-360p.ivf'] } }, ['video.file']],
   [{ audio: { file: 'builtin', rate: '64kbit' } }, ['audio.rate']],
-  [{ audio: { file: 'builtin', codec: 'PCMU' } }, ['audio.file']],
+  [{ audio: { file: 'builtin', codec: 'PCMU', rate: '32kbit' } }, ['audio.rate']],
   [{ audio: { codec: 'G722', rate: '32kbit', dtx: true } }, ['audio.rate', 'audio.dtx']],
 ])('refuses %j', (publish, keys) => {
   const problems = endpointType.check?.(resolve(publish), {} as ValidationEnvironment);

@@ -432,3 +432,22 @@ describe('an unanswered call', () => {
     expect(harness.samples.get('made_ringing')).toEqual(isRinging ? [10] : undefined);
   });
 });
+
+describe('a comma in a PIN', () => {
+  const presses = ({ transcript }: CallHarness): string[] => transcript.filter((line) => /press|key/.test(line));
+
+  it('is a pause of two seconds', async () => {
+    const harness = await inCall({ behavior: { pin: { digits: '1#,,2#', after: '100ms' } } });
+    await harness.advance(4900);
+    expect(presses(harness)).toEqual(['300 call 1: press 1#', '4500 call 1: press 2#']);
+  });
+
+  it('lasts across the answer', async () => {
+    const harness = await startCallHarness({ behavior: { pin: { digits: '1,2,3', early: true } } });
+    harness.call().callListener.earlyMedia(harness.nowMs(), 0);
+    await harness.advance(3000);
+    answer(harness);
+    await harness.advance(4000);
+    expect(presses(harness)).toEqual(['500 call 1: press 1', '2600 call 1: press 2', '4700 call 1: press 3']);
+  });
+});

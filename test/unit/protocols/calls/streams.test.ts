@@ -60,7 +60,12 @@ function createHarness(pause: MediaPause | null = null, whenMuted?: MediaGroup['
   } as unknown as MediaGroup;
   const port = { describeDiscarded: () => null } as unknown as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
-  const streams = new CallStreams(group, ports, { rng: createRng(1), runStartMs: 0 });
+  const streams = new CallStreams(group, ports, {
+    rng: createRng(1),
+    runStartMs: 0,
+    expect: () => expect.unreachable(),
+    fail: () => expect.unreachable(),
+  });
   return { streams, startsMs, inits, takeTranscript: () => transcript.splice(0) };
 }
 

@@ -294,3 +294,7 @@ describe('the loaded media', () => {
     expect(failures).toHaveLength(1);
   });
 });
+
+it('the end of a live stream is no error if playback may end', async () => {
+  expect(await watch(withEnd, 30, {}, { playback: 'may-end' })).toMatchObject({ end: 'over', causes: [] });
+});

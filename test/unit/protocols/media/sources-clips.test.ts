@@ -11,9 +11,16 @@ import {
   scriptBitsPerSecond,
   scriptPacketsPerSecond,
 } from '../../../../node/protocols/media/packet-script.ts';
-import { receiverLimitsOf } from '../../../../node/protocols/media/sdp/sdp-negotiate.ts';
+import { parseSdp } from '../../../../node/protocols/media/sdp/sdp.ts';
+import { rateLimitsOf, receiverLimitsOf } from '../../../../node/protocols/media/sdp/sdp-negotiate.ts';
 import { videoScript } from '../../../../node/protocols/media/sources.ts';
-import { clipBitsPerSecond, clipPacketsPerSecond, clipScript, describeExcess } from '../../../../node/protocols/media/sources-clips.ts';
+import {
+  clipBitsPerSecond,
+  clipPacketsPerSecond,
+  clipScript,
+  describeExcess,
+  exceedsRates,
+} from '../../../../node/protocols/media/sources-clips.ts';
 import type { VideoCodec } from '../../../../node/protocols/media/stream-options.ts';
 import { videoFileOf } from '../../../../tools/bench/shared/video-file.ts';
 import { AUDIO, clipFolder } from '../../../support/media/clip-files.ts';
@@ -145,4 +152,20 @@ it.each([
   const clip = { file: 'talk.mp4', codec, width: 1280, height: 720, profileLevelId } as ClipSummary;
   const excess = describeExcess(clip, receiverLimitsOf({ name: codec, payloadType: 96, clockRateHz: 90_000, fmtp }), true);
   expect(excess).toEqual(expected && expect.stringMatching(expected));
+});
+
+it.each([
+  ['a=sendrecv', false],
+  ['b=AS:1100', false],
+  ['b=AS:384', true],
+  ['b=TIAS:384000', true],
+  ['a=framerate:59.94', false],
+  ['a=framerate:30', true],
+  ['a=fmtp:96 max-fr=30', true],
+  ['a=fmtp:96 profile-level-id=42e01f', true],
+  ['a=fmtp:96 profile-level-id=42e01f;max-mbps=216000', false],
+])('720p at 60 frames per second and 1 Mbit/s exceeds the rates of a peer with %s: %s', (line, expected) => {
+  const clip = { width: 1280, height: 720, framesPerSecond: 60, rateBps: 1e6 } as ClipSummary;
+  const sdp = parseSdp(`v=0\no=- 1 1 IN IP4 10.0.0.1\nc=IN IP4 10.0.0.1\nm=video 4000 RTP/AVP 96\n${line}\na=rtpmap:96 H264/90000\n`);
+  expect(sdp.ok && sdp.description.media.map((media) => exceedsRates(clip, rateLimitsOf(media.codecs[0]!, media)))).toEqual([expected]);
 });

@@ -5,7 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { decodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
 import { type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { patternScript, profileScript, RTP_PROFILES, videoScript } from '../../../../node/protocols/media/sources.ts';
-import { pcapScript, wavScript } from '../../../../node/protocols/media/sources-files.ts';
+import { pcapScript } from '../../../../node/protocols/media/sources-captures.ts';
+import { wavScript } from '../../../../node/protocols/media/sources-files.ts';
 
 const videos = (['H264', 'VP8', 'VP9', 'AV1', 'H263'] as const).flatMap((codec) =>
   [64_000, 150_000, 1_500_000].flatMap((bitsPerSecond) =>

@@ -2,6 +2,7 @@
 // slow, late or paused.
 
 import { describe, expect, it } from 'vitest';
+import { writeRtcp } from '../../../../node/protocols/media/codec/rtcp.ts';
 import { TrackExpectations } from '../../../../node/protocols/webrtc/expectations.ts';
 import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
 import type { PublishProfile, VideoProfile } from '../../../../node/protocols/webrtc/types.ts';
@@ -276,4 +277,27 @@ it('the time between two connections counts as undelivered', () => {
   nowMs += 8_000;
   playOneSecond();
   expect(account.end()).toEqual({ 'audio-in': { expectedMs: 10_000, deliveredMs: 2_000, outcomes: ['delivered'] } });
+});
+
+it.each([
+  [3, 'delivered', []],
+  [2, 'stopped', ['no-feedback']],
+  [1, 'delivered', []],
+])('simulcast with reports on %i of three layers is %s', async (layers, outcome, troubles) => {
+  const { video } = PUBLISH_PROFILES['camera-720p-simulcast'];
+  const { publisher, play, sent, shape, nowMs } = createSimulatedLink({ audio: null, video: { ...video, isAdaptive: false } });
+  const { peer } = publisher;
+  peer.applyAnswer((await peer.offer())!.replaceAll('send', 'recv'));
+  peer.secured(nowMs());
+  shape.extraMs = () => LOST;
+  const lossless = { fractionLost: 0, cumulativeLost: 0, jitter: 0, lastSenderReport: 0, delaySinceLastSenderReport: 0 };
+  const highest = new Map<number, number>();
+  for (let second = 0; second < 16; second++) {
+    play(1000);
+    for (const packet of sent.rtp.splice(0)) highest.set(packet.readUInt32BE(8), packet.readUInt16BE(2));
+    const reports = [...highest].slice(0, layers).map(([ssrc, highestSequence]) => ({ ...lossless, ssrc, highestSequence }));
+    const report = writeRtcp([{ type: 'rr', ssrc: 1, reports }]);
+    peer.rtcp(report, 0, report.length, nowMs());
+  }
+  expect([publisher.account.end()['video-out']?.outcomes, publisher.troubles]).toEqual([[outcome], troubles]);
 });

@@ -2,6 +2,7 @@
 // the port pool.
 
 import { afterEach, describe, expect, test } from 'vitest';
+import { decodeG711, encodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
 import { localHostToward } from '../../../../node/target/calls/local-host.ts';
 import { createMediaPorts } from '../../../../node/target/calls/media-ports.ts';
 import { createReception, recordPacket, takeReport } from '../../../../node/target/calls/reception.ts';
@@ -182,6 +183,29 @@ describe('forwarding', () => {
     await target.request('BYE', { callId: 'c40000', toTag: first!.toTag, cseq: 2 });
     talk(third, 3);
     expect(heard()).toEqual([1, 2, 3, 1, 2, 4, 3]);
+  });
+});
+
+describe('mixing', () => {
+  test('transcodes for the other callers until the setting changes, and sends nothing on hold', async () => {
+    const target = harness({ sipMedia: 'mix' });
+    const speaker = await call(target, 40_000, { formats: '0' });
+    const listener = await call(target, 40_100, { formats: '8' });
+    const held = await call(target, 40_200, { audio: ['a=sendonly'] });
+    const packet = rtp({ sequence: 1, payload: TONES.get('PCMU')! });
+    speaker.send(packet);
+    await target.clock.advance(200);
+    const sounds = ({ events }: typeof speaker) => events().filter((each) => new Set(each.subarray(12)).size > 1);
+    const transcoded = Buffer.from(encodeG711('PCMA', decodeG711('PCMU', packet.subarray(12))));
+    expect(sounds(listener).map((each) => [each[1], each.subarray(12)])).toEqual([[8, transcoded]]);
+    expect([sounds(speaker), held.events()]).toEqual([[], []]);
+
+    const mixedPackets = listener.events().length;
+    target.service.settings.sipMedia = 'echo';
+    speaker.send(packet);
+    await target.clock.advance(200);
+    expect(sounds(speaker)).toEqual([packet]);
+    expect(listener.events()).toHaveLength(mixedPackets);
   });
 });
 

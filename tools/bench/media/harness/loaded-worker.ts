@@ -32,6 +32,10 @@ export async function startLoadedWorker(
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const program = harness.fork('generator', 'node/runtime/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
   const send = (request: ToWorker): boolean => program.child.send(request);
+  program.child.on('message', (message: FromWorker) => {
+    if (message.type === 'provisioned') send({ type: 'meetings', facts: message.facts });
+    if (message.type === 'activity') program.child.send({ type: 'activity', reports: [message.report] } satisfies ToWorker, () => {});
+  });
   const ready = nextMessage(program, (received) => {
     const response = received as FromWorker;
     if (response.type === 'setup-failed') throw new Error(response.message);
@@ -51,7 +55,15 @@ export async function startLoadedWorker(
   const t0Ms = monotonicNowMs();
   send({ type: 'grant', untilMs: t0Ms + GRANT_MS });
   for (const shard of makePlan(parsed.value).shards) {
-    send({ type: 'load', id: `${shard.id}.1`, shard, t0Ms, fromMs: 0, restartRatePerS: 1000, scales: [] });
+    const id = `${shard.id}.1`;
+    if (shard.kind === 'meetings')
+      send({
+        type: 'provision',
+        id,
+        shard,
+        meetings: Array.from({ length: shard.meetingCount }, (_, index) => shard.meetingFirst + index),
+      });
+    else send({ type: 'load', id, shard, t0Ms, fromMs: 0, restartRatePerS: 1000, scales: [] });
   }
   return program;
 }

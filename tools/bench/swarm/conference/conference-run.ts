@@ -37,8 +37,9 @@ export interface Conference {
   readonly finish: () => Promise<Summary>;
 }
 
+/** Meetings are not verified, because a mixing target would take the cores that the generator is measured on. */
 export const variableFlags = (variables: ConferenceInit['variables']): string[] =>
-  Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+  Object.entries({ verify: false, ...variables }).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
 
 const sampleOf = (pid: number): ProcessSample => ({
   pid,

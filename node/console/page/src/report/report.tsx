@@ -3,10 +3,12 @@
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
+import { conversationProblemTable, conversationTable } from '../../../../results/render/view/conversation.ts';
 import { deliveryTable } from '../../../../results/render/view/delivery.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
+import { pictureTable } from '../../../../results/render/view/pictures.ts';
 import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../results/render/view/run.ts';
 import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
 import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
@@ -100,6 +102,9 @@ export function ReportView({
       )}
       <RunImpact summary={summary} />
       <ReportRequests requests={summary.requests} />
+      <TableCard section={conversationTable(summary)} id="run-conversation" />
+      <TableCard section={conversationProblemTable(summary)} id="run-conversation-problems" />
+      <TableCard section={pictureTable(summary.pictures)} id="run-pictures" />
       <TableCard section={deliveryTable(summary.delivery)} id="run-delivery" />
       <div class="columns">
         <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>

@@ -169,13 +169,15 @@ export class CustomSession implements SignalingSession {
   #peerState({ peer: peerName }: CustomStep): PeerState {
     const existing = this.#peerStates.get(peerName);
     if (existing !== undefined) return existing;
-    const { receives, receiver } = this.#script;
+    const { receives, receiver, replies } = this.#script;
+    const describes = ({ peer, description }: CustomStep): boolean => peer === peerName && description !== undefined;
+    const isRenegotiated = replies.some(describes) || this.#script.steps.filter(describes).length > 1;
     const steps = this.#script.trickle.filter(({ peer }) => peer === peerName);
     const trickle = new TrickleBuffer((candidates) => this.#host.client.queue(() => this.#sendCandidates(steps, candidates)));
     const peer = this.#host.openPeer({
       isSending: peerName === 'first',
       isLate: peerName === 'second',
-      ...(peerName === receiver && { receives }),
+      ...(peerName === receiver && { receives, isRenegotiated }),
       url: this.#url,
       onCandidate: steps.length === 0 ? undefined : trickle.add,
     });

@@ -37,6 +37,7 @@ export const PLUGIN_CAPABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<S
     defaults: { profile: 'camera-360p', publishers: 1 },
     needsSending: true,
     hasData: true,
+    dataRoute: 'echo',
     hasLayers: true,
   },
   videoroom: {
@@ -44,8 +45,9 @@ export const PLUGIN_CAPABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<S
     publishersMax: PUBLISHERS_MAX,
     defaults: { profile: 'camera-360p', publishers: 4 },
     hasData: true,
+    dataRoute: 'room',
     hasLayers: true,
   },
-  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 }, needsSending: true },
+  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 }, isMixer: true },
   streaming: { sends: [], publishersMax: 1, defaults: { profile: 'viewer', publishers: 1 }, hasLayers: true },
 };

@@ -34,7 +34,7 @@ export const audiobridge: JanusPlugin = async (init) => {
   // The plugin accepts only the codec that the participant has named when joining.
   const codec = group.sends.audio?.codecs[0]?.toLowerCase();
   ownId = (await handle.request('join', { request: 'join', room, pin, display: host.name, codec })).plugindata?.data.id;
-  await handle.offer('publish', { request: 'configure', muted: false });
+  await handle.offer('publish', { request: 'configure', muted: group.sends.audio === null });
   if (audio > 0) host.expectMedia();
   return () => handle.offer('restart ICE', { request: 'configure' }, true);
 };

@@ -85,6 +85,7 @@ export const signalling: SignalingProtocol<LivekitOptions> = {
     publishersMax: PUBLISHERS_MAX,
     defaults: { profile: 'camera-720p-simulcast', publishers: 4 },
     hasData: true,
+    dataRoute: 'room',
     needsChannels: true,
     hasLayers: true,
     hasTrickle: true,

@@ -2,6 +2,7 @@
 // library reads a truncated file as far as it goes, so the outer structure of its formats is verified here.
 
 import { ok, type Result } from '../../../../base/errors.ts';
+import { containerOf } from '../../file-format.ts';
 import type { ClipKind } from '../types.ts';
 import { readAnnexB } from './h264.ts';
 import { damaged, FRAME_COUNT_MAX, missing, TOO_LONG, TRUNCATED, type Track, type TrackPacket, unsupported } from './track.ts';
@@ -88,12 +89,7 @@ function checkOgg(bytes: Buffer, kind: ClipKind): Result<null> {
 /** The patterns in this file match the first bytes in hexadecimal, or as Latin-1 text. */
 const H265_START = /^(00)+0001(40|42|46|4e)01/;
 const ANNEX_B_START = /^(00)+0001[0-7]/;
-const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
-  [/^RIFF.{4}WAVE/s, 'a WAV file'],
-  [/^RIFF.{4}AVI /s, 'an AVI file'],
-  [/^fLaC/, 'a FLAC file'],
-  [/^FLV/, 'an FLV file'],
-  [/^G.{187}G/s, 'an MPEG transport stream'],
+const AUDIO_FRAME_STARTS: readonly (readonly [RegExp, string])[] = [
   [/^\xff[\xf0\xf1\xf8\xf9]/, 'an AAC file'],
   [/^(ID3|\xff[\xe2\xe3\xf2\xf3\xfa\xfb])/, 'an MP3 file'],
 ];
@@ -110,6 +106,6 @@ export function readTrack(bytes: Buffer, { kind, framesPerSecond }: TrackRequest
   if (text.startsWith('DKIF')) return kind === 'video' ? readIvf(bytes) : noTrack(kind);
   if (H265_START.test(hex)) return kind === 'video' ? ok({ codec: 'H.265', packets: [] }) : noTrack(kind);
   if (ANNEX_B_START.test(hex)) return kind === 'video' ? readAnnexB(bytes, framesPerSecond) : noTrack(kind);
-  const other = OTHER_FORMATS.find(([pattern]) => pattern.test(text))?.[1];
+  const other = containerOf(bytes) ?? AUDIO_FRAME_STARTS.find(([pattern]) => pattern.test(text))?.[1];
   return unsupported(`is ${other === undefined ? '' : `${other}, and `}not an MP4, WebM, Ogg, IVF or Annex B file`);
 }

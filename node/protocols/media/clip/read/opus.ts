@@ -19,7 +19,7 @@ const HAS_PADDING = 0x40;
 const frameCountOf = ([toc = 0, countByte = 0]: Uint8Array): number => [1, 2, 2, countByte & 0x3f][toc & 3] as number;
 
 /** Returns the duration that a packet's TOC byte and frame count state (section 3.1). */
-function opusTicks(packet: Uint8Array): number {
+export function opusTicks(packet: Uint8Array): number {
   const configuration = (packet[0] ?? 0) >> 3;
   const frameSizes = configuration < 12 ? [480, 960, 1920, 2880] : configuration < 16 ? [480, 960] : [120, 240, 480, 960];
   return frameCountOf(packet) * (frameSizes[configuration % frameSizes.length] as number);

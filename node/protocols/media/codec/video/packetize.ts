@@ -18,6 +18,8 @@ export interface PayloadOptions {
    * switch between layers. The sender must then call `writePictureNumber` on its copy of each payload.
    */
   readonly hasPictureId: boolean;
+  /** VP9 gets the picture ID alone. ffmpeg misreads the layer fields, which it takes from an early draft of RFC 9628. */
+  readonly omitsLayers?: boolean;
 }
 
 /** H.264 frames are in Annex B format, and AV1 frames are temporal units. */
@@ -43,7 +45,7 @@ export function writePictureNumber(codec: RtcVideoCodec, frameNumber: number, in
   const idAt = at + (codec === 'VP8' ? 2 : 1);
   into[idAt] = 0x80 | (frameNumber >> 8);
   into[idAt + 1] = frameNumber;
-  into[at + 4] = frameNumber;
+  if (codec === 'VP8' || ((into[at] as number) & VP9_HAS_LAYERS) !== 0) into[at + 4] = frameNumber;
 }
 
 const VP8_START = 0x10;
@@ -58,21 +60,26 @@ function vp8Payloads({ data, isKey }: EncodedFrame, { payloadBytesMax, hasPictur
 }
 
 // Flags of the VP9 descriptor's first byte.
-const VP9_NUMBERED = 0x80 | 0x20;
+const VP9_HAS_ID = 0x80;
+const VP9_HAS_LAYERS = 0x20;
 const VP9_PREDICTED = 0x40;
 const VP9_START = 0x08;
 const VP9_END = 0x04;
 const VP9_HAS_STRUCTURE = 0x02;
 const VP9_TOPMOST = 0x01;
-/** A 15-bit picture ID; temporal and spatial layer 0; TL0PICIDX. */
-const VP9_NUMBERS = [0x80, 0, 0, 0];
+/** It has 15 bits. */
+const VP9_PICTURE_ID = [0x80, 0];
+/** Temporal and spatial layer 0; TL0PICIDX. */
+const VP9_LAYERS = [0, 0];
 
 /** Uses non-flexible mode. A scalability structure requires picture IDs (RFC 9628, 4.2). */
-function vp9Payloads({ data, isKey }: EncodedFrame, { width, height, payloadBytesMax, hasPictureId }: PayloadOptions): Uint8Array[] {
-  const numbers = hasPictureId ? VP9_NUMBERS : [];
+function vp9Payloads({ data, isKey }: EncodedFrame, options: PayloadOptions): Uint8Array[] {
+  const { width, height, payloadBytesMax, hasPictureId } = options;
+  const hasLayers = hasPictureId && options.omitsLayers !== true;
+  const numbers = [...(hasPictureId ? VP9_PICTURE_ID : []), ...(hasLayers ? VP9_LAYERS : [])];
   // One spatial layer with its size, and a group of one picture that refers to the previous one.
-  const structure = hasPictureId && isKey ? [0x18, width >> 8, width, height >> 8, height, 1, 0x04, 1] : [];
-  const flags = (hasPictureId ? VP9_NUMBERED : 0) | (isKey ? 0 : VP9_PREDICTED) | VP9_TOPMOST;
+  const structure = hasLayers && isKey ? [0x18, width >> 8, width, height >> 8, height, 1, 0x04, 1] : [];
+  const flags = (hasPictureId ? VP9_HAS_ID : 0) | (hasLayers ? VP9_HAS_LAYERS : 0) | (isKey ? 0 : VP9_PREDICTED) | VP9_TOPMOST;
   const startFlags = VP9_START | (structure.length > 0 ? VP9_HAS_STRUCTURE : 0);
   const parts = splitEvenly(Buffer.concat([Uint8Array.from(structure), data]), payloadBytesMax - 1 - numbers.length);
   return parts.map((part, index) => {

@@ -50,3 +50,10 @@ export interface ReceiverLimits {
   /** The largest picture, in macroblocks of 16x16 pixels. */
   readonly macroblocksMax?: number | undefined;
 }
+
+/** The rates that a peer has signaled. Many peers accept more, so exceeding one is counted but does not fail a call. */
+export interface RateLimits {
+  readonly bitsPerSecondMax?: number | undefined;
+  readonly framesPerSecondMax?: number | undefined;
+  readonly macroblocksPerSecondMax?: number | undefined;
+}

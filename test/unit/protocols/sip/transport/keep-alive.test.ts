@@ -85,3 +85,26 @@ it.each(['crlf', 'options', 'stun'] as const)(
     expect(clock.waiting()).toBe(0);
   },
 );
+
+it.each(['options', 'stun'] as const)('a keep-alive by %s times out although the registration is refreshed meanwhile', async (method) => {
+  const { clock, network, host } = createSipHarness();
+  const registrar = await network.open({
+    host: '10.0.0.9',
+    port: 5060,
+    onPacket(bytes, from) {
+      const text = Buffer.from(bytes).toString();
+      if (text.startsWith('REGISTER')) registrar.send(Buffer.from(replyText(text, 200)), from);
+    },
+  });
+  const { stack } = await host('10.0.0.1');
+  const results: (number | null)[] = [];
+  const keepAlive = { method, intervalMs: 2000, onResult: (responseMs: number | null) => void results.push(responseMs) };
+  const agent = await stack.createAgent(agentInit('ann', '10.0.0.9'));
+  const registration = agent.register({ registrar: 'sip:10.0.0.9', expiresS: 10, keepAlive, onState() {} });
+  await new Promise((resume) => setImmediate(resume));
+
+  clock.runTo(45_000);
+  registration.unregister();
+  clock.runTo(200_000);
+  expect([results, clock.waiting()]).toEqual([[null], 0]);
+});

@@ -132,10 +132,10 @@ describe('a progress line', () => {
 
 it.each([
   ['http', 'first event p95, event gap p95, events/s avg'],
-  ['sip', 'MOS avg, MOS p5, packet loss, jitter p95'],
-  ['h323', 'MOS avg, MOS p5, packet loss, jitter p95'],
-  ['rtp', 'MOS avg, MOS p5, packet loss, jitter p95'],
-  ['webrtc', 'MOS avg, MOS p5, video score p5, packet loss, frozen, jitter p95'],
+  ['sip', 'speakers heard, mouth-to-ear p95, MOS avg, MOS p5, packet loss, sent loss, jitter p95'],
+  ['h323', 'speakers heard, mouth-to-ear p95, MOS avg, MOS p5, packet loss, sent loss, jitter p95'],
+  ['rtp', 'MOS avg, MOS p5, packet loss, sent loss, jitter p95'],
+  ['webrtc', 'speakers heard, mouth-to-ear p95, MOS avg, MOS p5, video score p5, packet loss, sent loss, frozen, jitter p95'],
   ['hls', 'stalled, startup p95, live latency p95, bitrate avg'],
   ['websocket', 'messages delivered, audience reached'],
 ])('the quality of %s is "%s"', (type, labels) => {

@@ -1,0 +1,21 @@
+// Describes a visit as a member of its meeting: whether it publishes, and how many of the others it should hear.
+
+import type { MeetingCall } from '../../protocols/meetings/types.ts';
+import type { Peer } from '../../protocols/webrtc/types.ts';
+import { sum } from '../../stats/numbers.ts';
+import type { WebrtcGroup } from './group.ts';
+import { webrtcBehaviorOf } from './options.ts';
+import { publishedKindsOf, receiveCountsOf } from './publish-subscribe.ts';
+
+/** `peers` is the visit's current list of connections. */
+export function meetingCallOf({ options, sends }: WebrtcGroup, dialedMs: number, peers: readonly Peer[]): MeetingCall {
+  const { subscription, capabilities } = webrtcBehaviorOf(options);
+  const requested = receiveCountsOf(subscription).audio;
+  const subscriptions = (isVerified: boolean): number => {
+    if (capabilities.isMixer && requested > 0) return Number.POSITIVE_INFINITY;
+    const tracks = sum(peers.map((peer) => peer.countAudioTracks()));
+    // A script chooses its tracks itself, and the members of an unverified meeting need not share a room.
+    return isVerified && options.ortc === undefined ? Math.max(requested, tracks) : tracks;
+  };
+  return { dialedMs, isPublisher: publishedKindsOf(sends).length > 0, subscriptions, takesTurns: options.turns !== undefined };
+}

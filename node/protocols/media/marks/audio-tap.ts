@@ -1,0 +1,164 @@
+// Listens to one received audio stream. It always notices sound, for which a few packets a second suffice. If its listener
+// wants marks, it also puts the packets in order, decodes them, fills the gaps with silence and runs the detector.
+
+import { G711_SAMPLES } from '../codec/g711.ts';
+import { G722LowBand } from '../codec/g722.ts';
+import { type HeardMark, MarkDetector } from './detector.ts';
+import { type MarkCodec, markCodecOf, SAMPLES_PER_MS } from './format.ts';
+import { payloadLevel, sampleLevel } from './level.ts';
+import { type OpusStreamDecoder, openOpusDecoder } from './opus-decoders.ts';
+
+export type { HeardMark } from './detector.ts';
+
+export interface AudioListener {
+  /** Asked at a stream's first packet in each codec. The answer is ignored for a codec that cannot carry marks. */
+  decodes(codec: string): boolean;
+  /** Called a few times a second while there is sound, or while the codec does not reveal the level. */
+  onSound(atMs: number): void;
+  onMark(mark: HeardMark): void;
+  /** No Opus decoder is available, so marks go unnoticed. */
+  onUndecodable?(): void;
+}
+
+interface HeldPacket {
+  readonly payload: Uint8Array;
+  readonly timestamp: number;
+  readonly atMs: number;
+}
+
+/** The packets whose level is not looked at after one with sound. */
+const SOUND_SKIP_PACKETS = 11;
+/** The same after silence. More could miss a word. */
+const SILENCE_SKIP_PACKETS = 2;
+/** How long packets wait for an earlier one, as in a playout buffer. */
+const REORDER_MS = 60;
+const HELD_PACKETS_MAX = 16;
+/** A larger step of the timestamp begins a new timeline. */
+const GAP_SAMPLES_MAX = 250 * SAMPLES_PER_MS;
+const OPUS_TICKS_PER_SAMPLE = 6;
+/** After this many silent Opus packets, nothing is decoded until there is sound. Most tracks of a forwarding server are silent. */
+const IDLE_PACKETS = 25;
+
+const samples = new Int16Array(GAP_SAMPLES_MAX);
+const SILENCE = new Int16Array(GAP_SAMPLES_MAX);
+
+export class AudioTap {
+  readonly #listener: AudioListener;
+  readonly #codec: MarkCodec | undefined;
+  readonly #ticksPerSample: number;
+  #detector: MarkDetector | null;
+  #g722: G722LowBand | undefined;
+  #opus: OpusStreamDecoder | null | undefined;
+  #silentPackets = IDLE_PACKETS;
+  #packetsToLevel = 0;
+  /** The last packet that was played, and the timestamp that continues it. */
+  #sequence = -1;
+  #nextTimestamp = 0;
+  /** The packets after a missing one, by sequence number. */
+  #held: Map<number, HeldPacket> | null = null;
+  #heldSinceMs = 0;
+
+  constructor(listener: AudioListener, codecName: string) {
+    this.#listener = listener;
+    this.#codec = markCodecOf(codecName);
+    this.#ticksPerSample = this.#codec === 'opus' ? OPUS_TICKS_PER_SAMPLE : 1;
+    const isDecoded = listener.decodes(this.#codec ?? codecName) && this.#codec !== undefined;
+    this.#detector = isDecoded ? new MarkDetector((mark) => listener.onMark(mark)) : null;
+  }
+
+  /** Takes the payload in bytes[start, end). Returns how many of the following packets the caller may leave out. */
+  packet(bytes: Uint8Array, start: number, end: number, sequence: number, timestamp: number, atMs: number): number {
+    if (this.#detector === null) return this.#checkLevel(bytes, start, end, atMs);
+    const step = this.#sequence < 0 ? 1 : this.#stepTo(sequence);
+    if (step === 1 || Math.abs(step) > HELD_PACKETS_MAX) {
+      if (step !== 1) this.#release(true);
+      this.#sequence = sequence & 0xffff;
+      this.#play(bytes, start, end, timestamp, atMs);
+    } else if (step > 1) {
+      if (this.#held === null) this.#heldSinceMs = atMs;
+      this.#held ??= new Map();
+      this.#held.set(sequence & 0xffff, { payload: new Uint8Array(bytes.subarray(start, end)), timestamp, atMs });
+    }
+    if (this.#held !== null) this.#release(atMs - this.#heldSinceMs >= REORDER_MS);
+    return 0;
+  }
+
+  close(): void {
+    this.#detector = null;
+    this.#closeOpus();
+  }
+
+  #checkLevel(bytes: Uint8Array, start: number, end: number, atMs: number): number {
+    if (this.#codec !== undefined && payloadLevel(this.#codec, bytes, start, end) === 'silent') return SILENCE_SKIP_PACKETS;
+    this.#listener.onSound(atMs);
+    return SOUND_SKIP_PACKETS;
+  }
+
+  #stepTo(sequence: number): number {
+    return ((sequence - this.#sequence) << 16) >> 16;
+  }
+
+  /** Plays the held packets up to the next missing one, or all of them. */
+  #release(skipsMissing: boolean): void {
+    while (this.#held !== null) {
+      const sequence = (this.#sequence + 1) & 0xffff;
+      const packet = this.#held.get(sequence);
+      if (packet === undefined && !skipsMissing) return;
+      this.#sequence = sequence;
+      if (packet === undefined) continue;
+      this.#held.delete(sequence);
+      const [oldest] = this.#held.values();
+      if (oldest === undefined) this.#held = null;
+      else this.#heldSinceMs = oldest.atMs;
+      this.#play(packet.payload, 0, packet.payload.length, packet.timestamp, packet.atMs);
+    }
+  }
+
+  #play(bytes: Uint8Array, start: number, end: number, timestamp: number, atMs: number): void {
+    const count = this.#decode(bytes, start, end);
+    if (count === 0) return;
+    const gap = Math.min(GAP_SAMPLES_MAX, (((timestamp - this.#nextTimestamp) | 0) / this.#ticksPerSample) | 0);
+    this.#nextTimestamp = (timestamp + count * this.#ticksPerSample) | 0;
+    if (this.#packetsToLevel > 0) this.#packetsToLevel--;
+    else if (sampleLevel(samples, count) !== 'silent') {
+      this.#packetsToLevel = SOUND_SKIP_PACKETS;
+      this.#listener.onSound(atMs);
+    }
+    if (gap > 0) this.#detector?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
+    this.#detector?.push(samples, count, atMs);
+  }
+
+  /** Fills `samples` and returns their number. */
+  #decode(bytes: Uint8Array, start: number, end: number): number {
+    const codec = this.#codec as MarkCodec;
+    if (codec === 'opus') return this.#decodeOpus(bytes, start, end);
+    const count = Math.min(end - start, samples.length);
+    if (codec === 'G722') {
+      this.#g722 ??= new G722LowBand();
+      for (let index = 0; index < count; index++) samples[index] = this.#g722.decode(bytes[start + index] as number);
+      return count;
+    }
+    const table = G711_SAMPLES[codec];
+    for (let index = 0; index < count; index++) samples[index] = table[bytes[start + index] as number] as number;
+    return count;
+  }
+
+  #decodeOpus(bytes: Uint8Array, start: number, end: number): number {
+    this.#silentPackets = payloadLevel('opus', bytes, start, end) === 'silent' ? this.#silentPackets + 1 : 0;
+    if (this.#silentPackets > IDLE_PACKETS || this.#detector === null) {
+      this.#closeOpus();
+      return 0;
+    }
+    this.#opus ??= openOpusDecoder();
+    if (this.#opus === null) {
+      this.close();
+      this.#listener.onUndecodable?.();
+    }
+    return this.#opus?.decode(bytes, start, end, samples) ?? 0;
+  }
+
+  #closeOpus(): void {
+    this.#opus?.close();
+    this.#opus = undefined;
+  }
+}

@@ -1,0 +1,85 @@
+// Tells sound from silence in a single payload, without a decoder's state. Between the two lies `faint`, which a speaker
+// does not count as sound and a listener does not count as silence, so that doubt never accuses the target.
+
+import { G711_SAMPLES } from '../codec/g711.ts';
+import { G722LowBand } from '../codec/g722.ts';
+import type { MarkCodec } from './format.ts';
+
+export type AudioLevel = 'silent' | 'faint' | 'loud';
+
+/** Mean magnitudes of 16-bit samples: about -56 dBov, which exceeds a send stamp in silence, and -38 dBov, which opens noise gates. */
+const LINEAR_LIMITS = { silent: 48, loud: 400 };
+/** Enough samples for a level. The stride is prime, so that it does not follow the zero crossings of a tone. */
+const STRIDE = 7;
+
+const levelBy = (mean: number, { silent, loud } = LINEAR_LIMITS): AudioLevel => (mean < silent ? 'silent' : mean < loud ? 'faint' : 'loud');
+
+/** Returns the level of the payload in bytes[start, end). */
+export function payloadLevel(codec: MarkCodec, bytes: Uint8Array, start: number, end: number): AudioLevel {
+  if (end <= start) return 'silent';
+  if (codec === 'opus') return opusLevel(bytes, start, end);
+  if (codec === 'G722') return g722Level(bytes, start, end);
+  let sum = 0;
+  const samples = G711_SAMPLES[codec];
+  for (let at = start; at < end; at += STRIDE) sum += Math.abs(samples[bytes[at] as number] as number);
+  return levelBy((sum * STRIDE) / (end - start));
+}
+
+/** Returns the level of decoded samples on the 16-bit scale. */
+export function sampleLevel(samples: Int16Array, count: number): AudioLevel {
+  let sum = 0;
+  for (let at = 0; at < count; at += STRIDE) sum += Math.abs(samples[at] as number);
+  return levelBy((sum * STRIDE) / Math.max(1, count));
+}
+
+/** A new decoder begins with its smallest step and no prediction, so its output is far below the true level. */
+const G722_LIMITS = { silent: 12, loud: 32 };
+
+function g722Level(bytes: Uint8Array, start: number, end: number): AudioLevel {
+  const decoder = new G722LowBand();
+  let sum = 0;
+  for (let at = start; at < end; at++) sum += Math.abs(decoder.decode(bytes[at] as number));
+  return levelBy(sum / (end - start), G722_LIMITS);
+}
+
+const FIRST_HYBRID_CONFIGURATION = 12;
+const FIRST_CELT_CONFIGURATION = 16;
+const OPUS_IS_STEREO = 4;
+/** An inactive stereo SILK frame of at most this size has no room for a signal. */
+const STEREO_SILENCE_BYTES_MAX = 24;
+/** The probabilities of the first inactive frame type and of the lowest gains (RFC 6716, tables 9 and 11). */
+const LOW_OFFSET_SHARE = 26 / 256;
+const LOWEST_GAIN_SHARE = 32 / 256;
+
+/** Judges a packet by its first frame (RFC 6716, 3.2). */
+function opusLevel(bytes: Uint8Array, start: number, packetEnd: number): AudioLevel {
+  let at = start;
+  let end = packetEnd;
+  const toc = bytes[at++] as number;
+  const code = toc & 3;
+  const countByte = code === 3 ? (bytes[at++] ?? 0) : code === 2 ? 0x82 : code + 1;
+  for (let hasPadding = (countByte & 0x40) !== 0; hasPadding && at < end; at++) {
+    hasPadding = bytes[at] === 255;
+    end -= Math.min(bytes[at] as number, 254);
+  }
+  const count = Math.max(1, countByte & 0x3f);
+  if ((countByte & 0x80) !== 0) for (let index = 1; index < count && at < end; index++) at += (bytes[at] as number) < 252 ? 1 : 2;
+  const frameBytes = (end - at) / count;
+  if (frameBytes <= 2) return 'silent';
+  const head = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
+  // A CELT frame begins with its silence flag, whose probability is 2^-15 (4.3).
+  if (toc >> 3 >= FIRST_CELT_CONFIGURATION) return head >= 0xfffe ? 'silent' : 'loud';
+  return silkLevel(toc, head, frameBytes);
+}
+
+/** A steady tone also loses its voice activity flags (4.2.3), so silence needs the lowest gain too. */
+function silkLevel(toc: number, head: number, frameBytes: number): AudioLevel {
+  const configuration = toc >> 3;
+  const flagCount = configuration >= FIRST_HYBRID_CONFIGURATION ? 1 : Math.max(1, configuration & 3);
+  if (head >> (16 - flagCount) !== 0) return 'loud';
+  if ((toc & OPUS_IS_STEREO) !== 0) return frameBytes <= STEREO_SILENCE_BYTES_MAX * flagCount ? 'silent' : 'faint';
+  // The position in the range coder's interval after the flags. It exceeds 1 if redundant frames come first.
+  const position = head / 2 ** (15 - flagCount);
+  const gainPosition = position < LOW_OFFSET_SHARE ? position / LOW_OFFSET_SHARE : (position - LOW_OFFSET_SHARE) / (1 - LOW_OFFSET_SHARE);
+  return gainPosition < LOWEST_GAIN_SHARE ? 'silent' : 'faint';
+}

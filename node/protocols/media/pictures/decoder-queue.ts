@@ -1,0 +1,44 @@
+// Limits the decoding of one worker to one process at a time, and to a small share of a core. Streams reserve their turn
+// before they record an excerpt (the generic cell rate algorithm), so that no excerpt is stale when it is decoded.
+
+import type { DecodableCodec } from '../codec/video/depacketize.ts';
+import type { Decode, Decoding } from './ffmpeg.ts';
+
+const CORE_SHARE = 0.05;
+/** The CPU time for starting ffmpeg, which its own measurement leaves out. */
+const START_CPU_MS = 150;
+/** The CPU time that may be used in advance, so that a short run is checked too. */
+const BURST_CPU_MS = 1_000;
+
+export class DecoderQueue {
+  readonly #decode: Decode;
+  /** The time at which the share will have covered all CPU time so far. */
+  #coveredAtMs = Number.NEGATIVE_INFINITY;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(decode: Decode) {
+    this.#decode = decode;
+  }
+
+  /** Returns the time from which the caller may record one excerpt. */
+  reserve(nowMs: number): number {
+    this.#coveredAtMs = Math.max(this.#coveredAtMs, nowMs) + START_CPU_MS / CORE_SHARE;
+    return Math.max(nowMs, this.#coveredAtMs - BURST_CPU_MS / CORE_SHARE);
+  }
+
+  /** Returns an unused reservation. */
+  cancel(): void {
+    this.#coveredAtMs -= START_CPU_MS / CORE_SHARE;
+  }
+
+  decode(codec: DecodableCodec, frames: readonly Uint8Array[], signal: AbortSignal): Promise<Decoding['result']> {
+    const decoded = this.#last.then(async () => {
+      if (signal.aborted) return null;
+      const { result, cpuMs } = await this.#decode(codec, frames, signal);
+      this.#coveredAtMs += (cpuMs ?? 0) / CORE_SHARE;
+      return result;
+    });
+    this.#last = decoded;
+    return decoded;
+  }
+}

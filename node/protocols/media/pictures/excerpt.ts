@@ -1,0 +1,71 @@
+// Records two seconds of a received video, beginning with a keyframe. Only the frames before the first missing packet
+// are kept, so that packet loss is never mistaken for a stream that does not decode.
+
+import { DEPACKETIZERS, type DecodableCodec } from '../codec/video/depacketize.ts';
+import { RECEIVED_VIDEO_FORMATS } from '../codec/video/formats.ts';
+
+const EXCERPT_MS = 2_000;
+/** A shorter excerpt cannot tell a still picture from a calm one. Video timestamps count 90,000 ticks a second. */
+const SPAN_TICKS_MIN = 90_000;
+/** About 4 MB, which is one second at 30 Mbit/s. */
+const PACKETS_MAX = 3_500;
+const FRAMES_MAX = 130;
+
+interface Packet {
+  readonly timestamp: number;
+  readonly payload: Uint8Array;
+}
+
+function startsKeyframe(codec: DecodableCodec, payload: Uint8Array): boolean {
+  const format = RECEIVED_VIDEO_FORMATS[codec];
+  if (format !== undefined) return format.keyHeight(payload, 0, payload.length) >= 0;
+  // H.263 in mode A: a picture start code, and the coding type in PTYPE (H.263, 5.1).
+  const hasPictureHeader = payload[4] === 0 && payload[5] === 0 && (payload[6] ?? 0) >> 2 === 0x20;
+  return hasPictureHeader && ((payload[8] ?? 0) & 0x02) === 0;
+}
+
+export class Excerpt {
+  readonly codec: DecodableCodec;
+  /** By 16-bit sequence number. */
+  readonly #packets = new Map<number, Packet>();
+  #firstSequence = 0;
+  #keyframeMs: number | null = null;
+
+  constructor(codec: DecodableCodec) {
+    this.codec = codec;
+  }
+
+  get hasKeyframe(): boolean {
+    return this.#keyframeMs !== null;
+  }
+
+  /** Copies a payload, which is empty for padding. Returns true when the excerpt is complete. */
+  add(sequence: number, timestamp: number, payload: Uint8Array, atMs: number): boolean {
+    if (this.#keyframeMs === null) {
+      // Parameter sets can precede the packet by which a keyframe is recognized, so the current frame is kept.
+      if (this.#packets.get(this.#firstSequence)?.timestamp !== timestamp || this.#packets.size >= PACKETS_MAX) {
+        this.#packets.clear();
+        this.#firstSequence = sequence & 0xffff;
+      }
+      if (payload.length > 0 && startsKeyframe(this.codec, payload)) this.#keyframeMs = atMs;
+    }
+    this.#packets.set(sequence & 0xffff, { timestamp, payload: Buffer.from(payload) });
+    return this.#keyframeMs !== null && (atMs - this.#keyframeMs >= EXCERPT_MS || this.#packets.size >= PACKETS_MAX);
+  }
+
+  /** Returns the encoded frames, or null if too few arrived intact. */
+  frames(): Uint8Array[] | null {
+    const pictures: { timestamp: number; payloads: Uint8Array[] }[] = [];
+    for (let offset = 0; pictures.length <= FRAMES_MAX; offset++) {
+      const packet = this.#packets.get((this.#firstSequence + offset) & 0xffff);
+      if (packet === undefined) break;
+      if (packet.payload.length === 0) continue;
+      if (packet.timestamp !== pictures.at(-1)?.timestamp) pictures.push({ timestamp: packet.timestamp, payloads: [] });
+      pictures.at(-1)?.payloads.push(packet.payload);
+    }
+    // The last picture may be incomplete.
+    const endTimestamp = pictures.pop()?.timestamp ?? 0;
+    const spanTicks = (endTimestamp - (pictures[0]?.timestamp ?? endTimestamp)) | 0;
+    return spanTicks < SPAN_TICKS_MIN ? null : pictures.flatMap(({ payloads }) => DEPACKETIZERS[this.codec](payloads));
+  }
+}

@@ -1,0 +1,88 @@
+// Decodes an excerpt to thumbnails with ffmpeg, on one thread and at a low priority. The frames come from the target,
+// so the container and the codec are fixed, and the picture size, the output and the time are limited.
+
+import { execFile } from 'node:child_process';
+import { constants, setPriority } from 'node:os';
+import type { DecodableCodec } from '../codec/video/depacketize.ts';
+import { type DecodedExcerpt, THUMBNAIL, THUMBNAIL_BYTES } from './content.ts';
+
+export interface Decoding {
+  /** `no-decoder`: this ffmpeg cannot decode the codec. Null: it was stopped, or could not be started. */
+  readonly result: DecodedExcerpt | 'no-decoder' | null;
+  /** Null if it is unknown. */
+  readonly cpuMs: number | null;
+}
+
+export type Decode = (codec: DecodableCodec, frames: readonly Uint8Array[], signal: AbortSignal) => Promise<Decoding>;
+
+const TIMEOUT_MS = 15_000;
+const OUTPUT_BYTES_MAX = 4 << 20;
+const PIXELS_MAX = 8192 * 4352;
+const FOURCC: Readonly<Record<DecodableCodec, string>> = {
+  VP8: 'VP80',
+  VP9: 'VP90',
+  AV1: 'AV01',
+  H264: 'H264',
+  H265: 'HEVC',
+  H263: 'H263',
+};
+/** ffmpeg has the same exit code for a missing decoder as for damaged input. */
+const LACKS_DECODER = /decoder.*not found|no decoder found|unknown decoder|hardware accelerated/i;
+
+function argumentsOf(codec: DecodableCodec): string[] {
+  const general = '-hide_banner -nostats -benchmark -loglevel repeat+level+info -filter_threads 1';
+  // `showall` outputs the frames of a stream that refreshes gradually. Older versions know no FourCC for H.265.
+  const decoder = `-threads 1 -max_pixels ${PIXELS_MAX} -flags2 showall${codec === 'H265' ? ' -c:v hevc' : ''}`;
+  const output = `-vf scale=${THUMBNAIL.width}:${THUMBNAIL.height}:flags=area -pix_fmt gray -threads 1 -f rawvideo pipe:1`;
+  return `${general} ${decoder} -r 30 -f ivf -i pipe:0 ${output}`.split(' ');
+}
+
+/** Wraps the frames in IVF. The decoder finds the picture size in the frames. */
+function ivfOf(codec: DecodableCodec, frames: readonly Uint8Array[]): Buffer {
+  const header = Buffer.alloc(32);
+  header.write('DKIF');
+  header.writeUInt16LE(header.length, 6);
+  header.write(FOURCC[codec], 8);
+  header.writeUInt32LE(30, 16);
+  header.writeUInt32LE(1, 20);
+  const records = frames.flatMap((frame, index) => {
+    const frameHeader = Buffer.alloc(12);
+    frameHeader.writeUInt32LE(frame.length, 0);
+    frameHeader.writeUInt32LE(index, 4);
+    return [frameHeader, frame];
+  });
+  return Buffer.concat([header, ...records]);
+}
+
+function readOutput(pixels: Buffer, log: string): Decoding {
+  const times = /utime=([\d.]+)s stime=([\d.]+)s/.exec(log);
+  const cpuMs = times === null ? null : (Number(times[1]) + Number(times[2])) * 1000;
+  const thumbnails = Array.from({ length: Math.floor(pixels.length / THUMBNAIL_BYTES) }, (_, index) =>
+    pixels.subarray(index * THUMBNAIL_BYTES, (index + 1) * THUMBNAIL_BYTES),
+  );
+  // The errors before this line come from probing, and are repeated after it.
+  const inputAt = log.indexOf('Input #0');
+  if (thumbnails.length === 0 && (inputAt < 0 || LACKS_DECODER.test(log))) return { result: 'no-decoder', cpuMs };
+  const errors = log.slice(inputAt).split('[error]').length - 1;
+  return { result: { thumbnails, errors }, cpuMs };
+}
+
+export const decodeWithFfmpeg: Decode = (codec, frames, signal) =>
+  new Promise<Decoding>((resolve) => {
+    const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX, killSignal: 'SIGKILL', signal } as const;
+    const child = execFile('ffmpeg', argumentsOf(codec), { ...limits, encoding: 'buffer' }, (error, pixels, log) => {
+      const hasExited = error === null || typeof error.code === 'number';
+      resolve(hasExited ? readOutput(pixels, log.toString()) : { result: null, cpuMs: error.killed ? TIMEOUT_MS : null });
+    });
+    // ffmpeg may exit before it has read everything.
+    child.stdin?.on('error', () => {}).end(ivfOf(codec, frames));
+    if (child.pid !== undefined) lowerPriority(child.pid);
+  }).catch(() => ({ result: null, cpuMs: null }));
+
+function lowerPriority(pid: number): void {
+  try {
+    setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // The process has exited, or its priority is already lower.
+  }
+}

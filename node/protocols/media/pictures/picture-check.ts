@@ -1,0 +1,129 @@
+// Checks one sampled video: records an excerpt from time to time, has it decoded, and reports what it showed. One bad
+// excerpt can be a fade or a camera that is starting, so a fault counts only if the next excerpt confirms it.
+
+import type { EndpointContext } from '../../../api/endpoint.ts';
+import type { Expectation } from '../../../stats/delivery-account.ts';
+import { PICTURES_STREAM, type PictureContent, type UncheckedReason } from '../../../stats/metrics/picture-metrics.ts';
+import type { DecodableCodec } from '../codec/video/depacketize.ts';
+import { contentOf } from './content.ts';
+import type { DecoderQueue } from './decoder-queue.ts';
+import { Excerpt } from './excerpt.ts';
+import type { PicturesOption } from './options.ts';
+
+/** The pause between two excerpts. It is long while nothing depends on the result. */
+const PAUSE_MS = { short: 3_000, long: 30_000 };
+/** Most senders with periodic keyframes send one within this time, so they get no request. */
+const KEYFRAME_WAIT_MS = 3_000;
+const CONFIRMING_EXCERPTS = 2;
+
+const FAULTS = {
+  black: ['video-black', 'is black'],
+  undecodable: ['video-undecodable', 'arrives without loss, but does not decode'],
+  still: ['video-frozen', 'keeps arriving, but its picture does not change'],
+  gray: ['video-frozen', 'is a still gray image; senders in this run need a video file, such as `file: builtin`'],
+} as const;
+
+export type PictureViewer = Pick<EndpointContext, 'expect' | 'fail'>;
+
+export interface PictureCheckInit {
+  readonly codec: DecodableCodec;
+  readonly required: PicturesOption;
+  readonly viewer: PictureViewer;
+  readonly queue: DecoderQueue;
+  readonly nowMs: () => number;
+  readonly requestKeyframe: () => void;
+  readonly onContent: (content: PictureContent) => void;
+  /** `unchecked` is null if an excerpt was decoded. */
+  readonly onClosed: (unchecked: UncheckedReason | null) => void;
+}
+
+export class PictureCheck {
+  readonly #init: PictureCheckInit;
+  readonly #closing = new AbortController();
+  /** Packets are ignored until this time. */
+  #idleUntilMs = Number.NEGATIVE_INFINITY;
+  /** Null unless the stream has a reservation. */
+  #excerpt: Excerpt | null = null;
+  #keyframeDueMs = 0;
+  #badExcerpts = 0;
+  #unchecked: UncheckedReason | null = 'no-excerpt';
+  #expectation: Expectation | undefined;
+
+  constructor(init: PictureCheckInit) {
+    this.#init = init;
+  }
+
+  /** Whether the video has a confirmed fault. */
+  get isFaulty(): boolean {
+    return this.#badExcerpts >= CONFIRMING_EXCERPTS;
+  }
+
+  /** Takes every packet of the stream, in any order. The payload of a packet without video is empty. */
+  onPacket(sequence: number, timestamp: number, payload: Uint8Array, atMs: number): void {
+    if (atMs < this.#idleUntilMs) return;
+    const excerpt = this.#excerpt ?? this.#reserve(atMs);
+    if (atMs < this.#idleUntilMs) return;
+    if (excerpt.add(sequence, timestamp, payload, atMs)) void this.#decode(excerpt);
+    else if (this.#init.required && !excerpt.hasKeyframe && atMs >= this.#keyframeDueMs) {
+      this.#keyframeDueMs = atMs + KEYFRAME_WAIT_MS;
+      this.#init.requestKeyframe();
+    }
+  }
+
+  #isSuspect(): boolean {
+    return this.#badExcerpts > 0 && !this.isFaulty;
+  }
+
+  #reserve(atMs: number): Excerpt {
+    const turnMs = this.#init.queue.reserve(atMs);
+    // A confirmation does not wait, which delays later turns instead.
+    this.#idleUntilMs = this.#isSuspect() ? atMs : turnMs;
+    this.#keyframeDueMs = this.#idleUntilMs + KEYFRAME_WAIT_MS;
+    this.#excerpt = new Excerpt(this.#init.codec);
+    return this.#excerpt;
+  }
+
+  async #decode(excerpt: Excerpt): Promise<void> {
+    const { codec, queue, required, nowMs } = this.#init;
+    const { signal } = this.#closing;
+    const frames = excerpt.frames();
+    this.#excerpt = frames === null ? new Excerpt(codec) : null;
+    if (frames === null) return;
+    this.#idleUntilMs = Number.POSITIVE_INFINITY;
+    const result = await queue.decode(codec, frames, signal);
+    if (signal.aborted) return;
+    if (result === 'no-decoder') this.#unchecked &&= result;
+    if (result === 'no-decoder' || result === null) {
+      this.#idleUntilMs = nowMs() + PAUSE_MS.long;
+      return;
+    }
+    this.#report(contentOf(result, frames.length));
+    const pauseMs = required || this.isFaulty ? PAUSE_MS.short : PAUSE_MS.long;
+    this.#idleUntilMs = nowMs() + (this.#isSuspect() ? 0 : pauseMs);
+  }
+
+  #report(content: PictureContent): void {
+    const { codec, required, viewer, onContent } = this.#init;
+    this.#unchecked = null;
+    onContent(content);
+    const isAllowedStill = required !== 'moving' && (content === 'still' || content === 'gray');
+    const fault = content === 'moving' || isAllowedStill ? null : FAULTS[content];
+    this.#badExcerpts = fault === null ? 0 : this.#badExcerpts + 1;
+    if (!required || this.#isSuspect()) return;
+    this.#expectation ??= viewer.expect(PICTURES_STREAM, { withinMs: 0 });
+    this.#expectation.set(fault === null);
+    if (fault === null || this.#badExcerpts > CONFIRMING_EXCERPTS) return;
+    const [cause, description] = fault;
+    viewer.fail(cause, `the received ${codec} video ${description}`);
+  }
+
+  close(): void {
+    if (this.#closing.signal.aborted) return;
+    this.#closing.abort();
+    this.#idleUntilMs = Number.POSITIVE_INFINITY;
+    if (this.#excerpt !== null) this.#init.queue.cancel();
+    this.#excerpt = null;
+    this.#expectation?.close();
+    this.#init.onClosed(this.#unchecked);
+  }
+}

@@ -1,0 +1,66 @@
+// The report in which a worker tells all others what its members of meetings did in one time slot. The plan cannot say
+// that a remote member has failed to join, has muted itself or was lost with its node. Listeners therefore expect only
+// what a report confirms, and whatever goes wrong in the generator leaves a slot unverified instead of blaming the bridge.
+
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { z } from 'zod';
+
+/** Identifies one call of one endpoint in the whole swarm. */
+export type MemberId = number;
+
+/** The user of a script can have several calls at once. Further ones are not verified. */
+export const CALLS_PER_ENDPOINT = 16;
+const ENDPOINTS_PER_GROUP = 2 ** 28;
+
+export const firstMemberId = (groupIndex: number, endpointIndex: number): MemberId =>
+  (groupIndex * ENDPOINTS_PER_GROUP + endpointIndex) * CALLS_PER_ENDPOINT;
+export const groupIndexOf = (member: MemberId): number => Math.floor(member / CALLS_PER_ENDPOINT / ENDPOINTS_PER_GROUP);
+export const endpointIndexOf = (member: MemberId): number => Math.floor(member / CALLS_PER_ENDPOINT) % ENDPOINTS_PER_GROUP;
+
+/** The flags of a member that publishes media. `speaks`: its microphone is open, and its codec has marks. */
+export const ACTIVITY = { speaks: 1, sentSound: 2, takesTurns: 4, hasLeft: 8 } as const;
+
+const sentMarkSchema = z.object({
+  speaker: z.int().min(0),
+  /** False if it was cut short or its packets left late. */
+  isIntact: z.boolean(),
+  /** The speaker may still be listening to a prompt. */
+  isJoining: z.boolean(),
+  /** The scenario impairs the speaker's link. */
+  isImpaired: z.boolean(),
+});
+export type SentMark = z.output<typeof sentMarkSchema>;
+
+/** These lists have an item for every member, so a schema for each item would be too slow. */
+const integersSchema = z.custom<number[]>((value) => Array.isArray(value) && value.every(Number.isSafeInteger));
+
+const reportSchema = z.object({
+  slot: z.int(),
+  members: integersSchema,
+  /** The `ACTIVITY` of each of the members. */
+  flags: integersSchema,
+  marks: z.array(sentMarkSchema),
+  /** The speakers whose last mark one of the worker's listeners missed or heard badly. */
+  suspects: integersSchema,
+});
+export type ActivityReport = z.output<typeof reportSchema>;
+
+/** Enough for more members than one worker can run. */
+const REPORT_BYTES_MAX = 2 ** 20;
+
+/** The differences between the members of a stripe repeat, so they compress to almost nothing. */
+export function encodeReport(report: ActivityReport): Uint8Array {
+  const members = report.members.map((member, index) => member - (report.members[index - 1] ?? 0));
+  return deflateRawSync(JSON.stringify({ ...report, members }), { level: 1 });
+}
+
+/** Returns null if the report is malformed. */
+export function decodeReport(bytes: Uint8Array): ActivityReport | null {
+  try {
+    const report = reportSchema.parse(JSON.parse(inflateRawSync(bytes, { maxOutputLength: REPORT_BYTES_MAX }).toString()));
+    let member = 0;
+    return { ...report, members: report.members.map((difference) => (member += difference)) };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,201 @@
+// One listener's account of its meeting: it matches the speaker marks that it heard with those that were sent, and finds
+// the faults that persist. It is pure. Times are milliseconds from the start of the run.
+
+import type { MeetingCause } from '../../stats/metrics/meeting-metrics.ts';
+import type { MemberId, SentMark } from './activity.ts';
+import { MarkQuality } from './mark-quality.ts';
+import { MissedMarks } from './missed-marks.ts';
+import { type MeetingSlot, SLOT_MS } from './schedule.ts';
+
+/** A mark with more than this missing is choppy. One lost packet is less. */
+const DROPOUT_RATIO_MAX = 0.06;
+/** Marks that establish an echo or crosstalk. A single one could be a chance pattern in speech or music. */
+const UNWANTED_MARKS = 2;
+/** Crosstalk has ended after this long without a foreign mark. Those are heard only in the meeting's idle slots. */
+const CROSSTALK_MS = 15_000;
+
+export interface HeardMark {
+  readonly slot: number;
+  readonly onsetMs: number;
+  readonly delayMs: number;
+  readonly dropoutRatio: number;
+}
+
+export interface Finding {
+  readonly cause: MeetingCause;
+  /** The speakers that it concerns, if not all. */
+  readonly speakers?: readonly MemberId[];
+  /** The delay, the dropout ratio or the code of the foreign meeting. */
+  readonly value?: number;
+}
+
+export interface LedgerEvents {
+  heard(mark: HeardMark): void;
+  missed(count: number): void;
+  echoed(): void;
+  overheard(count: number): void;
+}
+
+export interface LedgerInit {
+  readonly self: MemberId;
+  readonly delayMsMax: number;
+  readonly slotAt: (slot: number) => MeetingSlot;
+  readonly events: LedgerEvents;
+}
+
+/** The circumstances in which the marks of a slot are judged. */
+export interface ListenerState {
+  /** False if the listener was not listening then, or may have lost packets itself. */
+  readonly isExpecting: boolean;
+  readonly isJoining: boolean;
+  /** The number of the meeting's publishers that it subscribes to. */
+  readonly publishersMax: number;
+}
+
+export class ListenerLedger {
+  readonly #init: LedgerInit;
+  readonly #missed = new MissedMarks();
+  readonly #delay: MarkQuality;
+  readonly #dropouts = new MarkQuality(DROPOUT_RATIO_MAX);
+  /** The marks whose reports are still on their way. */
+  #unmatched: HeardMark[] = [];
+  /** The current members that have been heard. */
+  readonly #heardSpeakers = new Set<MemberId>();
+  readonly #foreign = new Map<number, { marks: number; lastMs: number }>();
+  #echoes = 0;
+  #marksSinceEcho = 0;
+  #lastMatchedSlot = Number.NEGATIVE_INFINITY;
+  #otherSpeakers = 0;
+  /** The number of publishers that the listener may miss because it does not subscribe to them. */
+  #unsubscribed = 0;
+  #receivesMix = false;
+  #hasHadSeveralTracks = false;
+
+  constructor(init: LedgerInit) {
+    this.#init = init;
+    this.#delay = new MarkQuality(init.delayMsMax);
+  }
+
+  get delayMs(): number {
+    return this.#delay.value;
+  }
+
+  /** One lost packet is 4 % of a mark, so occasional dropouts would overstate the loss. */
+  get dropoutRatio(): number {
+    return this.#dropouts.sustainedValue;
+  }
+
+  /** The speakers whose next mark will confirm a fault or end it. */
+  get suspects(): MemberId[] {
+    const missed = this.#missed.suspects;
+    const echoed = this.#echoes > 0 ? [this.#init.self] : [];
+    return [...(missed.length > this.#unsubscribed ? missed : []), ...this.#delay.suspects, ...this.#dropouts.suspects, ...echoed];
+  }
+
+  hear(mark: HeardMark): void {
+    if (!this.#unmatched.some(({ slot }) => slot === mark.slot)) this.#unmatched.push(mark);
+  }
+
+  hearForeign(meetingCode: number, atMs: number): void {
+    const marks = (this.#foreign.get(meetingCode)?.marks ?? 0) + 1;
+    this.#foreign.set(meetingCode, { marks, lastMs: atMs });
+    if (marks >= UNWANTED_MARKS) this.#init.events.overheard(marks === UNWANTED_MARKS ? marks : 1);
+  }
+
+  /** The listener may lose the marks that are on their way. */
+  interrupt(): void {
+    this.#missed.forget(({ slot }) => slot > this.#missed.dueSlot);
+  }
+
+  /** Takes the next slot whose reports have arrived. */
+  advance(slot: number, nowMs: number, state: ListenerState): void {
+    const { self, slotAt, delayMsMax } = this.#init;
+    const sent = this.#soleMarkIn(slot);
+    const isHeard = this.#unmatched.some((mark) => mark.slot === slot);
+    if (sent?.speaker === self) this.#marksSinceEcho++;
+    else if (sent !== undefined && !isHeard && !sent.isImpaired && state.isExpecting)
+      this.#missed.expect(sent.speaker, slot, !sent.isJoining && !state.isJoining);
+    for (const mark of this.#unmatched) if (mark.slot <= slot) this.#match(mark, state);
+    this.#unmatched = this.#unmatched.filter((mark) => mark.slot > slot);
+    this.#missed.dueSlot = Math.floor((nowMs - Math.max(delayMsMax, this.#delay.value)) / SLOT_MS) - 1;
+    if (this.#marksSinceEcho > UNWANTED_MARKS) this.#echoes = 0;
+    for (const [code, { lastMs }] of this.#foreign) if (nowMs - lastMs > CROSSTALK_MS) this.#foreign.delete(code);
+    this.#updateMembers(slotAt(slot), state);
+  }
+
+  /** Counts the marks that are now overdue, and returns the faults. At the end of a call, no further mark can be awaited. */
+  judge(isEnd: boolean): Finding[] {
+    const findings: Finding[] = [];
+    const absence = this.#judgeAbsence(isEnd);
+    const [foreignCode] = [...this.#foreign].find(([, { marks }]) => marks >= UNWANTED_MARKS) ?? [];
+    if (foreignCode !== undefined) findings.push({ cause: 'crosstalk', value: foreignCode });
+    // Foreign marks jam those of the meeting, whose speakers are audible nevertheless.
+    if (absence !== null && foreignCode === undefined) findings.push(absence);
+    if (this.#echoes >= UNWANTED_MARKS) findings.push({ cause: 'own-echo' });
+    return [...findings, ...findingOf('audio-late', this.#delay), ...findingOf('audio-choppy', this.#dropouts)];
+  }
+
+  #judgeAbsence(isEnd: boolean): Finding | null {
+    const missed = this.#missed;
+    const { suspects } = missed;
+    if (suspects.length <= this.#unsubscribed) return null;
+    const isUnheard = missed.isMeetingUnheard(this.#otherSpeakers);
+    const speakers = isUnheard ? suspects : missed.missingSpeakers((speaker) => isEnd && !this.#heardSpeakers.has(speaker));
+    const isMissing = speakers.length > this.#unsubscribed;
+    if (isMissing || this.#unsubscribed === 0) this.#init.events.missed(missed.takeMisses(speakers));
+    if (!isMissing) return null;
+    const hearsNobody = isUnheard || (this.#heardSpeakers.size === 0 && suspects.length >= Math.min(2, this.#otherSpeakers));
+    return hearsNobody ? { cause: 'meeting-unheard' } : { cause: 'speaker-missing', speakers };
+  }
+
+  /** Returns the mark of a slot, unless it collided with another or was not sent properly. */
+  #soleMarkIn(slot: number): SentMark | undefined {
+    const { marks } = this.#init.slotAt(slot);
+    return marks.length === 1 && marks[0]?.isIntact ? marks[0] : undefined;
+  }
+
+  #match(mark: HeardMark, { isExpecting }: ListenerState): void {
+    const { self, events } = this.#init;
+    const sent = this.#soleMarkIn(mark.slot);
+    if (sent === undefined || mark.slot === this.#lastMatchedSlot) return;
+    this.#lastMatchedSlot = mark.slot;
+    if (sent.speaker === self) {
+      this.#echoes++;
+      this.#marksSinceEcho = 0;
+      return events.echoed();
+    }
+    const lostMarks = this.#missed.hear(sent.speaker, mark.slot);
+    if (this.#unsubscribed === 0) events.missed(lostMarks);
+    events.heard(mark);
+    this.#heardSpeakers.add(sent.speaker);
+    if (sent.isImpaired || !isExpecting) return;
+    this.#delay.add(sent.speaker, mark.delayMs);
+    this.#dropouts.add(sent.speaker, mark.dropoutRatio);
+  }
+
+  #updateMembers({ publishers, speakers, turnTakers }: MeetingSlot, { publishersMax }: ListenerState): void {
+    const { self } = this.#init;
+    const countOthers = (members: readonly MemberId[]): number => members.length - Number(members.includes(self));
+    this.#otherSpeakers = Math.max(countOthers(speakers), countOthers(turnTakers));
+    if (this.#heardSpeakers.size > Math.min(publishersMax, publishers.length))
+      for (const speaker of this.#heardSpeakers) if (!publishers.includes(speaker)) this.#heardSpeakers.delete(speaker);
+    // Signaling does not tell whether a subscribed track is one publisher or the mix of all.
+    this.#hasHadSeveralTracks ||= publishersMax !== 1;
+    this.#receivesMix = !this.#hasHadSeveralTracks && (this.#receivesMix || this.#heardSpeakers.size > 1);
+    const unsubscribed = this.#receivesMix ? 0 : Math.max(0, countOthers(publishers) - publishersMax);
+    // When a publisher leaves, the listener subscribes to another, whose earlier marks it was not meant to hear.
+    if (unsubscribed < this.#unsubscribed) this.#missed.forget(() => true);
+    this.#unsubscribed = unsubscribed;
+  }
+
+  /** Ends the faults of the speakers that have left or muted themselves. */
+  retain(isActive: (speaker: MemberId) => boolean): void {
+    this.#missed.forget(({ speaker }) => !isActive(speaker));
+    this.#delay.retain(isActive);
+    this.#dropouts.retain(isActive);
+    if (this.#echoes > 0 && !isActive(this.#init.self)) this.#echoes = 0;
+  }
+}
+
+const findingOf = (cause: MeetingCause, { fault }: MarkQuality): Finding[] =>
+  fault === null ? [] : [{ cause, value: fault.value, speakers: fault.speaker === null ? [] : [fault.speaker] }];

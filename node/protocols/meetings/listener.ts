@@ -1,0 +1,229 @@
+// The listening side of a member of a meeting. It turns what the silence watch and the ledger find into metrics, errors,
+// entries of the delivery account and corrections of the MOS. Times are milliseconds from the start of the run.
+
+import { allowsSilence, DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
+import { type ListenerOutcome, type MeetingCause, SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
+import { type AudioJudge, mosOf, mosOfRFactor, outageMos, type QualityInput } from '../media/emodel.ts';
+import type { MemberId } from './activity.ts';
+import { describeFinding } from './finding-text.ts';
+import { type Finding, type LedgerEvents, ListenerLedger } from './ledger.ts';
+import { SLOT_MS } from './schedule.ts';
+import type { MeetingSeries } from './series.ts';
+import { SilenceWatch } from './silence-watch.ts';
+import type { Membership } from './types.ts';
+
+/** The E-model has no term for hearing the wrong people. At this rating, "nearly all users are dissatisfied" (G.107, Annex B). */
+const WRONG_SPEAKERS_MOS = mosOfRFactor(50);
+const WRONG_SPEAKERS: readonly MeetingCause[] = ['speaker-missing', 'crosstalk', 'own-echo'];
+const NO_SPEAKERS: readonly MeetingCause[] = ['audio-silent', 'meeting-unheard'];
+/** The delivery account waits this long for a suspicion to be settled, so that a fault counts from its first sign. */
+const SUSPICION_MS_MAX = 15_000;
+/** A speaker that is in none of this many reports has left or muted itself. A brief mute does not end its fault. */
+const RECENT_SLOTS = [0, 1, 2];
+/** The samples that each mark adds to the rate of dropouts. */
+const DROPOUT_SAMPLES = 100;
+
+export interface ListeningSlot {
+  /** The latest slot whose reports have arrived. */
+  readonly slot: number;
+  readonly isJoining: boolean;
+  /** Why its marks cannot be detected, if they cannot. */
+  readonly obstacle: 'codec' | 'not-sampled' | null;
+}
+
+export class MeetingListener implements AudioJudge {
+  /** Null if the meeting is not verified. */
+  readonly ledger: ListenerLedger | null;
+  lastSoundMs = Number.NEGATIVE_INFINITY;
+  suspects: readonly MemberId[] = [];
+  readonly #membership: Membership;
+  readonly #silence: SilenceWatch;
+  /** Earlier slots are not judged. */
+  #firstSlot = Number.POSITIVE_INFINITY;
+  /** The same for marks, which a degraded link can destroy without causing silence. */
+  #firstMarkSlot = 0;
+  #causes: readonly MeetingCause[] = [];
+  #expectation: Expectation | null = null;
+  #measuredMs = 0;
+  #lastHeardMs = Number.NEGATIVE_INFINITY;
+  /** The time in which there was nobody to hear yet. */
+  #aloneMs = 0;
+  #arePacketsMissing = false;
+  /** Null until it has listened. */
+  #outcome: ListenerOutcome | null = null;
+
+  constructor(membership: Membership) {
+    const { id, verify, slotAt, call } = membership;
+    this.#membership = membership;
+    this.#silence = new SilenceWatch(verify === null && call.isPublisher);
+    this.ledger = verify && new ListenerLedger({ self: id, delayMsMax: verify.maxDelay, slotAt, events: this.#eventsFor(verify.series) });
+  }
+
+  get hasHeard(): boolean {
+    return Number.isFinite(this.#lastHeardMs);
+  }
+
+  /** The audio up to now proves nothing, because the call was not in its meeting or the generator has lost packets. */
+  restart(): void {
+    this.#firstSlot = Math.ceil(this.#membership.nowMs() / SLOT_MS);
+    this.ledger?.interrupt();
+  }
+
+  advance({ slot, isJoining, obstacle }: ListeningSlot): void {
+    const { call, session, nowMs } = this.#membership;
+    const { ledger } = this;
+    const { impairment } = session;
+    const subscriptions = call.subscriptions(ledger !== null);
+    const publishersMax = subscriptions - this.#membership.unreportedPublishers;
+    if (subscriptions === 0 || impairment === 'offline') {
+      this.restart();
+      this.#expectation?.suspend();
+      this.suspects = [];
+      return;
+    }
+    if (slot >= this.#firstSlot) this.#watchSilence(slot, publishersMax);
+    if (this.#outcome !== 'verified') this.#outcome = obstacle ?? (impairment === 'none' ? 'no-speaker' : 'impaired');
+    if (ledger === null || obstacle !== null) {
+      // The codec is known only from the first packet on.
+      this.#closeExpectation();
+      this.suspects = [];
+      return this.#report([]);
+    }
+    if (impairment !== 'none') {
+      this.#firstMarkSlot = Math.ceil(nowMs() / SLOT_MS) + 1;
+      ledger.interrupt();
+    }
+    const isExpecting = slot >= Math.max(this.#firstSlot, this.#firstMarkSlot);
+    ledger.advance(slot, nowMs(), { isExpecting, isJoining, publishersMax });
+    this.#report(this.#judgeActiveSpeakers(ledger, slot));
+    this.suspects = ledger.suspects;
+    if (impairment === 'none') this.#account(false);
+    else this.#expectation?.suspend();
+  }
+
+  close(): void {
+    const { verify, call, session } = this.#membership;
+    if (this.ledger !== null && this.#expectation !== null && call.subscriptions(true) > 0 && session.impairment === 'none') {
+      this.#report(this.ledger.judge(true));
+      this.#account(true);
+    }
+    this.#closeExpectation();
+    const outcome = this.#outcome ?? (call.subscriptions(true) > 0 ? 'no-speaker' : null);
+    if (outcome !== null) verify?.series.countListener(outcome);
+  }
+
+  usableRatio(ratio: number | null): number | null {
+    this.#arePacketsMissing = ratio !== null && ratio < DELIVERY_LIMITS.usableRatioMin;
+    if (this.#silence.isSilent) return 0;
+    return this.#silence.isInDoubt && !this.#arePacketsMissing ? null : ratio;
+  }
+
+  mosOf(input: QualityInput): number | null {
+    const hasAny = (causes: readonly MeetingCause[]): boolean => this.#causes.some((cause) => causes.includes(cause));
+    if (hasAny(NO_SPEAKERS)) return outageMos(input.codec);
+    const isUnproven = this.#silence.isInDoubt || (!this.hasHeard && this.suspects.length > 0 && !this.#mayLackSpeakers());
+    if (isUnproven && 1 - input.lossRatio >= DELIVERY_LIMITS.usableRatioMin) return null;
+    const mos = mosOf({
+      ...input,
+      lossRatio: Math.max(input.lossRatio, this.ledger?.dropoutRatio ?? 0),
+      oneWayDelayMs: Math.max(input.oneWayDelayMs, this.ledger?.delayMs ?? 0),
+    });
+    return mos !== null && hasAny(WRONG_SPEAKERS) ? Math.min(mos, WRONG_SPEAKERS_MOS) : mos;
+  }
+
+  #watchSilence(slot: number, publishersMax: number): void {
+    const { id, slotAt } = this.#membership;
+    const { publishers, speakers, sounding } = slotAt(slot);
+    if (!this.hasHeard && speakers.every((speaker) => speaker === id)) this.#aloneMs += SLOT_MS;
+    if (this.#mayBeSilent()) return this.#silence.reset();
+    const isSentBySelf = sounding.includes(id);
+    const unsubscribed = Math.max(0, publishers.length - Number(publishers.includes(id)) - publishersMax);
+    this.#silence.add({
+      isReceived: this.lastSoundMs >= slot * SLOT_MS,
+      isSentByOthers: sounding.length - Number(isSentBySelf) > unsubscribed,
+      isSentBySelf,
+    });
+  }
+
+  #mayBeSilent(): boolean {
+    return allowsSilence(this.#membership.session.streamPolicy?.('audio-in'), Number.isFinite(this.lastSoundMs));
+  }
+
+  #mayLackSpeakers(): boolean {
+    return this.#mayBeSilent() || allowsSilence(this.#membership.session.streamPolicy?.(SPEAKERS_STREAM), this.hasHeard);
+  }
+
+  #judgeActiveSpeakers(ledger: ListenerLedger, slot: number): Finding[] {
+    const { slotAt } = this.#membership;
+    const hadFault = ledger.judge(false).length > 0;
+    ledger.retain((member) =>
+      RECENT_SLOTS.some((age) => slotAt(slot - age).speakers.includes(member) || slotAt(slot - age).turnTakers.includes(member)),
+    );
+    const findings = hadFault ? ledger.judge(false) : [];
+    // A fault that ends only because its speaker has left, as in a ramp-down, must not count as a recovery.
+    if (hadFault && findings.length === 0 && this.#causes.length > 0) this.#closeExpectation();
+    return findings;
+  }
+
+  /** Reports each cause when it begins. */
+  #report(ofMarks: readonly Finding[]): void {
+    const { session } = this.#membership;
+    const silence = this.#silence;
+    if (ofMarks.length + this.#causes.length === 0 && !silence.isSilent) return;
+    const isAbsence = ({ cause }: Finding): boolean => cause === 'meeting-unheard' || cause === 'speaker-missing';
+    const mayBeAbsent = this.#mayLackSpeakers();
+    const isUnheard = !mayBeAbsent && ofMarks.some(({ cause }) => cause === 'meeting-unheard');
+    const isSilent = silence.isSilent || (isUnheard && silence.isInDoubt);
+    const findings = ofMarks.filter((finding) => !(isAbsence(finding) && (isSilent || mayBeAbsent)));
+    if (isSilent) findings.push({ cause: 'audio-silent' });
+    for (const finding of findings) {
+      // Packets that do not arrive have causes of their own.
+      const isKnown = this.#causes.includes(finding.cause) || (finding.cause === 'audio-silent' && this.#arePacketsMissing);
+      if (!isKnown) session.fail(finding.cause, describeFinding(finding, this.#membership));
+    }
+    this.#causes = findings.map(({ cause }) => cause);
+  }
+
+  /** Only time with evidence is counted: it ends with a fault or with a mark that was heard. */
+  #account(isEnd: boolean): void {
+    const nowMs = this.#membership.nowMs();
+    if (this.#expectation === null) {
+      this.#expectation = this.#membership.session.expect(SPEAKERS_STREAM, { withinMs: 0, intervalMs: SUSPICION_MS_MAX });
+      this.#measuredMs = nowMs;
+    }
+    const expectation = this.#expectation;
+    const hasFault = this.#causes.length > 0;
+    const hasEvidence = hasFault || this.#lastHeardMs > this.#measuredMs;
+    const canWait = !isEnd && nowMs - this.#measuredMs < SUSPICION_MS_MAX;
+    expectation.resume();
+    if (canWait && !hasFault && (!hasEvidence || this.suspects.length > 0)) return;
+    this.#measuredMs = nowMs;
+    if (!hasEvidence) return expectation.suspend();
+    this.#outcome = 'verified';
+    expectation.measure(hasFault ? 0 : 1);
+  }
+
+  #closeExpectation(): void {
+    this.#expectation?.suspend();
+    this.#expectation?.close();
+    this.#expectation = null;
+  }
+
+  #eventsFor(series: MeetingSeries): LedgerEvents {
+    const { call, session, nowMs } = this.#membership;
+    return {
+      heard: ({ onsetMs, delayMs, dropoutRatio }) => {
+        if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, session.runStartMs + onsetMs - call.dialedMs - this.#aloneMs));
+        this.#lastHeardMs = nowMs();
+        const dropouts = Math.round(dropoutRatio * DROPOUT_SAMPLES);
+        series.heard.add(true);
+        series.delayMs.record(delayMs);
+        series.dropouts.add(true, dropouts);
+        series.dropouts.add(false, DROPOUT_SAMPLES - dropouts);
+      },
+      missed: (count) => series.heard.add(false, count),
+      echoed: () => series.echo.add(1),
+      overheard: (count) => series.crosstalk.add(count),
+    };
+  }
+}

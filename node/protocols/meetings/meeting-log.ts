@@ -1,0 +1,46 @@
+// What the reports of all workers say about one meeting, by time slot. A member that vanishes from the reports without
+// having left may still be talking. Its marks could be mistaken for those of others, so such a slot proves nothing.
+
+import { ACTIVITY, type MemberId } from './activity.ts';
+import { emptySlot, type MeetingSlot, SLOT_MS } from './schedule.ts';
+
+/** By default, a node that is cut off from the swarm has stopped its load after this time. */
+const VANISHED_SLOTS = 15_000 / SLOT_MS;
+const NOTHING_REPORTED = emptySlot();
+
+export class MeetingLog {
+  localMembers = 0;
+  readonly #slots = new Map<number, MeetingSlot>();
+  /** By current member, the last completed slot in which it was reported. */
+  readonly #lastSlots = new Map<MemberId, number>();
+  #previous = NOTHING_REPORTED;
+
+  readonly slotAt = (slot: number): MeetingSlot => this.#slots.get(slot) ?? NOTHING_REPORTED;
+
+  /** Returns a slot to add to. */
+  open(slot: number): MeetingSlot {
+    if (!this.#slots.has(slot)) this.#slots.set(slot, emptySlot());
+    return this.slotAt(slot);
+  }
+
+  addMember(slot: number, member: MemberId, flags: number): void {
+    const { publishers, speakers, sounding, turnTakers, leavers } = this.open(slot);
+    (flags & ACTIVITY.hasLeft ? leavers : publishers).push(member);
+    if (flags & ACTIVITY.speaks) speakers.push(member);
+    if (flags & ACTIVITY.sentSound) sounding.push(member);
+    if (flags & ACTIVITY.takesTurns) turnTakers.push(member);
+  }
+
+  /** No further report of the slot is accepted. `keptSlots` earlier ones remain available. */
+  complete(slot: number, keptSlots: number): void {
+    const { publishers, leavers } = this.slotAt(slot);
+    for (const member of leavers) this.#lastSlots.delete(member);
+    for (const member of publishers) this.#lastSlots.set(member, slot);
+    if (this.#lastSlots.size > publishers.length) {
+      this.#slots.set(slot, { ...this.#previous, marks: [], sounding: [] });
+      for (const [member, lastSlot] of this.#lastSlots) if (slot - lastSlot >= VANISHED_SLOTS) this.#lastSlots.delete(member);
+    }
+    this.#previous = this.slotAt(slot);
+    for (const each of this.#slots.keys()) if (each < slot - keptSlots) this.#slots.delete(each);
+  }
+}

@@ -1,0 +1,192 @@
+// One call as a member of its meeting. It sends its speaker marks, reports what it has sent, and passes the audio that it
+// receives to its listener.
+
+import type { EndpointContext } from '../../api/endpoint.ts';
+import type { QualityInput } from '../media/emodel.ts';
+import type { AudioListener } from '../media/marks/audio-tap.ts';
+import { isMarkCodec, MARK_MS, MEETING_CODES, SLOT_CODES } from '../media/marks/format.ts';
+import type { Voice } from '../media/marks/voice.ts';
+import { ACTIVITY, type ActivityReport, type SentMark } from './activity.ts';
+import { type ListeningSlot, MeetingListener } from './listener.ts';
+import { hasTurn, isMarkDue, mustYield, SLOT_MS } from './schedule.ts';
+import { SILENT_MS } from './silence-watch.ts';
+import type { MeetingCall, Membership } from './types.ts';
+
+/** A mark begins this long after its slot, so that a timer that is a little late does not cut it off. */
+export const MARK_OFFSET_MS = 100;
+/** A packet that leaves later than this causes a dropout in a healthy mixer. */
+const PACKET_LATE_MS_MAX = 30;
+/** A noise gate may remove a shorter sound. */
+const SOUND_MS_MIN = 200;
+/** The clocks of two nodes can differ, so a mark may seem to arrive this long before its slot. */
+const EARLY_MS_MAX = 500;
+/** Later digits are commands within the meeting, and no longer answers to a menu. */
+const MENU_MS_MAX = 30_000;
+
+/** The context of an endpoint in a swarm. */
+export interface MeetingHost {
+  attendMeeting(call: MeetingCall): MeetingMember | null;
+}
+
+/** Returns null if the endpoint has no meeting. The caller must close the member. */
+export const attendMeeting = (context: EndpointContext & Partial<MeetingHost>, call: MeetingCall): MeetingMember | null =>
+  context.attendMeeting?.(call) ?? null;
+
+export function describeMeetingCode(code: number, meetingCount: number): string {
+  if (code >= meetingCount) return 'a meeting of another run';
+  return code + MEETING_CODES < meetingCount ? `meeting ${code} (modulo ${MEETING_CODES})` : `meeting ${code}`;
+}
+
+export interface SlotStart {
+  readonly slot: number;
+  /** The latest slot whose reports have arrived. */
+  readonly knownSlot: number;
+  /** It is too late to send a mark in this slot. */
+  readonly isLate: boolean;
+  /** The generator may have lost received audio. */
+  readonly isDisturbed: boolean;
+}
+
+export class MeetingMember implements AudioListener {
+  readonly voice: Voice;
+  readonly #membership: Membership;
+  readonly #listener: MeetingListener;
+  readonly #onClose: () => void;
+  #state: 'dialing' | 'entered' | 'closed' = 'dialing';
+  #enteredMs = 0;
+  #joiningUntilMs = 0;
+  #knownSlot = 0;
+  #obstacle: ListeningSlot['obstacle'] = null;
+  /** The mark of the current slot. */
+  #mark: SentMark | null = null;
+  #isYielding = false;
+
+  constructor(membership: Membership, voice: Voice, onClose: () => void) {
+    this.voice = voice;
+    this.#membership = membership;
+    this.#listener = new MeetingListener(membership);
+    this.#onClose = onClose;
+  }
+
+  /** The call has done what it takes to get into the meeting. Call it again after each further step through a menu. */
+  enter(): void {
+    const { nowMs, verify } = this.#membership;
+    if (this.#state === 'dialing') {
+      this.#state = 'entered';
+      this.#enteredMs = nowMs();
+      this.#listener.restart();
+    }
+    const mayBeInMenu = !this.#listener.hasHeard && nowMs() - this.#enteredMs < MENU_MS_MAX;
+    if (mayBeInMenu) this.#joiningUntilMs = nowMs() + (verify?.joinWithin ?? 0);
+  }
+
+  /** The call was held or replaced, so audio may have been lost on purpose. */
+  interrupt(): void {
+    this.#listener.restart();
+  }
+
+  close(): void {
+    if (this.#state === 'closed') return;
+    if (this.#state === 'entered') this.#listener.close();
+    this.#state = 'closed';
+    this.#onClose();
+  }
+
+  hasTurn(turn: number): boolean {
+    return hasTurn(this.#membership.id, turn, this.#membership.slotAt(this.#knownSlot));
+  }
+
+  /** Adds the slot that has ended to the report, and begins the next. */
+  advance(start: SlotStart, report: ActivityReport): void {
+    const { knownSlot, isLate, isDisturbed } = start;
+    const { call, verify } = this.#membership;
+    this.#knownSlot = knownSlot;
+    if (this.#state === 'entered') {
+      if (isDisturbed) this.#listener.restart();
+      if (isDisturbed && this.#mark !== null) this.#mark.isIntact = false;
+      this.#listener.advance({ slot: knownSlot, isJoining: this.#isJoiningIn(knownSlot), obstacle: this.#obstacle });
+      report.suspects.push(...this.#listener.suspects);
+      if (call.isPublisher) this.#addActivity(report);
+    }
+    this.#isYielding = false;
+    if (verify !== null && this.voice.canMark) this.#speak(start, !isLate && this.#state === 'entered');
+  }
+
+  decodes(codec: string): boolean {
+    const { verify } = this.#membership;
+    if (verify === null) return false;
+    if (!isMarkCodec(codec)) this.#obstacle = 'codec';
+    else if (codec === 'opus' && !verify.isSampled) this.#obstacle = 'not-sampled';
+    return this.#obstacle === null;
+  }
+
+  onUndecodable(): void {
+    this.#obstacle = 'not-sampled';
+  }
+
+  onSound(atMs: number): void {
+    this.#listener.lastSoundMs = atMs - this.#membership.session.runStartMs;
+  }
+
+  onMark(mark: Parameters<AudioListener['onMark']>[0]): void {
+    const { meeting, session, call } = this.#membership;
+    const { ledger } = this.#listener;
+    if (this.#state !== 'entered' || this.#obstacle !== null || call.subscriptions(true) === 0) return;
+    const onsetMs = mark.onsetMs - session.runStartMs;
+    if (mark.meeting !== meeting % MEETING_CODES) return ledger?.hearForeign(mark.meeting, onsetMs);
+    const latestSlot = Math.floor((onsetMs + EARLY_MS_MAX) / SLOT_MS);
+    const slot = latestSlot - ((latestSlot - mark.slot + SLOT_CODES) % SLOT_CODES);
+    // An earlier mark may be one of this endpoint's previous call.
+    if (slot * SLOT_MS < this.#enteredMs) return;
+    ledger?.hear({ slot, onsetMs, delayMs: Math.max(0, onsetMs - slot * SLOT_MS - MARK_OFFSET_MS), dropoutRatio: mark.dropoutRatio });
+  }
+
+  usableRatio(ratio: number | null): number | null {
+    return this.#listener.usableRatio(ratio);
+  }
+
+  mosOf(input: QualityInput): number | null {
+    return this.#listener.mosOf(input);
+  }
+
+  #isJoiningIn(slot: number): boolean {
+    return slot * SLOT_MS < this.#joiningUntilMs;
+  }
+
+  #addActivity(report: ActivityReport): void {
+    const { id, call, session } = this.#membership;
+    const { impairment } = session;
+    const mark = this.#mark;
+    const hasSentSound = (this.voice.takeSentSoundMs() >= SOUND_MS_MIN && !this.#isYielding) || mark?.isIntact === true;
+    const flags =
+      (this.voice.canMark ? ACTIVITY.speaks : 0) |
+      (hasSentSound && !this.#isMenuAudio(report.slot) ? ACTIVITY.sentSound : 0) |
+      (call.takesTurns ? ACTIVITY.takesTurns : 0);
+    report.members.push(id);
+    report.flags.push(impairment === 'offline' ? 0 : flags);
+    if (mark !== null) report.marks.push({ ...mark, isImpaired: mark.isImpaired || impairment !== 'none' });
+    this.#mark = null;
+  }
+
+  /** Silence is reported only after `SILENT_MS`, so sound counts from that long before the end of the prompts. */
+  #isMenuAudio(slot: number): boolean {
+    return slot * SLOT_MS + SILENT_MS < this.#joiningUntilMs;
+  }
+
+  #speak({ slot, knownSlot }: SlotStart, mayMark: boolean): void {
+    const { id, meeting, session, slotAt } = this.#membership;
+    const known = slotAt(knownSlot);
+    const atMs = session.runStartMs + slot * SLOT_MS + MARK_OFFSET_MS;
+    if (!mayMark || !isMarkDue(id, meeting, slot, known)) {
+      this.#isYielding = mustYield(id, slot, known);
+      // Two pauses cover the whole slot, because the members' audio reaches the mixer with different delays.
+      if (this.#isYielding) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
+      return;
+    }
+    const mark = { speaker: id, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: session.impairment !== 'none' };
+    this.#mark = mark;
+    this.voice.sendMark({ meeting: meeting % MEETING_CODES, slot: slot % SLOT_CODES }, atMs, (latenessMs) => {
+      mark.isIntact = latenessMs <= PACKET_LATE_MS_MAX;
+    });
+  }
+}

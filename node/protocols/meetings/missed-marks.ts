@@ -1,0 +1,97 @@
+// Keeps the marks that a listener expects but has not heard, and decides from them which speakers are missing.
+
+import type { MemberId } from './activity.ts';
+
+/** Consecutive misses that make a speaker missing. */
+const SPEAKER_MISSES = 3;
+/** This many of them must come after both sides have had time to join, so that a single lost mark fails nothing. */
+const FIRM_MISSES = 2;
+/** Consecutive misses, of whichever speakers, that make the whole meeting unheard. */
+const MEETING_MISSES = 8;
+/** Bounds the memory for a speaker that stays missing. */
+const MARKS_MAX = 16;
+
+interface ExpectedMark {
+  readonly speaker: MemberId;
+  readonly slot: number;
+  /** Neither side was still joining. */
+  readonly isFirm: boolean;
+  isCounted: boolean;
+}
+
+const hasFirmMisses = (marks: readonly ExpectedMark[]): boolean => marks.filter(({ isFirm }) => isFirm).length >= FIRM_MISSES;
+
+export class MissedMarks {
+  /** By speaker, the marks since the last one that was heard. */
+  readonly #unheard = new Map<MemberId, ExpectedMark[]>();
+  /** The marks of all speakers since the last one that was heard. */
+  #streak: ExpectedMark[] = [];
+  /** The slots of the last period in which nobody was heard. */
+  #outage = { from: 0, to: 0 };
+  #lastHeardSlot = Number.NEGATIVE_INFINITY;
+  /** The marks up to this slot should have arrived. */
+  dueSlot = Number.NEGATIVE_INFINITY;
+
+  get suspects(): MemberId[] {
+    return [...this.#unheard.keys()];
+  }
+
+  expect(speaker: MemberId, slot: number, isFirm: boolean): void {
+    const mark = { speaker, slot, isFirm, isCounted: false };
+    this.#unheard.set(speaker, [...(this.#unheard.get(speaker) ?? []), mark].slice(-MARKS_MAX));
+    if (this.#streak.push(mark) > MARKS_MAX) this.#streak.shift();
+  }
+
+  /** Returns the number of the speaker's earlier marks that have turned out to be lost. */
+  hear(speaker: MemberId, slot: number): number {
+    if (this.#streak.length >= MEETING_MISSES) this.#outage = { from: this.#lastHeardSlot, to: slot };
+    this.#lastHeardSlot = slot;
+    if (this.#unheard.size === 0) return 0;
+    this.#streak = this.#streak.filter((mark) => mark.slot > slot);
+    const earlier = (this.#unheard.get(speaker) ?? []).filter((mark) => mark.slot < slot);
+    const isInOutage = (mark: ExpectedMark): boolean => mark.slot > this.#outage.from && mark.slot < this.#outage.to;
+    // The end of an outage would otherwise show only after every speaker has marked again.
+    const hasOutageEnded = earlier.some(isInOutage);
+    this.forget((mark) => (mark.speaker === speaker && mark.slot <= slot) || (hasOutageEnded && isInOutage(mark)));
+    return earlier.filter(({ isFirm, isCounted }) => isFirm && !isCounted).length;
+  }
+
+  forget(isExcused: (mark: ExpectedMark) => boolean): void {
+    if (this.#unheard.size === 0) return;
+    this.#streak = this.#streak.filter((mark) => !isExcused(mark));
+    for (const [speaker, marks] of this.#unheard) {
+      const kept = marks.filter((mark) => !isExcused(mark));
+      if (kept.length === 0) this.#unheard.delete(speaker);
+      else this.#unheard.set(speaker, kept);
+    }
+  }
+
+  /** Returns the number of missed marks that have not been counted yet. Those of the joining time count only for `missing` speakers. */
+  takeMisses(missing: readonly MemberId[]): number {
+    const misses = this.#overdue([...this.#unheard.values()].flat()).filter(
+      ({ speaker, isFirm, isCounted }) => !isCounted && (isFirm || missing.includes(speaker)),
+    );
+    for (const mark of misses) mark.isCounted = true;
+    return misses.length;
+  }
+
+  /** `needsFewer` selects the speakers for whom the firm misses alone are enough. */
+  missingSpeakers(needsFewer: (speaker: MemberId) => boolean): MemberId[] {
+    return this.suspects.filter((speaker) => {
+      const misses = this.#overdue(this.#unheard.get(speaker) ?? []);
+      return hasFirmMisses(misses) && (misses.length >= SPEAKER_MISSES || needsFewer(speaker));
+    });
+  }
+
+  /** Whether the latest marks were all missed, and came from enough of the meeting's other speakers. */
+  isMeetingUnheard(speakerCount: number): boolean {
+    const misses = this.#overdue(this.#streak);
+    const missesMin = Math.min(MEETING_MISSES, SPEAKER_MISSES + Math.max(0, speakerCount - 1));
+    if (misses.length < missesMin || !hasFirmMisses(misses)) return false;
+    return new Set(misses.map(({ speaker }) => speaker)).size >= Math.min(speakerCount, MEETING_MISSES);
+  }
+
+  #overdue(marks: readonly ExpectedMark[]): ExpectedMark[] {
+    return marks.filter(({ slot }) => slot <= this.dueSlot);
+  }
+}

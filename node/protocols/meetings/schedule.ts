@@ -1,0 +1,72 @@
+// Decides which member of a meeting sends a speaker mark in each time slot, and whose turn it is to talk. All members
+// compute the same answer from the same reports. If they differ, two marks collide, which the next reports reveal.
+
+import { hashInts } from '../../base/rng.ts';
+import { endpointIndexOf, groupIndexOf, type MemberId, type SentMark } from './activity.ts';
+
+/** A mark, and the time by which the delays of two speakers can differ before their marks overlap. */
+export const SLOT_MS = 750;
+/** One slot of each block stays idle. Two meetings that share a room jam each other's marks in all other slots. */
+const BLOCK_SLOTS = 4;
+/** Even a sole speaker sends its own audio most of the time. */
+const ROUND_MARKS_MIN = BLOCK_SLOTS - 1;
+/** The sum of more voices clips, which destroys the mark. */
+const VOICES_MAX = 5;
+
+/** What the members of one meeting did in one slot. */
+export interface MeetingSlot {
+  readonly publishers: MemberId[];
+  readonly speakers: MemberId[];
+  readonly sounding: MemberId[];
+  readonly turnTakers: MemberId[];
+  readonly leavers: MemberId[];
+  readonly suspects: MemberId[];
+  readonly marks: SentMark[];
+}
+
+export const emptySlot = (): MeetingSlot => ({
+  publishers: [],
+  speakers: [],
+  sounding: [],
+  turnTakers: [],
+  leavers: [],
+  suspects: [],
+  marks: [],
+});
+
+const hashOf = (member: MemberId, slot: number): number => hashInts(groupIndexOf(member), endpointIndexOf(member), slot);
+
+/** Interleaves the groups, so that the loss of one group does not look like the loss of the whole meeting. */
+const precedes = (left: MemberId, right: MemberId): boolean => (endpointIndexOf(left) - endpointIndexOf(right) || left - right) < 0;
+
+const rankAmong = (members: readonly MemberId[], member: MemberId): number =>
+  members.reduce((rank, other) => rank + Number(precedes(other, member)), 0);
+
+/** The last argument is the latest slot whose reports have reached everyone. */
+export function isMarkDue(member: MemberId, meeting: number, slot: number, { speakers, suspects, turnTakers }: MeetingSlot): boolean {
+  const block = Math.floor(slot / BLOCK_SLOTS);
+  const position = slot % BLOCK_SLOTS;
+  const idlePosition = hashInts(meeting, block) % BLOCK_SLOTS;
+  if (position === idlePosition) return false;
+  const markNumber = slot - block - Number(position > idlePosition);
+  // The member that has the turn is the only speaker, even before the reports show it.
+  if (speakers.length <= 1 && [member, ...speakers].every((each) => turnTakers.includes(each))) return markNumber % 2 === 0;
+  // The others do not know of a new speaker yet. It risks a collision, because its turn may be over before they do.
+  if (!speakers.includes(member)) return hashOf(member, slot) % (ROUND_MARKS_MIN * Math.max(1, speakers.length)) === 0;
+  // A suspect marks again soon, because a round of a large meeting takes a minute.
+  if (speakers.length > ROUND_MARKS_MIN && position === (idlePosition + 1) % BLOCK_SLOTS) {
+    const repeaters = speakers.filter((speaker) => suspects.includes(speaker));
+    if (repeaters.length > 0) return repeaters.includes(member) && rankAmong(repeaters, member) === block % repeaters.length;
+  }
+  return markNumber % Math.max(ROUND_MARKS_MIN, speakers.length) === rankAmong(speakers, member);
+}
+
+/** Whether the member must be silent for the mark of a slot. Those that keep talking change with every block. */
+export function mustYield(member: MemberId, slot: number, { speakers }: MeetingSlot): boolean {
+  if (speakers.length <= VOICES_MAX + 1) return false;
+  return !speakers.includes(member) || (rankAmong(speakers, member) + Math.floor(slot / BLOCK_SLOTS)) % speakers.length >= VOICES_MAX;
+}
+
+/** Until any member is known to take turns, all talk. */
+export const hasTurn = (member: MemberId, turn: number, { turnTakers }: MeetingSlot): boolean =>
+  turnTakers.length === 0 || (turnTakers.includes(member) && turn % turnTakers.length === rankAmong(turnTakers, member));

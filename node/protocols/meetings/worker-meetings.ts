@@ -1,0 +1,170 @@
+// The meetings of one worker. One timer drives all their members: in every time slot, it publishes what they did in the
+// previous one, and lets them judge the latest slot whose reports have arrived from all workers.
+
+import type { Clock } from '../../base/clock.ts';
+import { hashInts } from '../../base/rng.ts';
+import { meetingOf } from '../../plan/plan.ts';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { sum } from '../../stats/numbers.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import { Voice } from '../media/marks/voice.ts';
+import {
+  ACTIVITY,
+  type ActivityReport,
+  CALLS_PER_ENDPOINT,
+  decodeReport,
+  encodeReport,
+  endpointIndexOf,
+  firstMemberId,
+  groupIndexOf,
+  type MemberId,
+} from './activity.ts';
+import { MeetingLog } from './meeting-log.ts';
+import { describeMeetingCode, MARK_OFFSET_MS, MeetingMember } from './member.ts';
+import { SLOT_MS } from './schedule.ts';
+import { createMeetingSeries, type MeetingSeries } from './series.ts';
+import type { MeetingCall, MemberSession, Membership } from './types.ts';
+
+/** The time that a report has to cross the swarm once its node has published it. */
+const TRANSIT_MS = 500;
+/** A slot is kept for marks that arrive up to this many slots late. */
+const KEPT_SLOTS = 16;
+const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
+/** So that a small run is verified completely. */
+const ALWAYS_SAMPLED_ENDPOINTS = 10;
+
+export interface WorkerMeetingsInit {
+  readonly scenario: ValidScenario;
+  readonly clock: Clock;
+  /** Sends a report to all workers, including this one. */
+  readonly publish: (report: Uint8Array) => void;
+  /** How long a node holds a report back. It is the same on all nodes. */
+  readonly batchMs: number;
+  /** A simulation replaces the packet path. */
+  readonly createVoice?: () => Voice;
+}
+
+export class WorkerMeetings {
+  readonly #init: WorkerMeetingsInit;
+  readonly #lagSlots: number;
+  readonly #unreportedPublishers: number;
+  readonly #members = new Map<MemberId, MeetingMember>();
+  readonly #meetings = new Map<number, MeetingLog>();
+  /** The members that have left in the current slot. */
+  readonly #leavers: MemberId[] = [];
+  readonly #series = new Map<Recorder, MeetingSeries>();
+  #runStartMs = 0;
+  /** The current slot, or null while the worker has no members. */
+  #slot: number | null = null;
+  #hasDroppedPackets = false;
+
+  constructor(init: WorkerMeetingsInit) {
+    this.#init = init;
+    this.#lagSlots = 1 + Math.ceil((init.batchMs + TRANSIT_MS) / SLOT_MS);
+    const unreported = init.scenario.groups.filter(({ type, meetings }) => meetings !== null && UNREPORTED_TYPES.includes(type));
+    this.#unreportedPublishers = sum(unreported.map(({ perMeeting }) => Math.max(1, perMeeting)));
+  }
+
+  /** Returns null if the session has no meeting, or too many calls. */
+  attend(planned: PlannedSession, session: MemberSession, recorder: Recorder, call: MeetingCall): MeetingMember | null {
+    const { meetingIndex } = planned;
+    const firstId = firstMemberId(planned.groupIndex, planned.endpointIndex);
+    const id = Array.from({ length: CALLS_PER_ENDPOINT }, (_, index) => firstId + index).find((each) => !this.#members.has(each));
+    if (meetingIndex < 0 || id === undefined) return null;
+    const meeting = this.#meetings.get(meetingIndex) ?? new MeetingLog();
+    this.#meetings.set(meetingIndex, meeting);
+    meeting.localMembers++;
+    const membership: Membership = {
+      id,
+      meeting: meetingIndex,
+      session,
+      call,
+      verify: this.#verificationOf(planned, recorder),
+      unreportedPublishers: this.#unreportedPublishers,
+      nowMs: this.#nowMs,
+      slotAt: meeting.slotAt,
+      nameOf: this.#nameOf,
+      describeMeetingCode: (code) => describeMeetingCode(code, this.#init.scenario.meetings?.count ?? 0),
+    };
+    const voice = this.#init.createVoice?.() ?? new Voice({ sendsMarks: membership.verify !== null });
+    const member = new MeetingMember(membership, voice, () => {
+      this.#members.delete(id);
+      if (call.isPublisher) this.#leavers.push(id);
+      if (--meeting.localMembers === 0) this.#meetings.delete(meetingIndex);
+    });
+    this.#members.set(id, member);
+    if (this.#slot === null) {
+      this.#runStartMs = session.runStartMs;
+      this.#beginSlot(Math.floor(this.#nowMs() / SLOT_MS));
+    }
+    return member;
+  }
+
+  /** Ignores a report that is malformed or comes too late. */
+  receive(bytes: Uint8Array): void {
+    if (this.#slot === null) return;
+    const report = decodeReport(bytes);
+    if (report === null || report.slot <= this.#slot - this.#lagSlots || report.slot > this.#nowMs() / SLOT_MS + 1) return;
+    const { slot, members, flags, marks, suspects } = report;
+    for (const [index, member] of members.entries()) this.#logOf(member)?.addMember(slot, member, flags[index] ?? 0);
+    for (const mark of marks) this.#logOf(mark.speaker)?.open(slot).marks.push(mark);
+    for (const suspect of suspects) this.#logOf(suspect)?.open(slot).suspects.push(suspect);
+  }
+
+  /** The kernel has dropped packets at one of the worker's sockets. */
+  noteDroppedPackets(): void {
+    this.#hasDroppedPackets = true;
+  }
+
+  readonly #nowMs = (): number => this.#init.clock.nowMs() - this.#runStartMs;
+
+  readonly #nameOf = (member: MemberId): string => `${this.#init.scenario.groups[groupIndexOf(member)]?.name}-${endpointIndexOf(member)}`;
+
+  #verificationOf({ groupIndex, endpointIndex }: PlannedSession, recorder: Recorder): Membership['verify'] {
+    const { meetings, seed } = this.#init.scenario;
+    if (meetings?.verify === undefined) return null;
+    const series = this.#series.get(recorder) ?? createMeetingSeries(recorder);
+    this.#series.set(recorder, series);
+    const rank = hashInts(seed, groupIndex, endpointIndex) / 2 ** 32;
+    return { ...meetings.verify, series, isSampled: endpointIndex < ALWAYS_SAMPLED_ENDPOINTS || rank < meetings.verify.sample };
+  }
+
+  /** Returns undefined if the member's meeting has no member in this worker. */
+  #logOf(member: MemberId): MeetingLog | undefined {
+    const { scenario } = this.#init;
+    const group = scenario.groups[groupIndexOf(member)];
+    return group && this.#meetings.get(meetingOf(scenario, group, endpointIndexOf(member)));
+  }
+
+  #beginSlot(slot: number): void {
+    this.#slot = slot;
+    this.#init.clock.at(this.#runStartMs + (slot + 1) * SLOT_MS, () => this.#endSlot(slot));
+  }
+
+  #endSlot(endedSlot: number): void {
+    this.#slot = null;
+    if (this.#members.size + this.#leavers.length === 0) return;
+    const lateMs = this.#nowMs() - (endedSlot + 1) * SLOT_MS;
+    const slot = endedSlot + 1 + Math.max(0, Math.floor(lateMs / SLOT_MS));
+    const knownSlot = slot - this.#lagSlots;
+    const isLate = lateMs >= MARK_OFFSET_MS;
+    const isDisturbed = this.#hasDroppedPackets || lateMs >= SLOT_MS;
+    this.#hasDroppedPackets = false;
+    this.#beginSlot(slot);
+    const keptSlots = this.#init.scenario.meetings?.verify === undefined ? 0 : KEPT_SLOTS;
+    for (let each = endedSlot + 1 - this.#lagSlots; each <= knownSlot; each++)
+      for (const log of this.#meetings.values()) log.complete(each, keptSlots);
+    const leavers = this.#leavers.splice(0);
+    const report: ActivityReport = {
+      slot: slot - 1,
+      members: leavers,
+      flags: leavers.map(() => ACTIVITY.hasLeft),
+      marks: [],
+      suspects: [],
+    };
+    for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed }, report);
+    if (report.members.length + report.suspects.length > 0)
+      this.#init.publish(encodeReport({ ...report, suspects: [...new Set(report.suspects)] }));
+  }
+}

@@ -1,0 +1,79 @@
+// Validates that `meetings.verify` has something to verify, and warns of the members that it cannot cover.
+
+import type { z } from 'zod';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+import type { ValidGroup, ValidMeetings } from '../../plan/scenario-types.ts';
+import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
+import { isMarkCodec } from '../../protocols/media/marks/format.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+import type { meetingsSchema } from '../schema.ts';
+
+const PHONE_TYPES: readonly string[] = ['sip', 'h323'];
+const VERIFIED_TYPES: readonly string[] = [...PHONE_TYPES, 'webrtc'];
+const UNVERIFIED_MEDIA_TYPES: readonly string[] = ['browser', 'sipp', 'rtp'];
+
+type Behavior = Pick<ValidGroup, 'type' | 'behavior'>;
+
+interface Findings {
+  readonly findings: ScenarioFinding[];
+  readonly warnings: ScenarioFinding[];
+}
+
+const findingAt = (path: readonly string[], message: string, hint: string): ScenarioFinding => ({
+  path,
+  part: 'key',
+  code: 'QUILT_MEETINGS',
+  message,
+  hint,
+});
+
+export const validMeetingsOf = ({ count, provision, teardown, verify }: z.output<typeof meetingsSchema>): ValidMeetings => ({
+  count,
+  provision: provision ?? null,
+  teardown: teardown ?? null,
+  ...(verify && { verify }),
+});
+
+const behaviorsOf = (group: ValidGroup): Behavior[] => [group, ...(group.clients ?? [])];
+
+function unverifiableCodecsOf({ type, behavior }: Behavior): string[] {
+  if (!PHONE_TYPES.includes(type)) return [];
+  const { audio } = (behavior as { readonly media: CallStreamOptions }).media;
+  if (typeof audio !== 'object') return [];
+  const { codec = 'PCMU', accept = [] } = audio as { readonly codec?: string; readonly accept?: readonly string[] };
+  return [codec, ...accept].filter((name) => !isMarkCodec(name));
+}
+
+export function checkVerifiedMeetings(groups: readonly ValidGroup[], { findings, warnings }: Findings): void {
+  const members = groups.filter(({ meetings }) => meetings !== null);
+  if (!members.flatMap(behaviorsOf).some(({ type }) => VERIFIED_TYPES.includes(type))) {
+    const hint = 'set perMeeting on a group with sip, h323 or webrtc calls';
+    findings.push(findingAt(['meetings', 'verify'], 'the meetings have no member whose audio can be verified', hint));
+  }
+  for (const group of members) {
+    const path = ['groups', group.name];
+    const codecs = [...new Set(behaviorsOf(group).flatMap(unverifiableCodecsOf))].join(' or ');
+    if (codecs !== '')
+      warnings.push(
+        findingAt(
+          path,
+          `calls with ${codecs} cannot send or detect speaker marks, and are reported as unverified`,
+          'use PCMU, PCMA, G722 or opus',
+        ),
+      );
+    if (UNVERIFIED_MEDIA_TYPES.includes(group.type))
+      warnings.push(
+        findingAt(path, `meetings.verify does not cover the type ${group.type}`, 'only sip, h323 and webrtc members are verified'),
+      );
+  }
+}
+
+/** Without `meetings.verify`, such a threshold would fail only after the run, for lack of samples. */
+export function checkUnverifiedThresholds(thresholds: readonly Threshold[], groups: readonly ValidGroup[], { findings }: Findings): void {
+  // Otherwise the name is that of a script's own metric.
+  if (!groups.flatMap(behaviorsOf).some(({ type }) => VERIFIED_TYPES.includes(type))) return;
+  for (const { name } of MEETING_METRICS)
+    if (thresholds.some(({ metric }) => metric === name))
+      findings.push(findingAt(['thresholds'], `${name} is measured only in verified meetings`, 'add verify: true under meetings'));
+}

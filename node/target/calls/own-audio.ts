@@ -1,0 +1,23 @@
+// Packetizes the audio that the bridge generates itself, the tone or a meeting's mix, under the stream's own SSRC.
+
+import { formatsOutOf, type TargetMediaStream } from './media-stream.ts';
+
+const HEADER_BYTES = 12;
+const packet = Buffer.alloc(1_500);
+
+/** Returns the stream's next packet, which is valid until the next call. `frameMs` is the nominal time of its first sample. */
+export function ownAudioPacket(stream: TargetMediaStream, payload: Uint8Array, frameMs: number): Uint8Array {
+  const [payloadType, { clockRateHz }] = formatsOutOf(stream).entries().next().value!;
+  stream.ownAudio ??= { sinceMs: frameMs, ticksPerMs: 0, packets: 0, octets: 0 };
+  const sent = stream.ownAudio;
+  sent.ticksPerMs = clockRateHz / 1000;
+  packet[0] = 0x80;
+  packet[1] = (sent.packets === 0 ? 0x80 : 0) | payloadType;
+  packet.writeUInt16BE((stream.ssrc + sent.packets) & 0xffff, 2);
+  packet.writeUInt32BE(Math.round((frameMs - sent.sinceMs) * sent.ticksPerMs) >>> 0, 4);
+  packet.writeUInt32BE(stream.ssrc, 8);
+  packet.set(payload, HEADER_BYTES);
+  sent.packets += 1;
+  sent.octets += payload.length;
+  return packet.subarray(0, HEADER_BYTES + payload.length);
+}

@@ -1,0 +1,101 @@
+// Verifies meetings through the built program on Asterisk ConfBridge, Janus AudioBridge and the test target. To save
+// time, the states of one mixer are the meetings of one run. The benchmark `mixer-faults` gives each state its own run.
+
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { SPEAKERS_STREAM } from '../../../node/stats/metrics/meeting-metrics.ts';
+import { startTarget, type Target } from '../../../node/target/target.ts';
+import { type MixerLab, startMixerLab } from '../../../tools/lab/mixers/lab.ts';
+import { BROKEN_STATES, HEALTHY_STATES, statesByMeeting } from '../../../tools/lab/mixers/states.ts';
+import { needsVethPair } from '../../support/faults/network-namespace.ts';
+import { needsAsterisk } from '../../support/peers/asterisk.ts';
+import { needsAll } from '../../support/prerequisites.ts';
+import { exitCodeFor, expectPassed } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+
+const need = needsAll(needsAsterisk(), needsVethPair('janus', 'nft'));
+
+function targetScenario({ url, wsUrl, sipPort, h323Port }: Target): object {
+  const membership = { perMeeting: 1, load: { shape: [{ step: '100%', for: '18s' }] } };
+  const answer = {
+    when: { json: '$.type', equals: 'offer' },
+    captures: { offer: '$.sdp' },
+    json: { type: 'answer', sdp: '${sdp.answer}' },
+  };
+  const behaviors = {
+    sip: { server: `sip:127.0.0.1:${sipPort}`, call: 'sip:${meeting.id}@127.0.0.1' },
+    h323: { server: `h323:127.0.0.1:${h323Port}`, call: '${meeting.id}', media: { audio: { codec: 'G722' } } },
+    webrtc: { publish: 'audio', custom: { socket: { url: `${wsUrl}/sfu/\${meeting.id}` }, replies: [answer] } },
+  };
+  const provision = { url: `${url}/api/meetings`, json: { title: 'Mixed', mix: true }, captures: { id: '$.id' } };
+  return {
+    name: 'mixer',
+    meetings: { count: 2, verify: true, provision },
+    groups: Object.fromEntries(Object.entries(behaviors).map(([type, behavior]) => [type, { type, behavior, ...membership }])),
+  };
+}
+
+const speakersRowsOf = ({ delivery = [] }: Summary) => delivery.filter(({ stream }) => stream === SPEAKERS_STREAM);
+
+describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWARM_TIMEOUT_MS }, () => {
+  let harness: SwarmHarness;
+  let lab: MixerLab;
+  let target: Target;
+  beforeAll(async () => {
+    [harness, lab, target] = await Promise.all([createSwarmHarness(), startMixerLab(), startTarget({ h323Port: 0 })]);
+  }, SWARM_TIMEOUT_MS);
+  afterAll(() => Promise.all([harness.close(), lab.stop(), target.stop()]));
+
+  async function run(scenario: object) {
+    const folder = mkdtempSync(join(harness.folder, 'run-'));
+    writeFileSync(`${folder}.yaml`, JSON.stringify(scenario));
+    const { code, out, err } = await harness.run(
+      'run',
+      `${folder}.yaml`,
+      '--nodes',
+      '2',
+      '--workers',
+      '1',
+      '--run-folder',
+      folder,
+      '--json',
+    );
+    expect(out(), err()).toContain('"verdict"');
+    return { code, json: out(), summary: JSON.parse(out()) as Summary };
+  }
+
+  async function expectAllHeard(scenario: object): Promise<void> {
+    const { code, json, summary } = await run(scenario);
+    expect(summary.errors.causes).toEqual([]);
+    expectPassed(code, json);
+    expect(speakersRowsOf(summary).map(({ delivered }) => delivered)).toEqual(summary.load.groups.map(({ livesDue }) => livesDue));
+  }
+
+  describe('pass', () => {
+    test.concurrent.each(['ConfBridge', 'AudioBridge'])('on a healthy %s', async (name) => {
+      const states = HEALTHY_STATES.filter(({ mixer }) => mixer === name);
+      await expectAllHeard(await lab.scenario(states, harness.folder));
+    });
+
+    test.concurrent('on the test target, across SIP, H.323 and WebRTC', () => expectAllHeard(targetScenario(target)));
+  });
+
+  describe('fail with the cause of each broken state', () => {
+    test.concurrent.each(['ConfBridge', 'lossy ConfBridge', 'AudioBridge'])('on %s', async (name) => {
+      const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
+      const { code, json, summary } = await run(await lab.scenario(states, harness.folder));
+      // Every meeting has one phone, and every state affects what that phone hears.
+      const errors = summary.errors.causes.filter(({ group }) => group === 'phones');
+      const explanation = JSON.stringify([summary.errors.causes, speakersRowsOf(summary)], null, 1);
+      for (const [cause, meetings] of Map.groupBy(statesByMeeting(states), (state) => state.cause)) {
+        const count = errors.find((error) => error.cause === cause)?.count ?? 0;
+        expect(count, `${cause} in ${explanation}`).toBeGreaterThanOrEqual(meetings.length);
+      }
+      expect(speakersRowsOf(summary).find(({ group }) => group === 'phones')?.delivered, explanation).toBe(0);
+      expect(code).toBe(exitCodeFor(json, EXIT.thresholdFailed, ['stream-lost']));
+    });
+  });
+});

@@ -1,0 +1,219 @@
+// Runs meetings on several simulated workers against a model of a bridge, from a seed. Everything above the packet path is
+// real: the schedule, the reports, the listeners and the delivery account.
+
+import type { EndpointType } from '../../node/api/endpoint.ts';
+import { ok } from '../../node/base/errors.ts';
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import { endpointType } from '../../node/endpoints/sip/index.ts';
+import { takeTurns } from '../../node/protocols/calls/call-turns.ts';
+import { MARK_MS, type Mark } from '../../node/protocols/media/marks/format.ts';
+import { Voice } from '../../node/protocols/media/marks/voice.ts';
+import type { MeetingMember } from '../../node/protocols/meetings/member.ts';
+import { SLOT_MS } from '../../node/protocols/meetings/schedule.ts';
+import type { MemberSession } from '../../node/protocols/meetings/types.ts';
+import { WorkerMeetings } from '../../node/protocols/meetings/worker-meetings.ts';
+import { parseScenario } from '../../node/scenario/parse.ts';
+import { DeliveryAccount, type StreamPolicies } from '../../node/stats/delivery-account.ts';
+import { sum } from '../../node/stats/numbers.ts';
+import type { Recorder, Tags } from '../../node/stats/stats-types.ts';
+import { ManualClock } from './manual-clock.ts';
+
+const WORKERS = 3;
+const CLEAN_CALL = { codec: 'PCMU', lossRatio: 0, oneWayDelayMs: 0, jitterMs: 0 };
+
+export class SimulatedCaller extends Voice {
+  index = 0;
+  meeting = 0;
+  seat = 0;
+  joinedMs = 0;
+  isMuted = false;
+  hasSound = true;
+  latenessMs = 0;
+  impairment: MemberSession['impairment'] = 'none';
+  member!: MeetingMember;
+  leave: () => void = () => {};
+  transmit: Voice['sendMark'] = () => {};
+
+  override get canMark(): boolean {
+    return !this.isMuted;
+  }
+  override takeSentSoundMs(): number {
+    return this.hasSound && !this.isMuted ? SLOT_MS : 0;
+  }
+  override sendMark(...args: Parameters<Voice['sendMark']>): void {
+    this.transmit(...args);
+  }
+}
+
+/** Returns how the speaker's audio reaches the listener, or false if it does not. */
+export type Route = (
+  speaker: SimulatedCaller,
+  listener: SimulatedCaller,
+  nowMs: number,
+) => boolean | { delayMs?: number; dropoutRatio?: number };
+
+export const mixMinus = (speaker: SimulatedCaller, listener: SimulatedCaller): boolean =>
+  speaker.meeting === listener.meeting && speaker !== listener;
+
+export interface MeetingOptions {
+  readonly meetings?: number;
+  readonly size?: number;
+  readonly verify?: boolean;
+  readonly route?: Route;
+  readonly hasMusic?: boolean;
+  /** A mix in which simultaneous marks do not jam each other up to this number. */
+  readonly marksMax?: number;
+  readonly markLoss?: number;
+  readonly reportLoss?: number;
+  readonly batchMs?: number;
+  readonly subscriptions?: number;
+  readonly turnMs?: number;
+  readonly codec?: string;
+  readonly streams?: StreamPolicies;
+  /** Called in every slot for every caller. */
+  readonly act?: (caller: SimulatedCaller, simulation: MeetingSimulation) => void;
+}
+
+export function parseMeetings(meetings: string, group = 'perMeeting: 3', media = '{}', rest = ''): ReturnType<typeof parseScenario> {
+  const behavior = `{ server: 'sip:127.0.0.1', call: 'sip:room@127.0.0.1', media: ${media} }`;
+  const load = `{ ${group.includes('perMeeting') ? '' : 'endpoints: 3, '}shape: [{ step: 100%, for: 1m }] }`;
+  const text = `name: mix\nmeetings: ${meetings}\ngroups:\n  phones: { type: sip, ${group}, load: ${load}, behavior: ${behavior} }\n${rest}`;
+  const files = { read: () => ok(new Uint8Array()), fileExists: () => true, commandExists: () => true };
+  return parseScenario(text, 'mix.yaml', { variables: {}, endpointTypes: [endpointType as EndpointType], files });
+}
+
+export class MeetingSimulation {
+  readonly clock = new ManualClock(0);
+  readonly rng: Rng;
+  readonly workers: WorkerMeetings[];
+  readonly callers = new Set<SimulatedCaller>();
+  readonly errors: { cause: string; example: string }[] = [];
+  /** The MOS of each call at its end. */
+  readonly scores: (number | null)[] = [];
+  readonly #options: MeetingOptions;
+  readonly #meetings: number;
+  readonly #runStartMs: number;
+  readonly #samples = new Map<string, number[]>();
+  readonly #markers = new Map<number, SimulatedCaller[]>();
+  readonly #recorder: Recorder;
+  readonly #account: DeliveryAccount;
+
+  constructor(seed: number, options: MeetingOptions) {
+    const { meetings = 2, size = 3, verify = true, batchMs = 50, reportLoss = 0 } = options;
+    const { clock } = this;
+    const parsed = parseMeetings(`{ count: ${meetings}, verify: ${verify} }`);
+    if (!parsed.ok) throw new Error(parsed.problems[0]?.message);
+    this.rng = createRng(seed);
+    this.#options = options;
+    this.#meetings = meetings;
+    const sink = (metric: string, tags?: Tags) => (value: number) => void this.samples(metric, tags?.outcome).push(value);
+    this.#recorder = {
+      counter: (metric, tags) => ({ add: sink(metric, tags) }),
+      trend: (metric) => ({ record: sink(metric) }),
+      rate: (metric) => ({ add: (isTrue, count = 1) => void this.samples(metric, String(isTrue)).push(count) }),
+    } as Recorder;
+    this.#account = new DeliveryAccount(this.#recorder, clock.nowMs, options.streams);
+    const publish = (report: Uint8Array): void => {
+      for (const worker of this.workers)
+        if (this.rng.float() >= reportLoss) clock.at(clock.nowMs() + batchMs + this.rng.below(300), () => worker.receive(report));
+    };
+    const createVoice = (): Voice => new SimulatedCaller({ sendsMarks: verify });
+    this.workers = Array.from(
+      { length: WORKERS },
+      () => new WorkerMeetings({ scenario: parsed.value, clock, batchMs, publish, createVoice }),
+    );
+    // Each seed meets another part of the schedule.
+    this.#runStartMs = -this.rng.below(1_000_000);
+    for (let index = 0; index < meetings * size; index++) clock.at(this.rng.below(1000), () => this.join(index));
+  }
+
+  get causes(): string[] {
+    return [...new Set(this.errors.map(({ cause }) => cause))].sort();
+  }
+
+  get lostStreams(): number {
+    return this.total('ep_streams', 'never') + this.total('ep_streams', 'stopped');
+  }
+
+  samples(metric: string, outcome = ''): number[] {
+    const samples = this.#samples.get(`${metric} ${outcome}`) ?? [];
+    this.#samples.set(`${metric} ${outcome}`, samples);
+    return samples;
+  }
+
+  total(metric: string, outcome?: string): number {
+    return sum(this.samples(metric, outcome));
+  }
+
+  join(index: number): void {
+    const { clock, rng } = this;
+    const { subscriptions = Number.POSITIVE_INFINITY, turnMs, codec = 'PCMU', streams } = this.#options;
+    const meeting = index % this.#meetings;
+    const runStartMs = this.#runStartMs;
+    const session: MemberSession = {
+      runStartMs,
+      leftAtMs: Number.POSITIVE_INFINITY,
+      get impairment() {
+        return caller.impairment;
+      },
+      fail: (cause, example) => void this.errors.push({ cause, example }),
+      expect: (stream, options) => this.#account.expect(session, null, stream, options),
+      streamPolicy: (stream) => streams?.[stream],
+    };
+    const planned = { groupIndex: 0, endpointIndex: index, sessionIndex: 0, meetingIndex: meeting, dataRow: -1, startMs: 0, stopMs: 0 };
+    const call = { dialedMs: clock.nowMs(), isPublisher: true, subscriptions: () => subscriptions, takesTurns: turnMs !== undefined };
+    const member = this.workers[index % WORKERS]?.attend(planned, session, this.#recorder, call) as MeetingMember;
+    const caller: SimulatedCaller = member.voice as SimulatedCaller;
+    Object.assign(caller, { index, meeting, member, seat: Math.floor(index / this.#meetings), joinedMs: clock.nowMs() });
+    const setTalking = (isTalking: boolean): void => void Object.assign(caller, { isMuted: !isTalking });
+    const endTurns =
+      turnMs === undefined ? null : takeTurns({ every: turnMs, percentage: 0, clock, context: { runStartMs, rng }, member, setTalking });
+    caller.transmit = (mark, atMs, onSent) => {
+      this.#markers.set(atMs, [...(this.#markers.get(atMs) ?? []), caller]);
+      clock.at(atMs + MARK_MS, () => this.#mix(caller, mark, atMs, onSent));
+    };
+    caller.leave = () => {
+      endTurns?.();
+      member.close();
+      this.scores.push(member.mosOf(CLEAN_CALL));
+      this.callers.delete(caller);
+    };
+    this.callers.add(caller);
+    member.decodes(codec);
+    member.enter();
+  }
+
+  async run(seconds: number): Promise<this> {
+    const { route = mixMinus, hasMusic, act } = this.#options;
+    while (this.clock.nowMs() < seconds * 1000) {
+      await this.clock.advance(SLOT_MS);
+      const nowMs = this.clock.nowMs();
+      for (const caller of [...this.callers]) {
+        const isAudible = (speaker: SimulatedCaller): boolean => speaker.takeSentSoundMs() > 0 && route(speaker, caller, nowMs) !== false;
+        if (hasMusic || this.callers.values().some(isAudible)) caller.member.onSound(nowMs);
+        act?.(caller, this);
+      }
+      this.#account.flush();
+    }
+    for (const caller of this.callers) caller.leave();
+    this.#account.flush();
+    return this;
+  }
+
+  #mix(speaker: SimulatedCaller, mark: Mark, atMs: number, onSent: (latenessMs: number) => void): void {
+    const { route = mixMinus, marksMax = 1, markLoss = 0 } = this.#options;
+    if (speaker.isMuted || !this.callers.has(speaker)) return;
+    onSent(speaker.latenessMs);
+    if (this.rng.float() < markLoss) return;
+    for (const listener of this.callers) {
+      const path = route(speaker, listener, atMs);
+      const audibleMarks = this.#markers.get(atMs)?.filter((marker) => route(marker, listener, atMs)) ?? [];
+      if (path === false || audibleMarks.length > marksMax) continue;
+      const { delayMs = 40, dropoutRatio = 0 } = path === true ? {} : path;
+      this.clock.at(atMs + delayMs + MARK_MS, () => {
+        listener.member.onSound(atMs + delayMs);
+        listener.member.onMark({ ...mark, onsetMs: atMs + delayMs, dropoutRatio });
+      });
+    }
+  }
+}

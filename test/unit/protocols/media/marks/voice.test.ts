@@ -1,0 +1,157 @@
+// Speaker marks on their way through the packet engine and through a peer connection, on manual clocks.
+
+import { expect, it } from 'vitest';
+import { createMediaEngine } from '../../../../../node/protocols/media/engine/engine.ts';
+import { MARK_CODECS, type MarkCodec } from '../../../../../node/protocols/media/marks/format.ts';
+import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus-decoders.ts';
+import { Voice } from '../../../../../node/protocols/media/marks/voice.ts';
+import type { PacketScript } from '../../../../../node/protocols/media/packet-script.ts';
+import { patternScript } from '../../../../../node/protocols/media/sources.ts';
+import { recordingListener } from '../../../../support/media/mark-audio.ts';
+import { tone } from '../../../../support/media/media-harness.ts';
+import { createRecordingSeries } from '../../../../support/media/media-series.ts';
+import { writeRtp } from '../../../../support/media/rtp-packets.ts';
+import { createManualNetwork } from '../../../../support/swarm/manual-network.ts';
+import { createSimulatedLink } from '../../../../support/webrtc/webrtc-simulated-link.ts';
+
+const MARK = { meeting: 101, slot: 3 };
+const scriptOf = (codec: MarkCodec | 'G729', ptimeMs = 20): PacketScript => patternScript({ codec, ptimeMs, bytes: 8 * ptimeMs });
+
+/** Opens a stream that hears itself without delay. */
+async function echoedStream(script: PacketScript, isDecoding = true) {
+  await loadOpusDecoders();
+  let nowMs = 0;
+  let stored: readonly Uint8Array[] = [];
+  const manual = createManualNetwork();
+  const inFlight: Uint8Array[] = [];
+  const network: typeof manual = {
+    ...manual,
+    storePayloads(payloads) {
+      stored = payloads;
+      return manual.storePayloads(payloads);
+    },
+    openPackets: async (init) => ({
+      ...(await manual.openPackets(init)),
+      send: (bytes) => void inFlight.push(Uint8Array.from(bytes)),
+      push(payloadType, sequence, timestamp, ssrc, _store, index) {
+        inFlight.push(
+          writeRtp({
+            marker: false,
+            payloadType,
+            sequence,
+            timestamp,
+            ssrc,
+            csrcs: [],
+            extension: null,
+            payload: stored[index]!,
+            paddingBytes: 0,
+          }),
+        );
+      },
+    }),
+  };
+  const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint() {}, socketDrops() {} } });
+  const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
+  const voice = new Voice({ sendsMarks: true });
+  const listener = recordingListener(isDecoding);
+  const stream = engine.openStream({
+    port,
+    script,
+    voice,
+    listener,
+    series: createRecordingSeries(),
+    ssrc: 1,
+    firstSequence: 65_500,
+    firstTimestamp: 0,
+    cname: 'test',
+    startAtMs: 20,
+    sendPayloadType: 96,
+    remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: null },
+    receive: { payloadTypes: [96], clockRateHz: script.clockRateHz, codec: script.codec, expectedBitsPerSecond: null },
+    dtmfPayloadType: 101,
+    srtp: null,
+  });
+  function playUntil(untilMs: number, stepMs = 2): void {
+    while (nowMs < untilMs) {
+      nowMs += stepMs;
+      manual.pass(nowMs);
+      for (const packet of inFlight.splice(0)) manual.receive(port.rtp.port, packet, manual.address('127.0.0.1', 4000), nowMs);
+    }
+  }
+  const latenessesMs: number[] = [];
+  const sendMark = (atMs: number): void => voice.sendMark(MARK, atMs, (ms) => latenessesMs.push(ms));
+  return { stream, voice, playUntil, sendMark, latenessesMs, ...listener };
+}
+
+it.each(MARK_CODECS.flatMap((codec) => [10, 20, 30, 60].map((ptimeMs) => [codec, ptimeMs] as const)))(
+  'sends a mark in %s packets of %d ms',
+  async (codec, ptimeMs) => {
+    const { stream, sendMark, playUntil, marks, latenessesMs } = await echoedStream(scriptOf(codec, ptimeMs));
+    sendMark(333);
+    playUntil(1200);
+    expect(latenessesMs).toEqual([0]);
+    expect(marks).toMatchObject([{ ...MARK, dropoutRatio: 0 }]);
+    expect(Math.abs(marks[0]!.onsetMs - 333)).toBeLessThan(10);
+    expect(stream.close().lost).toBe(0);
+  },
+);
+
+it.each(['mute', 'hold', 'digit', 'stall'])('does not confirm a mark that a %s interrupts, and sends the next', async (cause) => {
+  const { stream, voice, sendMark, playUntil, latenessesMs } = await echoedStream(scriptOf('PCMU'));
+  sendMark(100);
+  playUntil(200);
+  if (cause === 'mute') stream.setSilence('comfort-noise');
+  if (cause === 'hold') stream.setSending(false);
+  if (cause === 'digit') stream.sendDtmf('1');
+  expect(voice.canMark).toBe(cause === 'digit' || cause === 'stall');
+  playUntil(500, cause === 'stall' ? 300 : 2);
+  stream.setSilence(null);
+  stream.setSending(true);
+  sendMark(1000);
+  playUntil(1000);
+  expect(latenessesMs).toEqual([]);
+  playUntil(2000, 100);
+  expect(latenessesMs).toEqual([80]);
+});
+
+it('counts only the audible part of a file as sound', async () => {
+  const packets = [scriptOf('PCMA').packets[0]!, { ...tone.packets[0]!, dueMs: 20, timestamp: 160 }];
+  const { voice, playUntil } = await echoedStream({ ...tone, codec: 'PCMA', packets, cycleMs: 40, cycleTicks: 320 });
+  playUntil(1000);
+  expect([voice.takeSentSoundMs(), voice.takeSentSoundMs()]).toEqual([500, 0]);
+});
+
+it('is silent while it yields, and a listener without marks checks few packets', async () => {
+  const { voice, playUntil, soundsMs } = await echoedStream(scriptOf('PCMU'), false);
+  voice.yieldTo(300);
+  playUntil(1200);
+  expect(soundsMs).toEqual([20, 260, 920, 1160]);
+  expect(voice.takeSentSoundMs()).toBe(600);
+});
+
+it('cannot mark in G.729, or after the stream has closed', async () => {
+  expect((await echoedStream(scriptOf('G729'))).voice.canMark).toBe(false);
+  const { stream, voice } = await echoedStream(scriptOf('PCMU'));
+  stream.close();
+  expect(voice.isOpen).toBe(false);
+});
+
+it.each(MARK_CODECS)('sends a mark in %s through a peer connection', async (codec) => {
+  await loadOpusDecoders();
+  const voice = new Voice({ sendsMarks: true });
+  const listener = recordingListener();
+  const sends = { audio: { codecs: [codec], rateBps: 32_000, hasDtx: true }, video: null };
+  const link = createSimulatedLink(sends, undefined, 0, {}, { voice, listener });
+  await link.connect();
+  const latenessesMs: number[] = [];
+  voice.sendMark(MARK, link.nowMs() + 300, (ms) => latenessesMs.push(ms));
+  link.play(1500);
+  expect(latenessesMs).toHaveLength(1);
+  expect(listener.marks).toMatchObject([{ ...MARK, dropoutRatio: 0 }]);
+  expect(voice.takeSentSoundMs()).toBeCloseTo(900, -2);
+  link.publisher.peer.setTalking(false);
+  expect(voice.canMark).toBe(false);
+  link.publisher.peer.setTalking(true);
+  for (const { peer } of [link.publisher, link.viewer]) peer.close();
+  expect(voice.isOpen).toBe(false);
+});

@@ -1,0 +1,163 @@
+// Healthy bridges must never be accused, and broken ones must fail with the right cause, for every seed.
+
+import { describe, expect, it } from 'vitest';
+import { type MeetingOptions, MeetingSimulation, mixMinus, type Route } from '../../../support/meeting-simulation.ts';
+
+const SEEDS = [1, 2, 3];
+const FIFTY = { meetings: 1, size: 50 };
+
+const simulate = (seconds: number, options: MeetingOptions): Promise<MeetingSimulation[]> =>
+  Promise.all(SEEDS.map((seed) => new MeetingSimulation(seed, options).run(seconds)));
+
+const within =
+  (route: Route): Route =>
+  (speaker, listener, nowMs) =>
+    mixMinus(speaker, listener) && route(speaker, listener, nowMs);
+const nothing: Route = () => false;
+const echo: Route = (speaker, listener) => speaker === listener;
+const withoutFirst = within(({ seat }) => seat !== 0);
+const afterPrompts = within((speaker, listener, nowMs) => nowMs - Math.max(speaker.joinedMs, listener.joinedMs) > 4500);
+const nextTwoOfEight = within((speaker, listener) => (speaker.seat - listener.seat + 8) % 8 <= 2);
+
+type Act = NonNullable<MeetingOptions['act']>;
+const churn: Act = (caller, simulation) => {
+  const { rng, clock } = simulation;
+  if (rng.float() > 0.03) return;
+  caller.leave();
+  clock.at(clock.nowMs() + rng.below(8000), () => simulation.join(caller.index));
+};
+const toggleMute: Act = (caller, { rng }) => {
+  if (rng.float() < 0.08) caller.isMuted = !caller.isMuted;
+};
+const setFirst =
+  (state: object): Act =>
+  (caller) =>
+    void (caller.seat === 0 && Object.assign(caller, state));
+
+describe('a healthy bridge', () => {
+  it.each<[string, number, MeetingOptions]>([
+    ['meetings of two', 15, { size: 2 }],
+    ['a meeting of 50 that mixes the loudest three', 60, { ...FIFTY, marksMax: 3 }],
+    ['more meetings than codes', 10, { meetings: 130, size: 2 }],
+    ['churn and prompts', 90, { size: 5, act: churn, route: afterPrompts, hasMusic: true }],
+    ['members that mute themselves', 90, { act: toggleMute }],
+    ['turns', 60, { size: 4, turnMs: 5000 }],
+    ['short turns', 60, { turnMs: 2000 }],
+    ['silent files', 30, { act: (caller) => void Object.assign(caller, { hasSound: false }) }],
+    ['forwarding to limited subscriptions', 60, { size: 8, subscriptions: 2, marksMax: 8, route: nextTwoOfEight }],
+    ['a delay just below the limit', 30, { route: within(() => ({ delayMs: 950 })) }],
+    ['a speaker whose generator is late', 30, { act: setFirst({ latenessMs: 200 }), route: withoutFirst, hasMusic: true }],
+    [
+      'a member whose link the scenario cuts',
+      30,
+      { act: setFirst({ impairment: 'offline' }), route: within((from, to) => from.seat * to.seat > 0) },
+    ],
+    ['the slow reports of 1,000 nodes', 120, { batchMs: 20_000, act: toggleMute }],
+  ])('passes with %s', async (_name, seconds, options) => {
+    for (const run of await simulate(seconds, options)) {
+      expect(run.errors).toEqual([]);
+      expect(run.total('meeting_heard', 'false')).toBe(0);
+      expect(run.total('ep_delivered', 'false')).toBe(0);
+      expect(run.total('meeting_listeners', 'verified')).toBeGreaterThan(0);
+    }
+  });
+
+  it.each<[string, MeetingOptions]>([
+    ['lost marks', { markLoss: 0.02 }],
+    ['lost reports', { reportLoss: 0.1 }],
+    ['an echo service and turns', { verify: false, route: echo, turnMs: 10_000 }],
+    ['an echo service and mutes', { verify: false, route: echo, act: toggleMute }],
+    ['mutes, without verification', { verify: false, act: toggleMute }],
+    ['declared silence', { route: nothing, streams: { 'audio-in': 'optional' } }],
+    ['a declared waiting room', { route: nothing, hasMusic: true, streams: { speakers: 'optional' } }],
+  ])('is not accused because of %s', async (_name, options) => {
+    for (const run of await simulate(60, options)) expect([run.errors, run.lostStreams]).toEqual([[], 0]);
+  });
+
+  it('has its delay measured, and a good score', async () => {
+    for (const run of await simulate(15, {})) {
+      expect(new Set(run.samples('meeting_delay'))).toEqual(new Set([40]));
+      expect(run.samples('meeting_time_to_hear')).toHaveLength(6);
+      expect(run.total('ep_streams', 'delivered')).toBe(6);
+      for (const score of run.scores) expect(score).toBeGreaterThan(4.3);
+    }
+  });
+});
+
+describe('a broken bridge', () => {
+  const rampDown: Act = (caller, { clock }) => void (caller.seat === 0 && clock.nowMs() > 20_000 && caller.leave());
+
+  it.each<[string, string, number, MeetingOptions]>([
+    ['silence', 'audio-silent', 15, { route: nothing }],
+    ['silence from some point on', 'audio-silent', 30, { route: within((_from, _to, nowMs) => nowMs < 15_000) }],
+    ['hold music', 'meeting-unheard', 15, { route: nothing, hasMusic: true }],
+    ['hold music for 50', 'meeting-unheard', 15, { ...FIFTY, route: nothing, hasMusic: true }],
+    ['hold music for limited subscriptions', 'meeting-unheard', 30, { size: 8, subscriptions: 2, route: nothing, hasMusic: true }],
+    ['a missing speaker', 'speaker-missing', 15, { route: withoutFirst }],
+    ['a missing speaker of four', 'speaker-missing', 15, { size: 4, route: withoutFirst }],
+    ['a missing speaker in one subscribed mix', 'speaker-missing', 30, { size: 5, subscriptions: 1, route: withoutFirst }],
+    ['a missing speaker of 50', 'speaker-missing', 70, { ...FIFTY, route: withoutFirst }],
+    ['a missing speaker who leaves first', 'speaker-missing', 40, { route: withoutFirst, act: rampDown }],
+    ['a missing speaker who takes turns', 'speaker-missing', 70, { route: withoutFirst, turnMs: 4000, hasMusic: true }],
+    ['a shared room', 'crosstalk', 15, { route: (speaker, listener) => speaker !== listener, marksMax: 2 }],
+    ['an echo', 'own-echo', 15, { route: (speaker, listener) => speaker.meeting === listener.meeting }],
+    ['2.2 s of delay', 'audio-late', 15, { route: within(() => ({ delayMs: 2200 })) }],
+    ['one late speaker', 'audio-late', 20, { route: within(({ seat }) => ({ delayMs: seat === 0 ? 1500 : 40 })) }],
+    ['dropouts', 'audio-choppy', 15, { route: within(() => ({ dropoutRatio: 0.2 })) }],
+  ])('fails with %s', async (_name, cause, seconds, options) => {
+    for (const run of await simulate(seconds, options)) {
+      expect(run.causes).toEqual([cause]);
+      expect(run.lostStreams).toBeGreaterThanOrEqual(run.scores.length / 3);
+    }
+  });
+
+  it('gets the lowest score for silence, even without verification', async () => {
+    for (const run of await simulate(10, { verify: false, route: nothing }))
+      expect([run.causes, new Set(run.scores)]).toEqual([['audio-silent'], new Set([1])]);
+  });
+
+  it('names the missing speaker', async () => {
+    const run = await new MeetingSimulation(1, { route: withoutFirst }).run(20);
+    expect(run.errors).toContainEqual({ cause: 'speaker-missing', example: 'meeting 1: phones-3 does not hear phones-1' });
+  });
+
+  it.each([{}, FIFTY])('is seen to recover from an outage: %o', async (shape) => {
+    const route = within((_from, _to, nowMs) => nowMs < 15_000 || nowMs > 35_000);
+    for (const run of await simulate(50, { ...shape, route, hasMusic: true })) {
+      const undeliveredMs = run.total('ep_delivered', 'false') / run.scores.length;
+      expect(run.lostStreams).toBe(0);
+      expect(Math.abs(undeliveredMs - 20_000)).toBeLessThan(5000);
+    }
+  });
+});
+
+it.each<[string, MeetingOptions]>([
+  ['no-speaker', { reportLoss: 1 }],
+  ['no-speaker', { size: 1 }],
+  ['no-speaker', { route: nothing, act: (caller, { workers }) => workers[caller.index % workers.length]?.noteDroppedPackets() }],
+  ['codec', { codec: 'G729' }],
+  ['codec', { size: 1, act: ({ member }, { clock }) => void (clock.nowMs() > 3000 && member.decodes('G729')) }],
+  ['impaired', { act: (caller) => void Object.assign(caller, { impairment: 'degraded' }) }],
+])('reports listeners without evidence as %s, and never as delivered (%#)', async (outcome, options) => {
+  for (const run of await simulate(40, options)) {
+    expect(run.total('meeting_listeners', outcome)).toBe(run.scores.length);
+    expect([run.errors, run.lostStreams, run.total('ep_delivered', 'true'), run.total('ep_streams', 'waiting')]).toEqual([[], 0, 0, 0]);
+  }
+});
+
+it('decodes the first ten Opus listeners and a sample of the rest', async () => {
+  const run = await new MeetingSimulation(1, { meetings: 100, size: 2, codec: 'opus' }).run(8);
+  const verified = run.total('meeting_listeners', 'verified');
+  expect(verified).toBeGreaterThan(10);
+  expect(verified).toBeLessThan(30);
+  expect(run.total('meeting_listeners', 'not-sampled')).toBe(200 - verified);
+});
+
+it('gives each member of a meeting its turn, one at a time', async () => {
+  const talkers = new Set<string>();
+  const act: Act = (_caller, { callers, clock }) => {
+    if (clock.nowMs() > 5000) talkers.add([...callers].flatMap(({ isMuted, index }) => (isMuted ? [] : index)).join());
+  };
+  await new MeetingSimulation(1, { meetings: 1, verify: false, turnMs: 3000, act }).run(20);
+  expect(talkers).toEqual(new Set(['0', '1', '2']));
+});

@@ -1,0 +1,65 @@
+// Tests how verified meetings and decoded pictures appear in the summary.
+
+import { expect, it } from 'vitest';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { renderCompactSummary } from '../../../../node/results/render/terminal/summary-compact.ts';
+import { summarySchema } from '../../../../node/results/schemas/summary.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import { betterDirectionOf } from '../../../../node/stats/direction.ts';
+import { MEETING_METRICS } from '../../../../node/stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRICS } from '../../../../node/stats/metrics/picture-metrics.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+import type { Recorder } from '../../../../node/stats/stats-types.ts';
+import { sampleFacts } from '../../../support/results/sample-run.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+function reportOf(recordByGroup: Record<string, (recorder: Recorder) => void>) {
+  const statistics = createStatistics();
+  for (const [group, record] of Object.entries(recordByGroup)) record(statistics.tagged({ group }));
+  const aggregate = createAggregate({ isWinner: () => true });
+  addWindowToAggregate(aggregate, 'node', { ...makeWindow({ number: 1 }), series: statistics.snapshot().series });
+  const groups = Object.keys(recordByGroup).map((group) => ({ group, type: 'sip', sessionsDue: 0, activePeakPlanned: 0 }));
+  const summary = summarize(
+    aggregate,
+    sampleFacts({ groups, types: [{ type: 'sip', metrics: [...MEETING_METRICS, ...PICTURE_METRICS] }] }),
+  );
+  summarySchema.parse(summary);
+  return { summary, text: renderCompactSummary(summary, { color: false, columns: 100 }).join(' ').replace(/\s+/g, ' ') };
+}
+
+it('shows what each group heard, and no value for listeners that were not verified', () => {
+  const { summary, text } = reportOf({
+    phones(recorder) {
+      recorder.counter('meeting_listeners', { outcome: 'verified' }).add(4);
+      recorder.rate('meeting_heard').add(true, 3);
+      recorder.rate('meeting_heard').add(false);
+      recorder.counter('meeting_crosstalk').add(7);
+      recorder.trend('meeting_delay').record(200);
+      recorder.trend('swarm_time_error').record(2);
+    },
+    legacy: (recorder) => recorder.counter('meeting_listeners', { outcome: 'codec' }).add(2),
+  });
+  expect(text).toContain('clock uncertainty 4.00 ms');
+  expect(text).toContain('phones 4 of 4 75.0 % 7 0 200 ms');
+  expect(text).toContain('legacy 0 of 2 - - - -');
+  expect(text).toContain('the audio of 2 of 6 listeners is unverified');
+  expect(summary.categories[0]?.category).toBe('meetings');
+});
+
+it('notes black video, says what was not checked, and leaves out the synthetic image', () => {
+  const { summary, text } = reportOf({
+    dark: (recorder) => recorder.counter('video_excerpts', { picture: 'black' }).add(3),
+    blind: (recorder) => recorder.counter('video_unchecked', { reason: 'no-ffmpeg' }).add(1),
+    usual: (recorder) => recorder.counter('video_excerpts', { picture: 'gray' }).add(3),
+  });
+  expect(text).toContain('dark 3 black blind not checked (the node has no ffmpeg)');
+  expect(text).toContain('the video was black in 3 of 3 excerpts');
+  expect(text).not.toContain('gray');
+  expect([summary.pictures?.length, summary.conversation]).toEqual([3, undefined]);
+});
+
+it('comparisons know which direction of each meeting metric is better', () => {
+  const withDirection = (direction: string | null) =>
+    MEETING_METRICS.filter((metric) => betterDirectionOf(metric.name, metric) === direction).map(({ name }) => name);
+  expect([withDirection('more'), withDirection(null)]).toEqual([['meeting_heard'], ['meeting_listeners']]);
+});

@@ -1,0 +1,71 @@
+// mixer-faults: runs meetings of three on two nodes against Asterisk ConfBridge and Janus AudioBridge, once in each
+// broken state and 20 times in healthy ones. The scenarios have `verify: true` and no thresholds. A broken run must exit
+// with 99 and report the cause of its state. A healthy run must exit with 0 and no error, with every listener verified.
+// It needs root.
+
+import { out } from '../../../node/adapters/terminal.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { SPEAKERS_STREAM } from '../../../node/stats/metrics/meeting-metrics.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
+import { startMixerLab } from '../../lab/mixers/lab.ts';
+import { BROKEN_STATES, HEALTHY_STATES, type MixerState } from '../../lab/mixers/states.ts';
+import { withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { runOnTwoNodes } from '../shared/run-scenario.ts';
+
+export const about = 'correct verdicts on healthy and broken meetings in Asterisk ConfBridge and Janus AudioBridge';
+
+const HEALTHY_RUNS = 20;
+const CONCURRENT_RUNS = 3;
+
+interface Trial {
+  readonly state: MixerState;
+  readonly summary: Summary;
+}
+
+const causesOf = ({ errors }: Summary): string[] => [...new Set(errors.causes.map(({ cause }) => cause))];
+const outcomeOf = (summary: Summary): string => `exit ${summary.verdict.exitCode}: ${causesOf(summary).join(', ') || 'no errors'}`;
+
+function isCorrect({ state, summary }: Trial): boolean {
+  const { verdict, delivery = [], load } = summary;
+  if (state.cause !== null) return verdict.exitCode === EXIT.thresholdFailed && causesOf(summary).includes(state.cause);
+  const verified = delivery.filter(({ stream }) => stream === SPEAKERS_STREAM).reduce((sum, { delivered }) => sum + delivered, 0);
+  return verdict.exitCode === EXIT.pass && causesOf(summary).length === 0 && verified === load.total.livesDue;
+}
+
+function printTrial(trial: Trial): void {
+  const { state, summary } = trial;
+  out(`${isCorrect(trial) ? 'correct' : 'WRONG  '} ${state.mixer}, ${state.title}: ${outcomeOf(summary)}`);
+  if (!isCorrect(trial)) for (const { message } of summary.verdict.reasons) out(`        ${message}`);
+}
+
+async function runTrials(states: readonly MixerState[], concurrency: number): Promise<Trial[]> {
+  const lab = await startMixerLab();
+  return withSwarmHarness(async (harness) => {
+    const run = async (state: MixerState): Promise<Trial> => ({
+      state,
+      summary: await runOnTwoNodes(harness, await lab.scenario([state], harness.folder)),
+    });
+    const trials: Trial[] = [];
+    // The runs of a batch start together, because the CPU time of a start would disturb a run that is under way.
+    while (trials.length < states.length) {
+      const batch = await Promise.all(states.slice(trials.length, trials.length + concurrency).map(run));
+      batch.forEach(printTrial);
+      trials.push(...batch);
+    }
+    return trials;
+  }).finally(lab.stop);
+}
+
+export async function bench({ quick, concurrency = CONCURRENT_RUNS }: BenchOptions): Promise<BenchResult> {
+  const healthyStates = Array.from({ length: quick ? 1 : HEALTHY_RUNS }, (_, index) => HEALTHY_STATES[index % HEALTHY_STATES.length]!);
+  const brokenStates = quick ? BROKEN_STATES.slice(-1) : BROKEN_STATES;
+  const trials = await runTrials([...brokenStates, ...healthyStates], concurrency);
+  const broken = trials.slice(0, brokenStates.length);
+  const healthy = trials.slice(brokenStates.length);
+  const score = (some: readonly Trial[]): string => `${some.filter(isCorrect).length} of ${some.length}`;
+  publish('Broken states that fail with the right cause', score(broken));
+  publish('Healthy runs that pass', score(healthy));
+  for (const { state, summary } of broken) publish(`${state.mixer}: ${state.title}`, outcomeOf(summary));
+  return { figure: trials.filter(isCorrect).length, unit: 'correct verdicts', baseline: null, reach: trials.length, better: 'higher' };
+}

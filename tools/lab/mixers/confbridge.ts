@@ -1,0 +1,80 @@
+// Asterisk ConfBridge on loopback, for SIP (G.711, G.722 and Opus) and H.323 callers. The first two digits of a number
+// select a healthy or broken behavior, and the other digits are the room.
+
+import { ASTERISK_IMAGE, type AsteriskProcess, runAsterisk } from '../asterisk.ts';
+import { debianFolder } from '../boot/debian.ts';
+import { freePort } from '../ports.ts';
+
+export const CONFBRIDGE_PIN = '4711';
+/** The first and last port, below those that `freePort` returns. */
+export const CONFBRIDGE_RTP_PORTS = [12_000, 19_999] as const;
+
+const join = (user = '', bridge = ''): string => `ConfBridge(\${EXTEN:2},${bridge},${user})`;
+const delayed = (delayMs: number): string[] => [`Set(JITTERBUFFER(fixed)=${delayMs},5000)`, join()];
+
+export const CONFBRIDGE_MODES = {
+  pin: { prefix: '10', steps: [join('pin')] },
+  healthy: { prefix: '11', steps: [join()] },
+  muted: { prefix: '12', steps: [join('muted')] },
+  holdMusic: { prefix: '13', steps: [join('guest')] },
+  sharedRoom: { prefix: '14', steps: ['ConfBridge(shared)'] },
+  late2000: { prefix: '15', steps: delayed(2000) },
+  alone: { prefix: '16', steps: ['ConfBridge(${UNIQUEID})'] },
+  denoised: { prefix: '17', steps: [join('denoised')] },
+  menu: { prefix: '19', steps: ['Read(PIN,conf-getpin,20,,1,5)', `GotoIf($["\${PIN}" != "${CONFBRIDGE_PIN}"]?3)`, join()] },
+  videoOfTalker: { prefix: '20', steps: [join('', 'talker')] },
+  videoForwarded: { prefix: '23', steps: [join('', 'sfu')] },
+  late200: { prefix: '26', steps: delayed(200) },
+  // The # after a PIN ends the first Echo.
+  echo: { prefix: '27', steps: ['Echo()', 'Echo()'] },
+} as const;
+
+export type ConfBridgeMode = keyof typeof CONFBRIDGE_MODES;
+
+export interface ConfBridge extends AsteriskProcess {
+  readonly sipPort: number;
+  readonly h323Port: number;
+}
+
+const MODULES = [
+  'res_sorcery_memory res_sorcery_astdb res_pjsip res_pjsip_session res_pjsip_pubsub res_pjsip_sdp_rtp chan_pjsip',
+  'res_pjsip_endpoint_identifier_anonymous res_pjsip_dtmf_info res_format_attr_opus res_format_attr_h264 res_format_attr_vp8',
+  'codec_g722 codec_gsm codec_opus_open_source codec_resample codec_speex format_gsm func_speex func_jitterbuffer func_channel',
+  'app_confbridge bridge_softmix bridge_simple res_musiconhold app_read app_echo',
+];
+const VOICE = 'en_US_f_Allison';
+
+const userProfile = (name: string, ...settings: string[]): string[] => [`[${name}]`, 'type=user', 'quiet=yes', ...settings];
+
+const PROFILES = [
+  ['[talker]', 'type=bridge', 'video_mode=follow_talker'],
+  ['[sfu]', 'type=bridge', 'video_mode=sfu'],
+  userProfile('default_user'),
+  userProfile('pin', `pin=${CONFBRIDGE_PIN}`),
+  userProfile('muted', 'startmuted=yes'),
+  userProfile('guest', 'wait_marked=yes', 'music_on_hold_when_empty=yes'),
+  userProfile('denoised', 'denoise=yes', 'dsp_drop_silence=yes'),
+].flat();
+
+export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [number, number] = CONFBRIDGE_RTP_PORTS): Promise<ConfBridge> {
+  const sipPort = await freePort();
+  const h323Port = await freePort();
+  const answer = [`Set(CHANNEL(language)=${VOICE})`, 'Answer()'];
+  const asterisk = await runAsterisk({
+    modules: MODULES,
+    dialPlan: Object.fromEntries(Object.values(CONFBRIDGE_MODES).map(({ prefix, steps }) => [`_${prefix}X!`, [...answer, ...steps]])),
+    h323: { port: h323Port },
+    files: {
+      confbridge: PROFILES,
+      // The image has no music, so callers on hold hear its recorded announcements.
+      musiconhold: ['[default]', 'mode=files', `directory=${debianFolder(ASTERISK_IMAGE)}/usr/share/asterisk/sounds/${VOICE}`],
+      rtp: ['[general]', `rtpstart=${firstRtpPort}`, `rtpend=${lastRtpPort}`],
+      pjsip: [
+        ['[udp]', 'type=transport', 'protocol=udp', `bind=127.0.0.1:${sipPort}`],
+        ['[anonymous]', 'type=endpoint', 'context=default', 'allow=ulaw,alaw,g722,opus,vp8,h264', 'direct_media=no', 'max_video_streams=8'],
+        ['media_address=127.0.0.1', 'bind_rtp_to_media_address=yes'],
+      ].flat(),
+    },
+  });
+  return { ...asterisk, sipPort, h323Port };
+}
