@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Cloud, CloudLaunchRequest, Instance } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/ssh/index.ts';
+import { freePort } from '../../tools/lab/ports.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../support/clouds/sshd.ts';
-import { freePort } from '../support/peers/ports.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
 import { until } from '../support/until.ts';
 import { cloudCompliance } from './cloud.ts';

@@ -9,8 +9,8 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../../support/clouds/sshd.ts';
-import { freePort } from '../../support/peers/ports.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { builtProgram } from '../../support/shared-build.ts';
 

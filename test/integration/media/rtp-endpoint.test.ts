@@ -4,7 +4,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
-import { dropDatagrams } from '../../support/peers/nft-loss.ts';
+import { dropDatagrams } from '../../../tools/lab/nft-loss.ts';
 import { needsRoot } from '../../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 

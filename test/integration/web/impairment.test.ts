@@ -14,8 +14,8 @@ import { WebSocketServer } from 'ws';
 import { affectedGroups } from '../../../node/plan/client-fault.ts';
 import { impairmentOf } from '../../../node/plan/impairment.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
-import { freePort } from '../../support/peers/ports.ts';
 import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 

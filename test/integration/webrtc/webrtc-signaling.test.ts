@@ -12,7 +12,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { sdpAttributeValues, sdpFragmentOf } from '../../../node/endpoints/webrtc/http-fields.ts';
 import { TcpBase } from '../../../node/protocols/webrtc/link/tcp-base.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
-import { freePort } from '../../support/peers/ports.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { until } from '../../support/until.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { passiveCandidate } from '../../support/webrtc/tcp-bridge.ts';

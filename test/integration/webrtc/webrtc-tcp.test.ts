@@ -10,7 +10,7 @@ import { parseCandidate } from '../../../node/protocols/webrtc/link/candidate.ts
 import { TCP_WAIT_MS } from '../../../node/protocols/webrtc/link/ice.ts';
 import type { LinkInit } from '../../../node/protocols/webrtc/link/types.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
-import { freePort } from '../../support/peers/ports.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { until } from '../../support/until.ts';
 import { connect, exchange, LinkHarness, type LinkSignalingOptions, rtpOf, signal } from '../../support/webrtc/link-harness.ts';
 import { passiveCandidate, startTcpBridge } from '../../support/webrtc/tcp-bridge.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
-import { freePort } from '../../support/peers/ports.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 

@@ -4,8 +4,8 @@
 
 import { describe, expect, it, type TestContext } from 'vitest';
 import { startTarget } from '../../../node/target/target.ts';
+import { freePort, isTcpPortListening } from '../../../tools/lab/ports.ts';
 import { type AsteriskInit, NUMBERS, needsAsterisk, startAsterisk } from '../../support/peers/asterisk.ts';
-import { freePort, isTcpPortListening } from '../../support/peers/ports.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 
 const BOOLEANS = [true, false];

@@ -11,11 +11,11 @@ import { createH323Stack } from '../../../node/protocols/h323/stack.ts';
 import type { VideoCodec } from '../../../node/protocols/media/stream-options.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 import { clipFolder } from '../../support/media/clip-files.ts';
 import { HOST, openVideoSocket, startEndpoint, startSippVideoPeer } from '../../support/media/video-peers.ts';
-import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
 import { startMediamtx } from '../../support/peers/mediamtx.ts';
-import { freePort, isUdpPortTaken } from '../../support/peers/ports.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf } from '../../support/swarm/worker-harness.ts';
 

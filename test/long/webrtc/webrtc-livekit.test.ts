@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 import { createVethLink } from '../../../tools/lab/janus/veth-link.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
-import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
 import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 

@@ -6,7 +6,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { startDaemon } from '../../support/peers/daemon.ts';
+import { startDaemon } from '../../../tools/lab/daemon.ts';
 import { startMediamtx } from '../../support/peers/mediamtx.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';

@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-import { freePort } from '../peers/ports.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { needsCapability } from '../prerequisites.ts';
 import { until } from '../until.ts';
 

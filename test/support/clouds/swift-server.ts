@@ -6,7 +6,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../peers/ports.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { needsRoot, type Prerequisite } from '../prerequisites.ts';
 import { until } from '../until.ts';
 

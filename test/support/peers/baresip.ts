@@ -5,9 +5,9 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { retryOnPortConflict, startDaemon, whenReady } from './daemon.ts';
+import { retryOnPortConflict, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 import type { Phone } from './phone.ts';
-import { freePort, isUdpPortTaken } from './ports.ts';
 
 export interface BaresipOptions {
   /** Account parameters, such as `mediaenc=srtp`. */

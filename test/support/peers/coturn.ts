@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
-import { startDaemon, whenReady } from './daemon.ts';
-import { freePort, isUdpPortTaken } from './ports.ts';
 
 export const TURN_USER = { username: 'ann', credential: 'secret' };
 

@@ -5,8 +5,8 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Daemon, startDaemon, whenReady } from './daemon.ts';
-import { freePort, isUdpPortTaken } from './ports.ts';
+import { type Daemon, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 
 export interface Kamailio extends Daemon {
   readonly port: number;

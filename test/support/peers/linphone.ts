@@ -3,9 +3,9 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startDaemon, whenReady } from './daemon.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 import type { Phone } from './phone.ts';
-import { freePort, isUdpPortTaken } from './ports.ts';
 
 export async function startLinphone(): Promise<Phone> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-linphone-'));

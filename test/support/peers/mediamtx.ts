@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { startDaemon, whenReady } from './daemon.ts';
-import { freePort, isTcpPortListening } from './ports.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isTcpPortListening } from '../../../tools/lab/ports.ts';
 
 /** Stops when the test finishes. `settings` are added to its configuration. */
 export async function startMediamtx(folder: string, settings: object = {}, defer = onTestFinished) {

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { startDaemon, whenReady } from './daemon.ts';
-import { freePort, isTcpPortListening } from './ports.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isTcpPortListening } from '../../../tools/lab/ports.ts';
 
 export const MOTO_REGION = 'us-east-1';
 /** moto reads the service and the region from this header, and does not verify the signature. */

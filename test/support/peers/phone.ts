@@ -1,6 +1,6 @@
 // A third-party SIP phone that answers calls automatically.
 
-import type { Daemon } from './daemon.ts';
+import type { Daemon } from '../../../tools/lab/daemon.ts';
 
 export interface Phone extends Daemon {
   readonly port: number;

@@ -4,8 +4,8 @@
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Daemon, startDaemon, whenReady } from './daemon.ts';
-import { freePort } from './ports.ts';
+import { type Daemon, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 
 export interface PrometheusSeries {
   readonly metric: Readonly<Record<string, string>>;

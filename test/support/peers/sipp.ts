@@ -4,8 +4,8 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Daemon, retryOnPortConflict, startDaemon, whenReady } from './daemon.ts';
-import { freePort, isUdpPortTaken } from './ports.ts';
+import { type Daemon, retryOnPortConflict, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
+import { freePort, isUdpPortTaken } from '../../../tools/lab/ports.ts';
 
 export interface SippUas extends Daemon {
   readonly port: number;

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startDaemon, whenReady } from './daemon.ts';
+import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 
 export interface Capture {
   readonly stop: () => Promise<void>;

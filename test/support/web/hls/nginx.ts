@@ -6,9 +6,9 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { wallNowMs } from '../../../../node/adapters/clock.ts';
+import { retryOnPortConflict, startDaemon, whenReady } from '../../../../tools/lab/daemon.ts';
+import { freePort } from '../../../../tools/lab/ports.ts';
 import { selfSigned } from '../../../../tools/self-signed.ts';
-import { retryOnPortConflict, startDaemon, whenReady } from '../../peers/daemon.ts';
-import { freePort } from '../../peers/ports.ts';
 import { CLIP_RENDITIONS, CONTAINERS, clipFolder, clipSegments } from './clip.ts';
 
 export interface LiveServer {

@@ -1,3 +1,0 @@
-// The tests share these helpers with the labs.
-
-export * from '../../../tools/lab/daemon.ts';
