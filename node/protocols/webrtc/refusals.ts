@@ -11,7 +11,7 @@ import type { PublishProfile, RtcMediaKind } from './types.ts';
 export interface Refusal {
   readonly side: 'target' | 'generator';
   readonly detail: string;
-  /** The stream that stays expected, although it can never be delivered. */
+  /** The incoming stream that stays expected, although it can never be delivered. `SentTrack` accounts for an outgoing one. */
   readonly stream?: RtcStream;
 }
 
@@ -30,7 +30,7 @@ function sendRefusal(sends: PublishProfile, kind: RtcMediaKind, theirs: readonly
   if (section === undefined) {
     const others = SENDABLE[kind].filter((name) => !sent.includes(name));
     const hint = others.length === 0 ? '' : `; if it needs ${others.join(' or ')}, set publish.${kind}.codec or use a file in that codec`;
-    return { side: 'target', detail: declined + hint, stream: `${kind}-out` };
+    return { side: 'target', detail: declined + hint };
   }
   const [usable] = among(SENDABLE[kind], section).filter((name) => !sent.includes(name));
   const remedy =

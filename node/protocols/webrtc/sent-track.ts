@@ -188,7 +188,7 @@ export class SentTrack {
     const reported = sending.filter(({ reports }) => reports > 0);
     if (reported.length === 0 && !isAcknowledged && this.wasAccepted && this.#peer.expectsReports === false)
       return this.#expectation?.suspend();
-    if (reported.length > 0 || isAcknowledged || nowMs - this.#sinceMs >= FIRST_REPORTS_MS)
+    if (reported.length > 0 || isAcknowledged || !this.wasAccepted || nowMs - this.#sinceMs >= FIRST_REPORTS_MS)
       this.#expectation ??= this.#peer.expectations?.open(`${this.#kind}-out`, this.#sinceMs + this.#peer.timeoutMs - nowMs);
     if (sending.length === 0) return this.wasAccepted ? this.#expectation?.suspend() : undefined;
     if (reported.length === 0 && isAcknowledged) {

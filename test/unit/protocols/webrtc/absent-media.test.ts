@@ -17,11 +17,21 @@ it.each([
   expect(sdp.match(/(?<=^m=\w+ )\d+|(?<=^c=IN ).*/gm)).toEqual([port, address, port, address]);
 });
 
-it('a published track that the server declines is undelivered', async () => {
+it.each([8_000, 20_000])('a published track that the server declines is undelivered once in %i ms', async (durationMs) => {
   const { publisher, connect, play } = createSimulatedLink(CAMERA);
   await connect((sdp) => sdp.replace('m=video 9', 'm=video 0'));
-  play(8_000);
+  play(durationMs);
   expect(publisher.account.end()).toMatchObject({ 'audio-out': { outcomes: ['delivered'] }, 'video-out': { outcomes: ['never'] } });
+});
+
+it('a published track is delivered if a later offer accepts it', async () => {
+  const { publisher, viewer, connect, play } = createSimulatedLink(CAMERA);
+  await connect((sdp) => sdp.replace(/(?<=m=video.*)a=recvonly/s, 'a=inactive'));
+  play(1_500);
+  viewer.peer.applyAnswer((await publisher.peer.answer((await viewer.peer.offer())!))!);
+  play(12_000);
+  expect(publisher.troubles).toEqual(['sdp-refused']);
+  expect(publisher.account.end()['video-out']?.outcomes).toEqual(['delivered']);
 });
 
 it.each([
