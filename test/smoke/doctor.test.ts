@@ -31,6 +31,7 @@ function runDoctor({ candidate, aptGet }: AptMock) {
   writeMock(folder, 'setpriv', 'echo setpriv from util-linux 2.38.1');
   writeMock(folder, 'python3', 'echo Python 3.11.2');
   writeMock(folder, 'kamailio', 'echo version: kamailio 5.6.3');
+  writeMock(folder, 'ffmpeg', 'echo ffmpeg version 5.1.6');
   writeMock(folder, 'nft', 'echo nftables v1.0.6');
   writeMock(folder, 'tshark', 'echo TShark 4.0.17');
   writeMock(folder, 'apt-cache', `echo "$2:"; echo "  Candidate: ${candidate}"`);
@@ -45,6 +46,7 @@ function runDoctor({ candidate, aptGet }: AptMock) {
   return {
     status: result.status,
     sipp: findings.parts.find(({ name }) => name === 'sipp'),
+    names: findings.parts.map(({ name }) => name),
     asked: existsSync(logPath) ? readFileSync(logPath, 'utf8').trim().split('\n') : [],
     output: result.stderr,
   };
@@ -56,7 +58,8 @@ const root = needsRoot();
 
 describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
   it('installs the missing package and detects its program', () => {
-    const { status, sipp, asked } = runDoctor({ candidate: '3.6.1-1', aptGet: installSipp });
+    const { status, sipp, asked, names } = runDoctor({ candidate: '3.6.1-1', aptGet: installSipp });
+    expect(names).toContain('ffmpeg');
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: true });
     expect(asked).toEqual([`${options} install --no-install-recommends sip-tester`]);
   });

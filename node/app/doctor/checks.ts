@@ -204,6 +204,13 @@ export const doctorChecks: readonly DoctorCheck[] = [
     probe: () => probeProgram('sipp', '-v'),
   },
   {
+    name: 'ffmpeg',
+    isRequired: false,
+    cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
+    debianPackage: 'ffmpeg',
+    probe: () => probeProgram('ffmpeg', '-version'),
+  },
+  {
     name: 'kamailio',
     isRequired: false,
     cost: 'the tests against a real SIP registrar and proxy are skipped',
@@ -297,14 +304,6 @@ export const doctorChecks: readonly DoctorCheck[] = [
     cost: 'the tests of viewers against a real web server are skipped',
     debianPackage: 'nginx',
     probe: () => probeProgram('nginx', '-v'),
-  },
-  {
-    name: 'ffmpeg',
-    isRequired: false,
-    isForTests: true,
-    cost: 'received pictures are not checked, media files are not converted, and the tests of real streams are skipped',
-    debianPackage: 'ffmpeg',
-    probe: () => probeProgram('ffmpeg', '-version'),
   },
   {
     name: 'janus',
