@@ -21,6 +21,7 @@ import {
   displayText,
   displayUsd,
   nameLengthOf,
+  plannedUsersText,
   truncateText,
 } from '../../../../node/console/page/src/state/text.ts';
 import type { EventRow, TimelineMessage } from '../../../../node/console/protocol.ts';
@@ -454,3 +455,11 @@ it.each([
     expect(rows[0]?.[columns.findIndex(({ title }) => title === 'p95 change')]).toMatchObject(change);
   },
 );
+
+it.each([
+  [10, 12, 'of 12 planned'],
+  [37, 12, '(12 planned)'],
+  [37, 0, 'active'],
+])('%i active and %i planned users are shown with "%s"', (active, planned, text) => {
+  expect(plannedUsersText(active, planned)).toBe(text);
+});

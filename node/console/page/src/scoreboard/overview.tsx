@@ -7,7 +7,7 @@ import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/compone
 import { KeyMetrics, TargetAddressList } from '../report/key-metrics.tsx';
 import { loadKey } from '../state/history.ts';
 import { history } from '../state/model.ts';
-import { displayCount, displayMs, displayOffset, displayText, displayUsd } from '../state/text.ts';
+import { displayCount, displayMs, displayOffset, displayText, displayUsd, plannedUsersText } from '../state/text.ts';
 import { ALL_GROUPS_CHOICE, selectedFactor } from './scaling.ts';
 
 const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
@@ -73,7 +73,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
           <Stat
             name="Virtual users"
             value={displayCount(board.endpointsActive)}
-            detail={`of ${displayCount(board.endpointsPlanned)} planned`}
+            detail={plannedUsersText(board.endpointsActive, board.endpointsPlanned)}
             tone={isBelowPlan ? 'warn' : undefined}
           />
           <Stat
@@ -186,10 +186,10 @@ export function GroupTable({ board }: { board: DashboardView }) {
                     share={active / Math.max(1, peak)}
                     mark={planned / Math.max(1, peak)}
                     tone={active < planned * 0.95 ? 'warn' : 'accent'}
-                    label={`${active} active, ${planned} planned, peak ${peak}`}
+                    label={planned === 0 ? `${active} active` : `${active} active, ${planned} planned, peak ${peak}`}
                   />
                 </td>
-                <td class="number">{displayCount(planned)}</td>
+                <td class="number">{displayCount(planned === 0 && active > 0 ? null : planned)}</td>
                 <td class="number">{displayCount(assignedCountOf(group))}</td>
                 <td class="number">{displayCount(active)}</td>
                 <td class="number">{ratePerS === null ? '–' : `${displayCount(ratePerS)}/s`}</td>

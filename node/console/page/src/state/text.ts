@@ -88,3 +88,9 @@ export function breakableSegments(text: string): readonly string[] {
     return part.split(/(?<=[_./:,;=&?}])(?=[^\s_./:,;=&?}])/).flatMap((name) => name.match(SEGMENT) ?? []);
   });
 }
+
+/** Follows the number of active users. An arrival rate plans no such number, and its users can exceed the plan of the other groups. */
+export function plannedUsersText(active: number, planned: number): string {
+  if (planned === 0) return 'active';
+  return active > planned ? `(${displayCount(planned)} planned)` : `of ${displayCount(planned)} planned`;
+}

@@ -26,6 +26,10 @@ function bar(active: number, planned: number, peak: number, width: number, style
   return paint(solid) + style.dim('░'.repeat(shaded) + '·'.repeat(Math.max(0, width - filled - shaded)));
 }
 
+/** An arrival rate plans no number of users, and neither does a plan that has ended. */
+const countText = (active: number, planned: number): string =>
+  planned === 0 && active > 0 ? formatCount(active) : `${formatCount(active)}/${formatCount(planned)}`;
+
 interface Cells {
   readonly name: string;
   readonly type: string;
@@ -38,7 +42,7 @@ interface Cells {
 export const groupCells = (group: DashboardGroup): Cells => ({
   name: truncate(sanitizeLine(group.group), 18),
   type: truncate(sanitizeLine(group.type), 10),
-  count: `${formatCount(group.active)}/${formatCount(group.planned)}`,
+  count: countText(group.active, group.planned),
   rate: group.ratePerS === null ? '' : `${formatRate(group.ratePerS)}/s`,
   latency: group.p95Ms === null ? '' : `p95 ${formatMs(group.p95Ms)}`,
   errors: group.errorsPerS >= 0.05 ? `${formatRate(group.errorsPerS)} err/s` : '',
@@ -96,5 +100,5 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
 export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
   const active = hidden.reduce((sum, group) => sum + group.active, 0);
   const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
-  return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, users ${formatCount(active)}/${formatCount(planned)}`, columns));
+  return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, users ${countText(active, planned)}`, columns));
 }

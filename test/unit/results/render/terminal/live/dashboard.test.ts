@@ -55,6 +55,11 @@ describe('the dashboard', () => {
     expect(renderPlain(view)).toContain('users 3 |');
   });
 
+  it('does not compare the users of an arrival rate with a plan of zero', () => {
+    const groups = [{ ...VIEW.groups[0]!, active: 37, planned: 0 }];
+    expect(renderDashboard({ ...VIEW, groups }, { columns: 100, rows: 24 }, createStyle(false)).join()).toContain(' 37 ');
+  });
+
   it('shows no total duration before the load starts', () => {
     const forming: DashboardView = { ...VIEW, phase: 'forming' };
     expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +users/);
