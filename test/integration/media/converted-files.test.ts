@@ -63,6 +63,21 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('with ffmpeg'), { timeout: 60_000
     expect(notes).toEqual([expect.stringContaining('converted to PCMU'), expect.stringContaining('converted to H264 (100x60')]);
   });
 
+  it('fits a wide video into the picture size that peers accept by default', async () => {
+    const file = make('wide.avi', '-f lavfi -i testsrc2=s=1600x720:d=0.1');
+    const { options } = await onNode('h323', { video: { file } });
+    expect(options.media).toMatchObject({ video: { clip: { width: 1280, height: 576, profileLevelId: '42c01f' } } });
+  });
+
+  it.each([
+    ['video', 'H264'],
+    ['audio', 'opus'],
+  ])('does not try to convert a capture to %s', async (kind, codec) => {
+    const file = write('call.pcap', Buffer.from('d4c3b2a102000400', 'hex'));
+    const result = await readScenario({ ...scenarioOf('sip', { [kind]: { file, codec } }), folder });
+    expect(result).toMatchObject({ problems: [{ message: expect.stringContaining('with the key pcap') }] });
+  });
+
   it('converts a file again only after it has changed', async () => {
     const cache = join(stateFolder() as string, 'converted-media');
     const entries = () => readdirSync(cache).map((name) => statSync(join(cache, name)).ino);

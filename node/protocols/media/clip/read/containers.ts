@@ -2,7 +2,7 @@
 // library reads a truncated file as far as it goes, so the outer structure of its formats is verified here.
 
 import { ok, type Result } from '../../../../base/errors.ts';
-import { containerOf } from '../../file-format.ts';
+import { CAPTURE_FORMAT, containerOf } from '../../file-format.ts';
 import type { ClipKind } from '../types.ts';
 import { readAnnexB } from './h264.ts';
 import { damaged, FRAME_COUNT_MAX, missing, TOO_LONG, TRUNCATED, type Track, type TrackPacket, unsupported } from './track.ts';
@@ -107,5 +107,6 @@ export function readTrack(bytes: Buffer, { kind, framesPerSecond }: TrackRequest
   if (H265_START.test(hex)) return kind === 'video' ? ok({ codec: 'H.265', packets: [] }) : noTrack(kind);
   if (ANNEX_B_START.test(hex)) return kind === 'video' ? readAnnexB(bytes, framesPerSecond) : noTrack(kind);
   const other = containerOf(bytes) ?? AUDIO_FRAME_STARTS.find(([pattern]) => pattern.test(text))?.[1];
+  if (other === CAPTURE_FORMAT) return missing(`is ${other}, which sip, h323 and rtp replay with the key pcap`);
   return unsupported(`is ${other === undefined ? '' : `${other}, and `}not an MP4, WebM, Ogg, IVF or Annex B file`);
 }
