@@ -10,6 +10,7 @@ import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
+import { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { resolveStream, streamWarnings } from '../../protocols/media/resolve-stream.ts';
 import {
   checkStream,
@@ -19,6 +20,7 @@ import {
   streamBitsPerSecond,
   streamPacketsPerSecond,
 } from '../../protocols/media/stream-scripts.ts';
+import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 
@@ -82,6 +84,7 @@ async function prepare({
       options,
       streams: options.streams.map((stream) => compileStream(stream, scenarioFolder, recorder)),
       engine,
+      pictures: new PictureSample({ clock, recorder }, options.pictures),
       clock,
       runId,
       admitTarget,
@@ -135,7 +138,11 @@ export const endpointType: EndpointType<RtpOptions> = {
   warnings: ({ streams }, _rawOptions, files) =>
     streams.flatMap((stream, index) => streamWarnings(configuredMediaOf(stream), `streams[${index}].${kindOf(stream)}`, files)),
   targets: ({ streams }) => streams.map(({ to }) => to),
-  metrics: [{ name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] }, ...mediaMetrics('rtp')],
+  metrics: [
+    { name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] },
+    ...mediaMetrics('rtp'),
+    ...PICTURE_METRICS,
+  ],
   costMillicores: ({ streams }) =>
     MILLICORES_IDLE + streams.reduce((sum, stream) => sum + streamPacketsPerSecond(configuredMediaOf(stream)), 0) * MILLICORES_PER_PACKET,
   uplinkBps: ({ streams }) => streams.reduce((sum, stream) => sum + streamBitsPerSecond(configuredMediaOf(stream)), 0),

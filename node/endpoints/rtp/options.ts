@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { audioSchema, expectReportsSchema, videoSchema } from '../../protocols/media/stream-options.ts';
 
 const keySchema = z.string().regex(/^(\$\{[^{}]+\}|[A-Za-z0-9+/]{40})$/, 'expected 30 bytes as base64 (40 characters), or ${...}');
@@ -54,6 +55,7 @@ export const optionsSchema = z.strictObject({
     .default(10_000)
     .describe('Maximum time without packets after the first one. Exceeding it is the error `media-lost`.'),
   expectReports: expectReportsSchema,
+  pictures: picturesSchema,
 });
 
 export type RtpOptions = z.output<typeof optionsSchema>;

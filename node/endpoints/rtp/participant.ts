@@ -10,6 +10,7 @@ import { describeSilence } from '../../protocols/calls/error-reporting.ts';
 import { preferFamily } from '../../protocols/dns/resolver.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
+import type { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import { allowsSilence, type StreamPolicy } from '../../stats/delivery-account.ts';
 import type { RtpOptions } from './options.ts';
@@ -28,6 +29,7 @@ export interface RtpGroup {
   readonly options: RtpOptions;
   readonly streams: readonly CompiledStream[];
   readonly engine: MediaEngine;
+  readonly pictures: PictureSample;
   readonly clock: Clock;
   readonly runId: string | undefined;
   readonly admitTarget: (url: string) => void;
@@ -102,6 +104,7 @@ export class RtpParticipant implements Endpoint {
               payloadTypes: [payloadType],
               clockRateHz: script.clockRateHz,
               codec: script.kind === 'audio' ? script.codec : null,
+              videoCodec: script.kind === 'video' ? script.codec : undefined,
               expectedBitsPerSecond: scriptBitsPerSecond(script),
             }
           : null,
@@ -110,6 +113,7 @@ export class RtpParticipant implements Endpoint {
         series,
         impairedLink: this.#context.impairedLink,
         stamps: new SendStamps(runId, runStartMs),
+        sampleVideo: script.kind === 'video' ? this.#group.pictures.of(this.#context) : undefined,
         onUsable: (direction, ratio) => expectations.measure(script.kind, direction, ratio),
         expectsReports: options.expectReports,
         onMediaTimeout: (detail) => this.#fail('media-timeout', `outgoing ${script.kind}: ${detail}`),

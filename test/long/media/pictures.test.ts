@@ -76,6 +76,14 @@ it.skipIf(need.isMissing).each(['VP8', 'VP9', 'AV1', 'H264', 'H265', 'H263'] as 
   },
 );
 
+it.skipIf(need.isMissing)(need.title('an rtp endpoint finds that its echo does not move'), { timeout: TIMEOUT_MS }, async () => {
+  const { socket, port } = await openVideoSocket();
+  socket.on('message', (packet, from) => socket.send(packet, from.port, from.address));
+  const streams = [{ to: `127.0.0.1:${port}`, video: { codec: 'VP8', keyframeEvery: '1s' } }];
+  const endpoint = await startEndpoint('rtp', { streams, pictures: 'moving' }, tmpdir());
+  await expect.poll(() => endpoint.errors().map(({ cause }) => cause), { timeout: TIMEOUT_MS }).toContain('video-frozen');
+});
+
 const sipp = needs('sipp', 'ffmpeg');
 it.skipIf(sipp.isMissing)(
   sipp.title('a phone requests a keyframe, and finds that its echo does not move'),
