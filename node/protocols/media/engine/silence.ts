@@ -16,8 +16,8 @@ const HANGOVER_MS = 200;
 const UPDATE_INTERVAL_MS = 400;
 /** A noise level of -70 dBov, without spectral information. */
 const NOISE_LEVEL = Uint8Array.of(70);
-/** What encoders produce for zero samples. The constant-rate codecs repeat it to fill a packet. */
-const SILENT_FRAMES: Readonly<Record<string, string>> = { PCMU: 'ff', PCMA: 'd5', G722: 'fa', G729: '785280a000fac20007d6' };
+/** The constant-rate codecs repeat this to fill a packet. In G.722, a larger code would build up an offset that mixers take for speech. */
+const SILENT_FRAMES: Readonly<Record<string, string>> = { PCMU: 'ff', PCMA: 'd5', G722: 'ff', G729: '785280a000fac20007d6' };
 /** The TOC byte for any number of CELT frames of 10 ms (RFC 6716, 3.2.5), and a silent frame. */
 const OPUS_TOC = 0xf3;
 const OPUS_SILENT_FRAME = 'fffe';

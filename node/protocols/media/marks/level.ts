@@ -7,10 +7,11 @@ import type { MarkCodec } from './format.ts';
 
 export type AudioLevel = 'silent' | 'faint' | 'loud';
 
-/** Mean magnitudes of 16-bit samples: about -56 dBov, which exceeds a send stamp in silence, and -38 dBov, which opens noise gates. */
+/** Mean deviations of 16-bit samples: about -56 dBov, which exceeds a send stamp in silence, and -38 dBov, which opens noise gates. */
 const LINEAR_LIMITS = { silent: 48, loud: 400 };
 /** Enough samples for a level. The stride is prime, so that it does not follow the zero crossings of a tone. */
 const STRIDE = 7;
+const probes = new Int16Array(256);
 
 const levelBy = (mean: number, { silent, loud } = LINEAR_LIMITS): AudioLevel => (mean < silent ? 'silent' : mean < loud ? 'faint' : 'loud');
 
@@ -19,17 +20,21 @@ export function payloadLevel(codec: MarkCodec, bytes: Uint8Array, start: number,
   if (end <= start) return 'silent';
   if (codec === 'opus') return opusLevel(bytes, start, end);
   if (codec === 'G722') return g722Level(bytes, start, end);
-  let sum = 0;
   const samples = G711_SAMPLES[codec];
-  for (let at = start; at < end; at += STRIDE) sum += Math.abs(samples[bytes[at] as number] as number);
-  return levelBy((sum * STRIDE) / (end - start));
+  const count = Math.min(probes.length, Math.ceil((end - start) / STRIDE));
+  for (let index = 0; index < count; index++) probes[index] = samples[bytes[start + index * STRIDE] as number] as number;
+  return sampleLevel(probes, count, 1);
 }
 
-/** Returns the level of decoded samples on the 16-bit scale. */
-export function sampleLevel(samples: Int16Array, count: number): AudioLevel {
+/** Returns the level of decoded samples on the 16-bit scale. A constant offset is inaudible, such as G.711 bytes of zero. */
+export function sampleLevel(samples: Int16Array, count: number, stride = STRIDE): AudioLevel {
+  const probeCount = Math.max(1, Math.ceil(count / stride));
   let sum = 0;
-  for (let at = 0; at < count; at += STRIDE) sum += Math.abs(samples[at] as number);
-  return levelBy((sum * STRIDE) / Math.max(1, count));
+  for (let at = 0; at < count; at += stride) sum += samples[at] as number;
+  const offset = (sum / probeCount) | 0;
+  let deviation = 0;
+  for (let at = 0; at < count; at += stride) deviation += Math.abs((samples[at] as number) - offset);
+  return levelBy(deviation / probeCount);
 }
 
 /** A new decoder begins with its smallest step and no prediction, so its output is far below the true level. */

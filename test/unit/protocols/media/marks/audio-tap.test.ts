@@ -4,13 +4,15 @@ import { Application, createEncoder } from 'libopus-wasm';
 import { expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
 import { encodeG711 } from '../../../../../node/protocols/media/codec/g711.ts';
-import { G722_SILENCE, G722_TONE } from '../../../../../node/protocols/media/codec/g722.ts';
+import { G722_SILENCE, G722_TONE, G722LowBand } from '../../../../../node/protocols/media/codec/g722.ts';
+import { silentPayloadOf } from '../../../../../node/protocols/media/engine/silence.ts';
 import { AudioTap } from '../../../../../node/protocols/media/marks/audio-tap.ts';
 import { MARK_CODECS } from '../../../../../node/protocols/media/marks/format.ts';
 import { payloadLevel } from '../../../../../node/protocols/media/marks/level.ts';
 import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus-decoders.ts';
 import { silentPayload } from '../../../../../node/protocols/media/marks/payloads.ts';
 import { SendStamps } from '../../../../../node/protocols/media/send-stamp.ts';
+import { patternScript } from '../../../../../node/protocols/media/sources.ts';
 import { markPackets, recordingListener } from '../../../../support/media/mark-audio.ts';
 
 const MARK = { meeting: 77, slot: 9 };
@@ -56,6 +58,16 @@ it.each(MARK_CODECS)('hears a %s mark after packets of random bytes', async (cod
 it.each(MARK_CODECS)('tells sound from silence in %s, with and without decoding', async (codec) => {
   const packets = [...Array(10).fill(silentPayload(codec, 20, 400).slice()), ...markPackets(MARK, codec)];
   for (const isDecoding of [true, false]) expect((await receive(codec, packets, { isDecoding })).soundsMs[0]).toBe(200);
+});
+
+it.each(['PCMU', 'PCMA'])('takes a constant %s value for silence', async (codec) => {
+  for (const isDecoding of [true, false]) expect((await receive(codec, [new Uint8Array(160)], { isDecoding })).soundsMs).toEqual([]);
+});
+
+it('gets no offset from a muted G.722 caller that would open a noise gate', () => {
+  const decoder = new G722LowBand();
+  const muted = Buffer.concat(Array(100).fill(silentPayloadOf(patternScript({ codec: 'G722', ptimeMs: 20, bytes: 160 }))));
+  expect(Math.max(...Array.from(muted, (byte) => Math.abs(decoder.decode(byte))))).toBeLessThan(48);
 });
 
 it('takes a codec of unknown level for sound', async () => {
