@@ -11,6 +11,7 @@ type ReceiveFormat = NonNullable<MediaStreamInit['receive']>;
 
 const STATIC_CODECS: Readonly<Record<number, string>> = { 0: 'PCMU', 8: 'PCMA', 9: 'G722', 18: 'G729' };
 const DYNAMIC_TYPE_MIN = 96;
+const EVENT_BYTES = 4;
 
 /** Names the codec of a received packet. `codec` alone may be only a similar one, by which the stream is scored. */
 function receivedCodecOf(payloadType: number, { codec, clockRateHz }: ReceiveFormat): string {
@@ -24,6 +25,7 @@ export class EngineTap {
   #format: ReceiveFormat;
   #tap: AudioTap | null = null;
   #payloadType = -1;
+  #ssrc = 0;
 
   constructor(listener: AudioListener, format: ReceiveFormat) {
     this.#listener = listener;
@@ -31,14 +33,20 @@ export class EngineTap {
   }
 
   setFormat(format: ReceiveFormat): void {
+    if (format.codec !== this.#format.codec || format.clockRateHz !== this.#format.clockRateHz) this.close();
     this.#format = format;
-    this.close();
   }
 
   /** Takes the RTP packet at `offset`. Returns how many of the following packets the caller may leave out. */
   packet(bytes: Uint8Array, offset: number, payloadStart: number, payloadEnd: number, atMs: number): number {
     const payloadType = (bytes[offset + 1] as number) & 0x7f;
-    if (payloadType === COMFORT_NOISE) return 0;
+    // H.323 accepts telephone-events that were not negotiated, and lists them after the codec.
+    const isEvent =
+      payloadType >= DYNAMIC_TYPE_MIN && payloadType !== this.#format.payloadTypes[0] && payloadEnd - payloadStart === EVENT_BYTES;
+    if (payloadType === COMFORT_NOISE || isEvent) return 0;
+    const ssrc = read32(bytes, offset + 8);
+    if (ssrc !== this.#ssrc) this.#tap?.restart();
+    this.#ssrc = ssrc;
     if (payloadType !== this.#payloadType) this.close();
     this.#payloadType = payloadType;
     this.#tap ??= new AudioTap(this.#listener, receivedCodecOf(payloadType, this.#format));

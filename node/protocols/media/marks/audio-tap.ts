@@ -33,7 +33,9 @@ const SILENCE_SKIP_PACKETS = 2;
 /** How long packets wait for an earlier one, as in a playout buffer. */
 const REORDER_MS = 60;
 const HELD_PACKETS_MAX = 16;
-/** A larger step of the timestamp begins a new timeline. */
+/** A packet that is further behind is not late, but begins a new sequence (RFC 3550, A.1). */
+const MISORDER_MAX = 100;
+/** Enough silence to separate what precedes a pause from what follows it. */
 const GAP_SAMPLES_MAX = 250 * SAMPLES_PER_MS;
 const OPUS_TICKS_PER_SAMPLE = 6;
 /** After this many silent Opus packets, nothing is decoded until there is sound. Most tracks of a forwarding server are silent. */
@@ -54,6 +56,7 @@ export class AudioTap {
   /** The last packet that was played, and the timestamp that continues it. */
   #sequence = -1;
   #nextTimestamp = 0;
+  #playedMs = Number.NEGATIVE_INFINITY;
   /** The packets after a missing one, by sequence number. */
   #held: Map<number, HeldPacket> | null = null;
   #heldSinceMs = 0;
@@ -70,7 +73,7 @@ export class AudioTap {
   packet(bytes: Uint8Array, start: number, end: number, sequence: number, timestamp: number, atMs: number): number {
     if (this.#detector === null) return this.#checkLevel(bytes, start, end, atMs);
     const step = this.#sequence < 0 ? 1 : this.#stepTo(sequence);
-    if (step === 1 || Math.abs(step) > HELD_PACKETS_MAX) {
+    if (step === 1 || step > HELD_PACKETS_MAX || step < -MISORDER_MAX) {
       if (step !== 1) this.#release(true);
       this.#sequence = sequence & 0xffff;
       this.#play(bytes, start, end, timestamp, atMs);
@@ -81,6 +84,12 @@ export class AudioTap {
     }
     if (this.#held !== null) this.#release(atMs - this.#heldSinceMs >= REORDER_MS);
     return 0;
+  }
+
+  /** The next packet has another SSRC, and thus unrelated numbers, although its audio may continue a mark. */
+  restart(): void {
+    this.#release(true);
+    this.#sequence = -1;
   }
 
   close(): void {
@@ -117,7 +126,8 @@ export class AudioTap {
   #play(bytes: Uint8Array, start: number, end: number, timestamp: number, atMs: number): void {
     const count = this.#decode(bytes, start, end);
     if (count === 0) return;
-    const gap = Math.min(GAP_SAMPLES_MAX, (((timestamp - this.#nextTimestamp) | 0) / this.#ticksPerSample) | 0);
+    const gap = this.#gapBefore(timestamp, count, atMs);
+    this.#playedMs = atMs;
     this.#nextTimestamp = (timestamp + count * this.#ticksPerSample) | 0;
     if (this.#packetsToLevel > 0) this.#packetsToLevel--;
     else if (sampleLevel(samples, count) !== 'silent') {
@@ -126,6 +136,14 @@ export class AudioTap {
     }
     if (gap > 0) this.#detector?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
     this.#detector?.push(samples, count, atMs);
+  }
+
+  /** Returns the number of missing samples. Bridges rebase timestamps when they switch sources, so the arrival decides after a jump. */
+  #gapBefore(timestamp: number, count: number, atMs: number): number {
+    const gap = (((timestamp - this.#nextTimestamp) | 0) / this.#ticksPerSample) | 0;
+    if (Math.abs(gap) <= GAP_SAMPLES_MAX) return gap;
+    const pauseMs = atMs - this.#playedMs - count / SAMPLES_PER_MS;
+    return pauseMs < REORDER_MS ? 0 : Math.min(GAP_SAMPLES_MAX, Math.round(pauseMs * SAMPLES_PER_MS));
   }
 
   /** Fills `samples` and returns their number. */

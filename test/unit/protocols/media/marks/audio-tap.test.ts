@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { createRng } from '../../../../../node/base/rng.ts';
 import { encodeG711 } from '../../../../../node/protocols/media/codec/g711.ts';
 import { G722_SILENCE, G722_TONE, G722LowBand } from '../../../../../node/protocols/media/codec/g722.ts';
+import { EngineTap } from '../../../../../node/protocols/media/engine/engine-tap.ts';
 import { silentPayloadOf } from '../../../../../node/protocols/media/engine/silence.ts';
 import { AudioTap } from '../../../../../node/protocols/media/marks/audio-tap.ts';
 import { MARK_CODECS } from '../../../../../node/protocols/media/marks/format.ts';
@@ -13,6 +14,7 @@ import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus
 import { silentPayload } from '../../../../../node/protocols/media/marks/payloads.ts';
 import { SendStamps } from '../../../../../node/protocols/media/send-stamp.ts';
 import { patternScript } from '../../../../../node/protocols/media/sources.ts';
+import { rtp } from '../../../../support/media/captures.ts';
 import { markPackets, recordingListener } from '../../../../support/media/mark-audio.ts';
 
 const MARK = { meeting: 77, slot: 9 };
@@ -45,6 +47,29 @@ it.each(['PCMA', 'opus'] as const)('counts lost %s packets as dropouts', async (
   const packets = markPackets(MARK, codec);
   const { marks } = await receive(codec, packets, { order: [...packets.keys()].filter((index) => index !== 10 && index !== 17) });
   expect(marks).toMatchObject([{ ...MARK, dropoutRatio: expect.closeTo(0.09, 1) }]);
+});
+
+it('drops a packet that comes much too late, as after a retransmission', async () => {
+  const packets = markPackets(MARK, 'PCMU');
+  const { marks } = await receive('PCMU', packets, { order: [...packets.keys()].toSpliced(20, 0, 1).toSpliced(1, 1) });
+  expect(marks).toMatchObject([{ ...MARK, dropoutRatio: 0 }]);
+});
+
+it.each([
+  ['a jump of the timestamp', { ssrc: 1, sequenceStep: 0, timestampStep: 1e6 }],
+  ['a new SSRC', { ssrc: 2, sequenceStep: -10, timestampStep: -1e6 }],
+  ['a telephone-event', { ssrc: 1, sequenceStep: 1, timestampStep: 0 }],
+])('hears a mark across %s', (name, { ssrc, sequenceStep, timestampStep }) => {
+  const listener = recordingListener();
+  const tap = new EngineTap(listener, { payloadTypes: [0, 101], clockRateHz: 8000, codec: 'PCMU', expectedBitsPerSecond: null });
+  const deliver = (packet: Uint8Array, index: number) => tap.packet(packet, 0, 12, packet.length, 20 * index);
+  for (const [index, body] of markPackets(MARK, 'PCMU').entries()) {
+    const before = { type: 0, body, ssrc: 1, sequence: index, timestamp: 2e6 + 160 * index };
+    const after = { ...before, ssrc, sequence: index + sequenceStep, timestamp: before.timestamp + timestampStep };
+    if (index === 15 && name === 'a telephone-event') deliver(rtp({ ...before, type: 101, body: Uint8Array.of(1, 10, 0, 160) }), index);
+    deliver(rtp(index < 15 ? before : after), index);
+  }
+  expect(listener.marks).toMatchObject([{ ...MARK, dropoutRatio: 0 }]);
 });
 
 it.each(MARK_CODECS)('hears a %s mark after packets of random bytes', async (codec) => {
