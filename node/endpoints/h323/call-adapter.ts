@@ -70,6 +70,7 @@ export class H323CallAdapter implements Call {
     this.#calledAlias = calledAlias;
     this.#call = connect(this.#onEvent.bind(this));
     this.direction = this.#call.direction;
+    this.media.requestFastUpdate = () => this.#call.requestFastUpdate();
   }
 
   listen(listener: CallListener): void {

@@ -46,6 +46,7 @@ export class SipCallAdapter implements TransferCall {
     this.#isLocalOffer = isLocalOffer;
     this.#call = connect((event) => this.#onEvent(event));
     this.direction = this.#call.direction;
+    this.media.requestFastUpdate = () => this.#call.requestFastUpdate();
   }
 
   get media() {

@@ -37,6 +37,8 @@ export interface NegotiatedStream {
   readonly sendPayloadType: number;
   /** Video only. */
   readonly limits?: ReceiverLimits | undefined;
+  readonly acceptsPli?: boolean | undefined;
+  /** The first is that of the incoming codec. */
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
@@ -73,6 +75,8 @@ export class CallStreams implements CallMedia {
   /** Stream identifiers that can be signaled to the peer in advance. */
   readonly cname: string;
   readonly ssrcs: Readonly<Record<'audio' | 'video', number>>;
+  /** Asks the peer for a keyframe through signaling. */
+  requestFastUpdate: (() => void) | null = null;
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
   readonly #owner: CallOwner;
@@ -483,7 +487,7 @@ export class CallStreams implements CallMedia {
       impairedLink,
       ...(kind === 'audio' && this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
       stamps: new SendStamps(this.#group.runId, runStartMs),
-      sampleVideo: kind === 'video' ? this.#group.pictures?.of(this.#owner) : undefined,
+      sampleVideo: kind === 'video' ? this.#videoSampler(negotiated) : undefined,
       onUsable: (direction, ratio) => {
         if (direction === 'out' || !this.#isForwarded(kind)) this.#onUsable(kind, direction, ratio);
       },
@@ -500,6 +504,17 @@ export class CallStreams implements CallMedia {
       },
       ...overrides,
     });
+  }
+
+  /** A peer that has not agreed to PLI is also asked through signaling. It still gets the PLI, which some follow regardless. */
+  #videoSampler({ acceptsPli }: NegotiatedStream): MediaStreamInit['sampleVideo'] {
+    const sample = this.#group.pictures?.of(this.#owner);
+    if (sample === undefined || acceptsPli) return sample;
+    return (codecName, sendPli) =>
+      sample(codecName, () => {
+        sendPli();
+        this.requestFastUpdate?.();
+      });
   }
 
   #onUsable(kind: MediaKind, direction: StreamDirection, ratio: number | null): void {

@@ -69,6 +69,10 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.leg?.sendInput(digits);
   }
 
+  requestFastUpdate(): void {
+    this.#control()?.requestFastUpdate();
+  }
+
   setContent(isPresenting: boolean): void {
     if (isPresenting && this.#admission !== null && !this.#isContentAllowed && this.media?.content != null) {
       this.#contentRequestedMs ??= this.terminal.core.nowMs();

@@ -208,6 +208,8 @@ export interface H323Call {
   isPaused(): boolean;
   /** Sends DTMF digits as userInputIndication. */
   sendInput(digits: string): void;
+  /** Asks for a keyframe on the incoming video channel. */
+  requestFastUpdate(): void;
   /** Acquires the H.239 token and opens the content channel, or releases both. A 'response' event follows. */
   setContent(isPresenting: boolean): void;
   /** Holds or resumes with an empty capability set (H.323, 8.4.6). A 'response' event follows. */

@@ -36,3 +36,11 @@ function sdpPart(body: string, type: string): string | null {
   }
   return null;
 }
+
+/** The body of an INFO that asks for a keyframe (RFC 5168). */
+export const FAST_UPDATE = {
+  type: 'application/media_control+xml',
+  body:
+    '<?xml version="1.0" encoding="utf-8"?>\r\n' +
+    '<media_control><vc_primitive><to_encoder><picture_fast_update/></to_encoder></vc_primitive></media_control>\r\n',
+};

@@ -5,7 +5,7 @@
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
-import { contentTypeOf, SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
+import { contentTypeOf, FAST_UPDATE, SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
 import { parseSipRetryAfter } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
 import type { SipCore, SipStackCall } from './core.ts';
@@ -132,6 +132,10 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
 
   info(contentType: string, body: string): void {
     if (this.phase === 'established') this.sendRequest('INFO', this.identity.lines, contentType, body);
+  }
+
+  requestFastUpdate(): void {
+    if (this.phase === 'established') this.sendRequest('INFO', this.identity.lines, FAST_UPDATE.type, FAST_UPDATE.body, true);
   }
 
   options(): void {

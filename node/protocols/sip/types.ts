@@ -338,6 +338,8 @@ export interface SipCall {
   pendingOfferSentMs(): number | null;
   readonly update: (sdp?: string) => void;
   readonly info: (contentType: string, body: string) => void;
+  /** Asks for a keyframe (RFC 5168). Support is optional, so no 'response' event follows. */
+  readonly requestFastUpdate: () => void;
   readonly options: () => void;
   /** Asks the peer to call `target`, and with `replaces` to take over that call. A 'response' and 'refer-progress' events follow. */
   readonly refer: (target: string, replaces?: SipCall) => void;

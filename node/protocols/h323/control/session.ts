@@ -137,6 +137,12 @@ class H245SessionImpl implements H245Session {
     return this.#exchange.isPaused;
   }
 
+  requestFastUpdate(): void {
+    const logicalChannelNumber = this.#receivers.newestOf('video')?.number;
+    if (logicalChannelNumber === undefined || this.#phase === 'new') return;
+    this.#context.send({ command: { miscellaneousCommand: { logicalChannelNumber, type: { videoFastUpdatePicture: null } } } });
+  }
+
   sendInput(digits: string): void {
     if (this.#phase === 'new') {
       this.#queuedDigits = (this.#queuedDigits + digits).slice(0, DIGITS_MAX);

@@ -98,6 +98,7 @@ export interface H245Session {
   channels(): readonly LogicalChannel[];
   isPaused(): boolean;
   sendInput(digits: string): void;
+  requestFastUpdate(): void;
   setContent(isPresenting: boolean): void;
   setHeld(isHeld: boolean): void;
   roundTrip(): void;

@@ -526,8 +526,8 @@ export class EngineStream implements MediaStream {
     this.demuxStream.payloadTypes = payloadTypesOf(this.init);
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
     rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
-    if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
     this.tap?.setFormat(receive);
+    if (receive.codec === previous.codec && receive.clockRateHz === previous.clockRateHz) return;
     const wasReceiving = this.#isReceiving();
     this.setReceiving(false);
     table.open(this.id, receive.clockRateHz);

@@ -45,7 +45,7 @@ export interface AcceptedMedia {
   readonly direction: Direction;
   readonly codec: SdpCodec;
   readonly sendPayloadType: number;
-  /** Payload types of all negotiated codecs that have the clock rate of `codec`. */
+  /** Payload types of all negotiated codecs that have the clock rate of `codec`, beginning with its own. */
   readonly receivePayloadTypes: readonly number[];
   /** Payload types for sending and receiving DTMF, or null if not negotiated. */
   readonly dtmfPayloadType: number | null;
@@ -61,6 +61,8 @@ export interface AcceptedMedia {
   readonly ptimeMs: number | null;
   /** Video only. */
   readonly rateLimits?: RateLimits | undefined;
+  /** Whether the peer has agreed to picture loss indications (RFC 4585, 4.2). */
+  readonly acceptsPli?: boolean | undefined;
 }
 
 export type SdpMediaOutcome = RejectedMedia | AcceptedMedia;
@@ -245,6 +247,7 @@ function toAcceptedMedia(
     sendPayloadType: codec.payloadType,
     receivePayloadTypes: ours.codecs
       .filter((ourCodec) => ourCodec.clockRateHz === codec.clockRateHz && theirs.codecs.some((other) => isSameCodec(ourCodec, other)))
+      .sort((one, other) => Number(isSameCodec(other, codec)) - Number(isSameCodec(one, codec)))
       .map(({ payloadType }) => payloadType),
     dtmfPayloadType: receive === undefined ? null : (send?.payloadType ?? null),
     dtmfReceivePayloadType: receive?.payloadType ?? null,
@@ -253,6 +256,7 @@ function toAcceptedMedia(
     srtp: sdes === null || media.srtp === null ? null : { send: media.srtp, receive: { suite: SUITE, keyAndSalt: sdes.keyAndSalt } },
     ptimeMs: theirs.ptimeMs,
     rateLimits: media.kind === 'video' ? rateLimitsOf(codec, theirs) : undefined,
+    acceptsPli: theirs.feedback?.includes('nack pli'),
   };
 }
 

@@ -68,7 +68,7 @@ export interface MediaDescription {
   readonly mid: string | null;
   /** The entries of VIDEO_FEEDBACK that a=rtcp-fb lists. */
   readonly feedback?: readonly string[] | undefined;
-  /** b=AS. It is written, but not read. */
+  /** b=AS, or b=TIAS of the peer. */
   readonly bandwidthKbps?: number | undefined;
   /** a=framerate, rounded up. */
   readonly framesPerSecond?: number | undefined;
@@ -106,8 +106,8 @@ export type SdpParseResult =
 
 /** Browsers with many candidates write 10 kB. This limits the cost of a malicious body to about 10 ms. */
 export const SDP_CHARACTERS_MAX = 32_768;
-/** Every offered line must be answered, so more would only serve an amplification attack. */
-export const SDP_MEDIA_MAX = 32;
+/** A forwarding bridge offers a line for each participant. Every one must be answered, so the limit bounds amplification. */
+export const SDP_MEDIA_MAX = 128;
 
 /** Static payload types, which need no rtpmap (RFC 3551, section 6). G722 is signaled as 8,000 Hz although it samples at 16,000. */
 const STATIC_FORMATS: ReadonlyMap<number, { readonly name: string; readonly clockRateHz: number }> = new Map(

@@ -49,7 +49,7 @@ export interface SipOutgoingRequest {
   transaction: ClientTransaction | null;
   /** Number of challenges answered so far. */
   challenges: number;
-  /** A session refresh sent by the stack. Only its failure matters. */
+  /** A refresh of the session or of the picture. Its response is no event, unless it ends the dialog. */
   readonly isRefresh: boolean;
   /** The owner has abandoned the request, so it must not be sent. */
   isDropped: boolean;

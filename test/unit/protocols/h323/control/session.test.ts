@@ -124,6 +124,14 @@ describe('two sessions', () => {
     expect([one.flows('receive')[2], other.flows('receive')[2]]).toEqual(['content H264 97', undefined]);
   });
 
+  it('carry a keyframe request to the sender of the video', () => {
+    const [one, other] = connect(new H245Side(VIDEO_CODECS), new H245Side({ ...VIDEO_CODECS, role: 'mcu' }));
+    deliver(one, other);
+    one.control.requestFastUpdate();
+    deliver(one, other);
+    expect(other.events.at(-1)).toEqual({ kind: 'fast-update', of: 'video' });
+  });
+
   it('carry DTMF input in both forms, and the end of the session', () => {
     const [one, other] = [new H245Side(), new H245Side({ role: 'mcu' })];
     one.control.sendInput('1');

@@ -143,7 +143,7 @@ describe('rejected', () => {
     ['origin', 'v=0\r\no=- one two IN IP4 1.2.3.4\r\nm=audio 1 RTP/AVP 0\r\n'],
     ['origin', `v=0\r\no=- ${'1'.repeat(400)} 1 IN IP4 1.2.3.4\r\nm=audio 1 RTP/AVP 0\r\n`],
     ['no-media', text()],
-    ['too-many-media', text(...Array.from({ length: 33 }, () => 'm=audio 9000 RTP/AVP 0'))],
+    ['too-many-media', text(...Array.from({ length: 129 }, () => 'm=audio 9000 RTP/AVP 0'))],
     ['bad-media', text('m=audio')],
     ['bad-media', text('m=audio 9000')],
     ['bad-media', text('m=audio 9000 RTP/AVP')],
