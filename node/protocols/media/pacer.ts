@@ -221,6 +221,12 @@ export class Pacer<Source> {
     return this.#ints[stream * INTS + INDEX] as number;
   }
 
+  /** Returns when that packet is due, which is in the past while the stream is paused or has no script. */
+  nextDueMs(stream: number): number {
+    const compiled = this.#scripts[stream];
+    return compiled ? this.#dueMs(stream, compiled) : Number.NEGATIVE_INFINITY;
+  }
+
   /** Allocates the next sequence number. */
   takeSequence(stream: number): number {
     const at = stream * INTS + SEQUENCE;

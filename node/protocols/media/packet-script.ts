@@ -65,3 +65,16 @@ export function randomStart(script: PacketScript | null, atMs: number, rng: Rng)
   if (!isClip) return { firstPacket: 0, startAtMs };
   return { firstPacket: keyIndexes?.[rng.below(keyIndexes.length)] ?? rng.below(packets.length), startAtMs };
 }
+
+/** Enough packets to outnumber the pauses between them. */
+const PACKET_TIME_SAMPLES = 101;
+
+/** Returns the packet time of audio. The mean would include the pauses of a recording with silence suppression. */
+export function usualPacketMsOf({ packets, cycleTicks, clockRateHz }: PacketScript): number {
+  const steps = packets
+    .slice(0, PACKET_TIME_SAMPLES)
+    .map(({ timestamp }, index) => (packets[index + 1]?.timestamp ?? cycleTicks) - timestamp)
+    .filter((ticks) => ticks > 0)
+    .sort((one, other) => one - other);
+  return (1000 * (steps[steps.length >> 1] ?? cycleTicks)) / clockRateHz;
+}

@@ -7,6 +7,7 @@ import { G722_SILENCE, G722_TONE } from '../media/codec/g722.ts';
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
 import { type MarkCodec, markCodecOf } from '../media/marks/format.ts';
 import { payloadLevel } from '../media/marks/level.ts';
+import { canCarryMark } from '../media/marks/payloads.ts';
 import type { Voice, VoiceCarrier } from '../media/marks/voice.ts';
 import { STAMP_BYTES } from '../media/send-stamp.ts';
 import { patternScript } from '../media/sources.ts';
@@ -122,7 +123,7 @@ export class Microphone implements VoiceCarrier {
       source.timestampAt(dueMs),
     );
     const { level } = parameters.extensions;
-    if (this.#isDiverted && isTalking && this.#sendInsert(dueMs, level)) return AUDIO_FRAME_MS;
+    if (this.#isDiverted && isTalking && this.#sendInsert(dueMs, level)) return this.#insertMs();
     if (level !== 0) sender.out[sender.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
     if (isTalking && this.#loop !== undefined) return this.#sendFromLoop(this.#loop, dueMs);
     if (isTalking) this.#soundMs += AUDIO_FRAME_MS;
@@ -141,11 +142,17 @@ export class Microphone implements VoiceCarrier {
     return AUDIO_FRAME_MS;
   }
 
+  /** Marks have the packet time of a file, because one of its longer packets would otherwise cover their onset. */
+  #insertMs(): number {
+    const packetMs = this.#loop === undefined ? AUDIO_FRAME_MS : frameDurationMs(this.#loop, this.#loopIndex);
+    return canCarryMark(this.markCodec, packetMs) ? packetMs : AUDIO_FRAME_MS;
+  }
+
   /** Completes the packet with a part of a speaker mark or of a pause for one. Returns false if neither is due. */
   #sendInsert(dueMs: number, levelExtension: number): boolean {
     const voice = this.#voice as Voice;
     const sender = this.#sender;
-    const payload = voice.replace(dueMs, AUDIO_FRAME_MS, this.#payloadBytes, sender.nowMs - dueMs);
+    const payload = voice.replace(dueMs, this.#insertMs(), this.#payloadBytes, sender.nowMs - dueMs);
     this.#isDiverted = voice.isBusy;
     if (payload === null) return false;
     if (levelExtension !== 0) sender.out[sender.extend(levelExtension, 1)] = voice.isMarking ? MARK_LEVEL : SILENT_LEVEL;

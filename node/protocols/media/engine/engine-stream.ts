@@ -13,7 +13,7 @@ import type { PacketDelivery } from '../impaired-path.ts';
 import { fastestCipher } from '../openssl-ciphers.ts';
 import { alignToGrid, type CompiledScript } from '../pacer.ts';
 import type { PayloadStore } from '../packet-batch.ts';
-import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond } from '../packet-script.ts';
+import { type PacketScript, type ScriptPacket, scriptPacketsPerSecond, usualPacketMsOf } from '../packet-script.ts';
 import { type IntervalInputs, QualityMeter, SILENCE_MS_MIN, SILENCE_REPORT_MS_MIN } from '../quality.ts';
 import { DUPLICATE, REJECTION_KINDS, REORDERED, RESTARTED, VALIDATED } from '../receive-stats.ts';
 import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
@@ -214,7 +214,8 @@ export class EngineStream implements MediaStream {
     if (this.#voice === null || this.#silence?.isActive) return this.#sendMuted(packet, timestamp, dueMs);
     this.counts.series.sendLatenessMs.record(lateMs);
     const payload = this.#voice.payloadFor(packet, dueMs, lateMs);
-    this.#copies.send(this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
+    const marker = this.init.script?.packets[packet]?.marker ? 0x80 : 0;
+    this.#copies.send(marker | this.sendPayloadType, this.#shared.pacer.takeSequence(this.id), timestamp, payload, dueMs);
   }
 
   #updateVoice(): void {
@@ -245,10 +246,12 @@ export class EngineStream implements MediaStream {
     if (dtmfPayloadType === null && toneCodec === undefined) throw new Error('telephone-event was not negotiated');
     const { pacer, network, nowMs } = this.#shared;
     if (this.#hasSentBye) return nowMs();
-    const ptimeMs = script === null ? undefined : script.cycleMs / script.packets.length;
+    const ptimeMs = script === null ? undefined : usualPacketMsOf(script);
+    // Tones are audio, so their timestamps must not overlap those of the packets around them.
+    const startMs = toneCodec !== undefined && this.#isSending ? pacer.nextDueMs(this.id) : nowMs();
     const clockRateHz = this.#clockRateHz();
     const timestampAt = (atMs: number): number => pacer.timestampAt(this.id, atMs, clockRateHz);
-    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, toneCodec, nowMs: nowMs(), timestampAt });
+    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, toneCodec, nowMs: startMs, timestampAt });
     pacer.setQuiet(this.id, this.#digits.quietUntilMs);
     pacer.wakeAt(this.id, this.#digits.nextMs);
     network.wake();

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { createMediaEngine } from '../../../../../node/protocols/media/engine/engine.ts';
 import { MARK_CODECS, type MarkCodec } from '../../../../../node/protocols/media/marks/format.ts';
 import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus-decoders.ts';
+import { silentPayload } from '../../../../../node/protocols/media/marks/payloads.ts';
 import { Voice } from '../../../../../node/protocols/media/marks/voice.ts';
 import type { PacketScript } from '../../../../../node/protocols/media/packet-script.ts';
 import { patternScript } from '../../../../../node/protocols/media/sources.ts';
@@ -18,7 +19,7 @@ const MARK = { meeting: 101, slot: 3 };
 const scriptOf = (codec: MarkCodec | 'G729', ptimeMs = 20): PacketScript => patternScript({ codec, ptimeMs, bytes: 8 * ptimeMs });
 
 /** Opens a stream that hears itself without delay. */
-async function echoedStream(script: PacketScript, isDecoding = true) {
+async function echoedStream(script: PacketScript, isDecoding = true, dtmfPayloadType: number | null = 101) {
   await loadOpusDecoders();
   let nowMs = 0;
   let stored: readonly Uint8Array[] = [];
@@ -68,19 +69,21 @@ async function echoedStream(script: PacketScript, isDecoding = true) {
     sendPayloadType: 96,
     remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: null },
     receive: { payloadTypes: [96], clockRateHz: script.clockRateHz, codec: script.codec, expectedBitsPerSecond: null },
-    dtmfPayloadType: 101,
+    dtmfPayloadType,
     srtp: null,
   });
+  const sent: Buffer[] = [];
   function playUntil(untilMs: number, stepMs = 2): void {
     while (nowMs < untilMs) {
       nowMs += stepMs;
       manual.pass(nowMs);
+      sent.push(...inFlight.map((packet) => Buffer.from(packet)));
       for (const packet of inFlight.splice(0)) manual.receive(port.rtp.port, packet, manual.address('127.0.0.1', 4000), nowMs);
     }
   }
   const latenessesMs: number[] = [];
   const sendMark = (atMs: number): void => voice.sendMark(MARK, atMs, (ms) => latenessesMs.push(ms));
-  return { stream, voice, playUntil, sendMark, latenessesMs, ...listener };
+  return { stream, sent, voice, playUntil, sendMark, latenessesMs, ...listener };
 }
 
 it.each(MARK_CODECS.flatMap((codec) => [10, 20, 30, 60].map((ptimeMs) => [codec, ptimeMs] as const)))(
@@ -112,6 +115,22 @@ it.each(['mute', 'hold', 'digit', 'stall'])('does not confirm a mark that a %s i
   expect(latenessesMs).toEqual([]);
   playUntil(2000, 100);
   expect(latenessesMs).toEqual([80]);
+});
+
+it.each([20, 30])('sends in-band digits on the timeline of %d ms packets', async (ptimeMs) => {
+  const { stream, playUntil, sent } = await echoedStream(scriptOf('PCMU', ptimeMs), false, null);
+  playUntil(106);
+  playUntil(stream.sendDtmf('1'));
+  playUntil(stream.sendDtmf('2#') + 100);
+  expect(sent.map((packet) => packet.readUInt32BE(4))).toEqual(sent.map((_, index) => 8 * ptimeMs * index));
+});
+
+it('keeps the packet time for digits in a recording with pauses', async () => {
+  const script = scriptOf('PCMU');
+  const packets = [0, 20, 40, 60].map((dueMs) => ({ ...script.packets[0]!, dueMs, timestamp: 8 * dueMs }));
+  const { stream, playUntil, sent } = await echoedStream({ ...script, packets, cycleMs: 400, cycleTicks: 3200 }, false, null);
+  playUntil(stream.sendDtmf('1'));
+  expect(sent.map(({ length }) => length)).toEqual(Array(8).fill(172));
 });
 
 it('counts only the audible part of a file as sound', async () => {
@@ -154,4 +173,20 @@ it.each(MARK_CODECS)('sends a mark in %s through a peer connection', async (code
   link.publisher.peer.setTalking(true);
   for (const { peer } of [link.publisher, link.viewer]) peer.close();
   expect(voice.isOpen).toBe(false);
+});
+
+it('sends every mark between the 60 ms packets that browsers record', async () => {
+  await loadOpusDecoders();
+  const voice = new Voice({ sendsMarks: true });
+  const listener = recordingListener();
+  const loop = { frames: [{ data: silentPayload('opus', 60, 0).slice(), isKey: true, ticks: 0 }], cycleTicks: 2880, clockRateHz: 48_000 };
+  const sends = { audio: { codecs: ['opus' as const], rateBps: 32_000, hasDtx: false, loop }, video: null };
+  const link = createSimulatedLink(sends, undefined, 0, {}, { voice, listener });
+  await link.connect();
+  for (let slot = 0; slot < 12; slot++) {
+    voice.sendMark({ ...MARK, slot }, link.nowMs() + 100 + 5 * slot, () => {});
+    link.play(900);
+  }
+  expect(listener.marks).toHaveLength(12);
+  for (const { peer } of [link.publisher, link.viewer]) peer.close();
 });
