@@ -47,6 +47,13 @@ function suitabilityOf(stream: CapturedStream, { kind, codec }: PcapScriptInit):
   return speed > 1 / CLOCK_RATE_FACTOR_MAX && speed < CLOCK_RATE_FACTOR_MAX ? 1 : 0;
 }
 
+/** An unidentified stream beside a larger, readable one is not encrypted media, but its retransmissions or error correction. */
+const isSideStream = ({ packets }: CapturedStream, others: readonly CapturedStream[], kind: PacketScript['kind']): boolean =>
+  others.some((other) => {
+    const codec = identifyCodec(other) ?? '';
+    return other.packets.length > packets.length && codec in CLOCK_RATES_HZ[kind] && followsFormat(other, codec) === true;
+  });
+
 function missingCodecFailure(streams: readonly CapturedStream[], { kind, codec }: PcapScriptInit): ScriptResult {
   const found = [...new Set(streams.map((stream) => identifyCodec(stream) ?? `an unknown codec with payload type ${stream.payloadType}`))];
   const detail = `the capture has no ${codec ?? kind} stream, but ${found.slice(0, 5).join(' and ')}`;
@@ -62,7 +69,8 @@ export function pcapScript(init: PcapScriptInit): ScriptResult {
   const result = readRtpStream(bytes, { ...choice, isVideo: kind === 'video', rankOf: (stream) => suitabilityOf(stream, init) });
   if (!result.ok) return result;
   const { stream, others } = result;
-  if (suitabilityOf(stream, init) === 0) return missingCodecFailure([stream, ...others], init);
+  const suitability = suitabilityOf(stream, init);
+  if (suitability === 0 || (suitability === 1 && isSideStream(stream, others, kind))) return missingCodecFailure([stream, ...others], init);
   const codec = init.codec ?? (identifyCodec(stream) as string);
   const clockRateHz = CLOCK_RATES_HZ[kind][codec];
   if (clockRateHz === undefined) return scriptFailure('clock-rate', `the clock rate of ${codec} is unknown`);

@@ -63,6 +63,16 @@ it('sends encrypted payloads with a note, if the clock rate fits', () => {
   expect([replay(frames, 'PCMU').ok, replay(frames, 'VP8').ok]).toEqual([false, false]);
 });
 
+it('does not take the retransmissions of H.264 for encrypted VP8', () => {
+  const [, type, packets] = STREAMS.find(([codec]) => codec === 'H264')!;
+  const repairs = packets.flatMap((each, index) =>
+    index % 10 === 0 ? { ...each, payload: Buffer.concat([Uint8Array.of(0xc9, index), each.payload]) } : [],
+  );
+  expect(replay([...framesOf(1, type, packets), ...framesOf(2, 97, repairs)], 'VP8')).toMatchObject({
+    failure: { hint: 'set codec: H264' },
+  });
+});
+
 it('warns of timestamps that leave a gap in each loop', () => {
   const packets = speech.map((each, index) => ({ ...each, timestamp: each.timestamp + (index < 99 ? 0 : 80_000) }));
   expect(replay(framesOf(1, 0, packets), 'PCMU')).toMatchObject({ notes: [note('10.0 s without packets')] });
