@@ -54,13 +54,16 @@ function runFfmpeg(conversionArgs: readonly string[], outputName: string): Uint8
     const ffmpeg = ['ffmpeg', '-nostdin', '-v', 'error', '-protocol_whitelist', 'file', ...conversionArgs, output];
     const [command = '', ...args] = killedWithParent(ffmpeg);
     const { status, signal, error, stderr } = spawnSync(command, args, { timeout: CONVERSION_MS_MAX, killSignal: 'SIGKILL' });
-    if (status !== 0) return error?.message ?? (String(stderr).trim().split('\n').at(-1) || `it ended with ${signal ?? status}`);
+    if (status !== 0) return error?.message ?? (reasonIn(String(stderr)) || `it ended with ${signal ?? status}`);
     const bytes = readFileSync(output);
     return bytes.length === 0 ? 'the result is empty' : bytes;
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
+
+/** The first error names the cause, and the later ones only its consequences. */
+const reasonIn = (log: string): string => (log.trim().split('\n')[0] ?? '').replace(/^\[.*? @ \w+\] /, '');
 
 /** A cache that is absent, read-only or full only costs time. */
 function withCache<T>(use: (folder: string) => T): T | undefined {

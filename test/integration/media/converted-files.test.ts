@@ -78,6 +78,11 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('with ffmpeg'), { timeout: 60_000
     expect(result).toMatchObject({ problems: [{ message: expect.stringContaining('with the key pcap') }] });
   });
 
+  it('does not take cover art for video', async () => {
+    const file = make('album.mp3', `${TONE} -f lavfi -i color=s=64x64:r=1:d=1 -map 0 -map 1 -c:v mjpeg`);
+    await expect(onNode('sip', { video: { file } })).rejects.toThrow('matches no streams');
+  });
+
   it('converts a file again only after it has changed', async () => {
     const cache = join(stateFolder() as string, 'converted-media');
     const entries = () => readdirSync(cache).map((name) => statSync(join(cache, name)).ino);

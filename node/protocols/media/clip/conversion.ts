@@ -12,8 +12,11 @@ export type ConversionCodec = ClipCodec | SpeechCodec;
 export const CONVERSION_FAILED = 'QUILT_MEDIA_CONVERSION';
 const SECONDS_MAX = 60;
 
-/** One minute at this rate is half of the size limit. The picture has even sides, and fits the 1280x720 of H.264 level 3.1. */
-const VIDEO = '-an -vf scale=-2:min(720\\,trunc(min(ih\\,1280*ih/iw)/2)*2) -r 30 -g 60 -pix_fmt yuv420p -b:v 1M';
+/**
+ * One minute at this rate is half of the size limit. The picture has even sides and fits 1280x720, which is the most that
+ * H.264 level 3.1 allows. The map leaves out cover art.
+ */
+const VIDEO = '-map 0:V:0 -vf scale=-2:min(720\\,trunc(min(ih\\,1280*ih/iw)/2)*2) -r 30 -g 60 -pix_fmt yuv420p -b:v 1M';
 
 const CONVERSIONS: Readonly<Record<ConversionCodec, { readonly flags: string; readonly extension: string }>> = {
   // A peer with packetization mode 0 needs every slice in one packet.
