@@ -44,13 +44,11 @@ import { scratch } from './packet-copy.ts';
 import { SentDelivery } from './sent-delivery.ts';
 import { SentHistory } from './sent-history.ts';
 import { Silence, type SilenceMode } from './silence.ts';
+import { clockRateOf, payloadTypesOf, toneCodecOf } from './stream-format.ts';
 import { VideoTap } from './video-tap.ts';
 
 /** The packet rate of 20 ms audio, for a stream that gives no other. */
 const PACKETS_PER_SECOND_DEFAULT = 50;
-
-const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
-  (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
 
 export class EngineStream implements MediaStream {
   readonly id: number;
@@ -115,7 +113,7 @@ export class EngineStream implements MediaStream {
     this.srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
     this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
     const { onDtmf } = init;
-    this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
+    this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(clockRateOf(this.init), onDtmf);
     this.remote = shared.network.address(remote.host, remote.port);
     this.#remoteRtcp = shared.network.address(remote.host, remote.rtcpPort ?? remote.port);
     this.demuxStream = {
@@ -174,7 +172,7 @@ export class EngineStream implements MediaStream {
       isReceiving: receive !== null,
     });
     if (this.tap !== null) rows.set(this.id, PACKETS_TO_TAP, 1);
-    table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
+    table.open(this.id, receive?.clockRateHz ?? clockRateOf(this.init));
     pacer.open(this.id, { compiled, group: this.port.id, startMs: alignToGrid(startAtMs), firstSequence, firstTimestamp, firstPacket });
     const beginMs = Math.max(nowMs(), startAtMs);
     this.#peerReports.reset(beginMs, 0);
@@ -242,14 +240,14 @@ export class EngineStream implements MediaStream {
 
   sendDtmf(digits: string, options: { readonly durationMs?: number; readonly gapMs?: number } = {}): number {
     const { script, dtmfPayloadType } = this.init;
-    const toneCodec = dtmfPayloadType === null && (script?.codec === 'PCMU' || script?.codec === 'PCMA') ? script.codec : undefined;
+    const toneCodec = toneCodecOf(this.init);
     if (dtmfPayloadType === null && toneCodec === undefined) throw new Error('telephone-event was not negotiated');
     const { pacer, network, nowMs } = this.#shared;
     if (this.#hasSentBye) return nowMs();
     const ptimeMs = script === null ? undefined : usualPacketMsOf(script);
     // Tones are audio, so their timestamps must not overlap those of the packets around them.
     const startMs = toneCodec !== undefined && this.#isSending ? pacer.nextDueMs(this.id) : nowMs();
-    const clockRateHz = this.#clockRateHz();
+    const clockRateHz = clockRateOf(this.init);
     const timestampAt = (atMs: number): number => pacer.timestampAt(this.id, atMs, clockRateHz);
     const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, toneCodec, nowMs: startMs, timestampAt });
     pacer.setQuiet(this.id, this.#digits.quietUntilMs);
@@ -441,15 +439,11 @@ export class EngineStream implements MediaStream {
       nowMs,
       ssrc: this.ssrc,
       cname: this.init.cname,
-      rtpTimestamp: pacer.timestampAt(id, nowMs, this.#clockRateHz()),
+      rtpTimestamp: pacer.timestampAt(id, nowMs, clockRateOf(this.init)),
       packetsSent: rows.get(id, PACKETS_SENT),
       octetsSent: rows.get(id, OCTETS_SENT),
       received: remoteSsrc === null ? null : table.reception(id, remoteSsrc),
     };
-  }
-
-  #clockRateHz(): number {
-    return this.init.script?.clockRateHz ?? this.init.receive?.clockRateHz ?? 8000;
   }
 
   // ---- owner controls ----

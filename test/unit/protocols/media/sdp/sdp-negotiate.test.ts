@@ -93,7 +93,7 @@ describe('codecs', () => {
     expect(applied.ok && applied.agreed[0]).toMatchObject({
       codec: { name: 'PCMA' },
       sendPayloadType: 8,
-      receivePayloadTypes: [0, 8],
+      receivePayloadTypes: [8, 0],
       dtmfPayloadType: 121,
       dtmfReceivePayloadType: 101,
     });
