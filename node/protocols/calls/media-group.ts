@@ -15,7 +15,7 @@ import { PictureSample } from '../media/pictures/picture-sample.ts';
 import { clipOfStream } from '../media/stream-options.ts';
 import { loadScripts, type ScriptSelector, sdpCodecsOf } from '../media/stream-scripts.ts';
 import { localAddressToward } from '../media/udp/local-address.ts';
-import { type CallStreamOptions, MEDIA_KINDS, type MediaKind, type WhenMuted } from './media-options.ts';
+import { answersWithoutVideo, type CallStreamOptions, MEDIA_KINDS, type MediaKind, type WhenMuted } from './media-options.ts';
 
 /** A group's codecs, packet scripts and series for one media kind. */
 export interface MediaKindResources {
@@ -49,6 +49,8 @@ export interface MediaGroup {
   readonly video: MediaKindResources | null;
   readonly content: MediaKindResources | null;
   readonly pictures?: PictureSample;
+  /** The scenario's own callees decline video, which is then no fault of the target. */
+  readonly hasAudioOnlyCallees?: boolean;
   readonly expectsReports?: boolean | undefined;
   readonly whenMuted?: WhenMuted;
   /** Throws if the URL is not an allowed target of the run. */
@@ -100,6 +102,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       expectsReports: media.expectReports,
       whenMuted: media.whenMuted,
       pictures: new PictureSample(context, media.pictures),
+      hasAudioOnlyCallees: video !== null && typeof context.plan?.firstStartMs(answersWithoutVideo) === 'number',
       admitTarget,
       resolveHost: async (name) => preferFamily(await resolverOf(clock).addressesOf(name), familyOf(host)).toSorted()[0] as string,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),

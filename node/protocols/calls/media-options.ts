@@ -60,6 +60,12 @@ export interface CallStreamOptions {
   readonly content?: StreamOptions;
 }
 
+/** Whether a group of any type is one of phones that wait for calls and have no video. */
+export function answersWithoutVideo(behavior: unknown): boolean {
+  const { call, media } = (behavior ?? {}) as { readonly call?: unknown; readonly media?: Partial<CallStreamOptions> };
+  return call === undefined && media?.video === false;
+}
+
 /** For `EndpointType.resolve`: adds the summaries of the media files. */
 export function resolveCallMedia<Options extends { readonly media: CallStreamOptions }>(
   options: Options,

@@ -266,6 +266,7 @@ export class CallStreams implements CallMedia {
   /** Whether the peer has never agreed to send a stream that the caller asked for, or has removed it outside a hold. */
   #isDeclined(kind: MediaKind): boolean {
     if (!this.#isCaller || this.#group[kind] === null || this.#isHeld) return false;
+    if (kind === 'video' && this.#group.hasAudioOnlyCallees && !this.#wasPromised.video) return false;
     const isAgreed = (wanted: MediaKind): boolean =>
       this.#wasPromised[wanted] === true && this.#negotiated?.some((each) => each.kind === wanted) === true;
     const isHeldByPeer = isAgreed('audio') && !this.#expects('audio');

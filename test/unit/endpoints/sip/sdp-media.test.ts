@@ -3,9 +3,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
+import { optionsSchema } from '../../../../node/endpoints/sip/options.ts';
 import { SdpMedia } from '../../../../node/endpoints/sip/sdp-media.ts';
 import { CallExpectations } from '../../../../node/protocols/calls/call-expectations.ts';
 import type { MediaGroup } from '../../../../node/protocols/calls/media-group.ts';
+import { answersWithoutVideo } from '../../../../node/protocols/calls/media-options.ts';
 import { writeRtcp } from '../../../../node/protocols/media/codec/rtcp.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
 import { senderReport } from '../../../../node/protocols/media/rtcp-session.ts';
@@ -26,7 +28,7 @@ const sdpOf = (lines: readonly string[]): string => ['v=0', `o=- 1 1 IN IP4 ${HO
 
 async function call(
   answer: readonly string[],
-  { policies = {} as StreamPolicies, timeoutMs = 5000, isCaller = true, isSecure = false } = {},
+  { policies = {} as StreamPolicies, timeoutMs = 5000, isCaller = true, isSecure = false, hasAudioOnlyCallees = false } = {},
 ) {
   let nowMs = 0;
   const manual = createManualNetwork();
@@ -46,7 +48,7 @@ async function call(
     series,
   });
   const kinds = { audio: resources('audio-80k'), video: resources('video-150k'), content: null };
-  const group = { ...kinds, engine, host: HOST, nowMs: () => nowMs, admitTarget() {} } as unknown as MediaGroup;
+  const group = { ...kinds, engine, hasAudioOnlyCallees, host: HOST, nowMs: () => nowMs, admitTarget() {} } as unknown as MediaGroup;
   const owner = {
     rng: createRng(1),
     runStartMs: 0,
@@ -143,6 +145,17 @@ describe('a declined stream', () => {
       results.push(end());
     }
     expect(results).toEqual([['media-declined', `${stream} never`], [], []]);
+  });
+
+  it.each([
+    [{}, []],
+    [{ media: { video: 'video-150k' } }, ['media-declined', 'video-in never']],
+    [{ call: 'sip:room@pbx' }, ['media-declined', 'video-in never']],
+  ])('beside a group of phones with %j gives %j', async (behavior, problems) => {
+    const hasAudioOnlyCallees = answersWithoutVideo(optionsSchema.parse({ server: 'sip:pbx', ...behavior }));
+    const { play, end } = await call([AUDIO, video(0)], { hasAudioOnlyCallees });
+    play(6, AUDIO_PORT);
+    expect(end()).toEqual(problems);
   });
 
   it('is delivered once a later offer adds it', async () => {
