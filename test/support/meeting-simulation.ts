@@ -66,6 +66,8 @@ export interface MeetingOptions {
   readonly markLoss?: number;
   readonly reportLoss?: number;
   readonly batchMs?: number;
+  /** Added to the transit of the reports between the first worker and the others. */
+  readonly slowLinkMs?: number;
   readonly subscriptions?: number;
   readonly turnMs?: number;
   readonly codec?: string;
@@ -88,6 +90,7 @@ export class MeetingSimulation {
   readonly workers: WorkerMeetings[];
   readonly callers = new Set<SimulatedCaller>();
   readonly errors: { cause: string; example: string }[] = [];
+  readonly taints = new Set<string>();
   /** The MOS of each call at its end. */
   readonly scores: (number | null)[] = [];
   readonly #options: MeetingOptions;
@@ -99,7 +102,7 @@ export class MeetingSimulation {
   readonly #account: DeliveryAccount;
 
   constructor(seed: number, options: MeetingOptions) {
-    const { meetings = 2, size = 3, verify = true, batchMs = 50, reportLoss = 0 } = options;
+    const { meetings = 2, size = 3, verify = true, batchMs = 50, reportLoss = 0, slowLinkMs = 0 } = options;
     const { clock } = this;
     const parsed = parseMeetings(`{ count: ${meetings}, verify: ${verify} }`);
     if (!parsed.ok) throw new Error(parsed.problems[0]?.message);
@@ -113,14 +116,18 @@ export class MeetingSimulation {
       rate: (metric) => ({ add: (isTrue, count = 1) => void this.samples(metric, String(isTrue)).push(count) }),
     } as Recorder;
     this.#account = new DeliveryAccount(this.#recorder, clock.nowMs, options.streams);
-    const publish = (report: Uint8Array): void => {
-      for (const worker of this.workers)
-        if (this.rng.float() >= reportLoss) clock.at(clock.nowMs() + batchMs + this.rng.below(300), () => worker.receive(report));
+    const publish = (from: number, report: Uint8Array): void => {
+      for (const [to, worker] of this.workers.entries()) {
+        const delayMs = batchMs + ((from === 0) === (to === 0) ? 0 : slowLinkMs);
+        if (this.rng.float() >= reportLoss) clock.at(clock.nowMs() + delayMs + this.rng.below(300), () => worker.receive(report));
+      }
     };
+    const taint = (reason: string): void => void this.taints.add(reason);
     const createVoice = (): Voice => new SimulatedCaller({ sendsMarks: verify });
     this.workers = Array.from(
       { length: WORKERS },
-      () => new WorkerMeetings({ scenario: parsed.value, clock, batchMs, publish, createVoice }),
+      (_, index) =>
+        new WorkerMeetings({ scenario: parsed.value, clock, batchMs, publish: (report) => publish(index, report), taint, createVoice }),
     );
     // Each seed meets another part of the schedule.
     this.#runStartMs = -this.rng.below(1_000_000);

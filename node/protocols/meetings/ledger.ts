@@ -32,7 +32,7 @@ export interface Finding {
 export interface LedgerEvents {
   heard(mark: HeardMark): void;
   missed(count: number): void;
-  echoed(): void;
+  echoed(count: number): void;
   overheard(count: number): void;
 }
 
@@ -99,7 +99,7 @@ export class ListenerLedger {
   hearForeign(meetingCode: number, atMs: number): void {
     const marks = (this.#foreign.get(meetingCode)?.marks ?? 0) + 1;
     this.#foreign.set(meetingCode, { marks, lastMs: atMs });
-    if (marks >= UNWANTED_MARKS) this.#init.events.overheard(marks === UNWANTED_MARKS ? marks : 1);
+    if (marks >= UNWANTED_MARKS) this.#init.events.overheard(newlyConfirmed(marks));
   }
 
   /** The listener may lose the marks that are on their way. */
@@ -127,12 +127,16 @@ export class ListenerLedger {
   judge(isEnd: boolean): Finding[] {
     const findings: Finding[] = [];
     const absence = this.#judgeAbsence(isEnd);
-    const [foreignCode] = [...this.#foreign].find(([, { marks }]) => marks >= UNWANTED_MARKS) ?? [];
+    const foreignCode = this.#foreignCode();
     if (foreignCode !== undefined) findings.push({ cause: 'crosstalk', value: foreignCode });
     // Foreign marks jam those of the meeting, whose speakers are audible nevertheless.
     if (absence !== null && foreignCode === undefined) findings.push(absence);
     if (this.#echoes >= UNWANTED_MARKS) findings.push({ cause: 'own-echo' });
     return [...findings, ...findingOf('audio-late', this.#delay), ...findingOf('audio-choppy', this.#dropouts)];
+  }
+
+  #foreignCode(): number | undefined {
+    return [...this.#foreign].find(([, { marks }]) => marks >= UNWANTED_MARKS)?.[0];
   }
 
   #judgeAbsence(isEnd: boolean): Finding | null {
@@ -160,9 +164,11 @@ export class ListenerLedger {
     if (sent === undefined || mark.slot === this.#lastMatchedSlot) return;
     this.#lastMatchedSlot = mark.slot;
     if (sent.speaker === self) {
-      this.#echoes++;
+      // Another meeting can have the same code, and then sends the same marks.
+      this.#echoes = this.#foreignCode() === undefined ? this.#echoes + 1 : 0;
       this.#marksSinceEcho = 0;
-      return events.echoed();
+      if (this.#echoes >= UNWANTED_MARKS) events.echoed(newlyConfirmed(this.#echoes));
+      return;
     }
     const lostMarks = this.#missed.hear(sent.speaker, mark.slot);
     if (this.#unsubscribed === 0) events.missed(lostMarks);
@@ -189,13 +195,17 @@ export class ListenerLedger {
   }
 
   /** Ends the faults of the speakers that have left or muted themselves. */
-  retain(isActive: (speaker: MemberId) => boolean): void {
-    this.#missed.forget(({ speaker }) => !isActive(speaker));
+  retain(isPresent: (speaker: MemberId) => boolean, isActive: (speaker: MemberId) => boolean): void {
+    this.#missed.forget(({ speaker }) => !isPresent(speaker));
+    for (const speaker of this.#missed.suspects) if (!isActive(speaker)) this.#missed.setAside(speaker);
     this.#delay.retain(isActive);
     this.#dropouts.retain(isActive);
     if (this.#echoes > 0 && !isActive(this.#init.self)) this.#echoes = 0;
   }
 }
+
+/** The first unwanted marks are counted together with the one that confirms them. */
+const newlyConfirmed = (marks: number): number => (marks === UNWANTED_MARKS ? marks : 1);
 
 const findingOf = (cause: MeetingCause, { fault }: MarkQuality): Finding[] =>
   fault === null ? [] : [{ cause, value: fault.value, speakers: fault.speaker === null ? [] : [fault.speaker] }];

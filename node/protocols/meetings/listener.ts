@@ -156,8 +156,11 @@ export class MeetingListener implements AudioJudge {
   #judgeActiveSpeakers(ledger: ListenerLedger, slot: number): Finding[] {
     const { slotAt } = this.#membership;
     const hadFault = ledger.judge(false).length > 0;
-    ledger.retain((member) =>
-      RECENT_SLOTS.some((age) => slotAt(slot - age).speakers.includes(member) || slotAt(slot - age).turnTakers.includes(member)),
+    const isAmong = (role: 'publishers' | 'speakers' | 'turnTakers', member: MemberId): boolean =>
+      RECENT_SLOTS.some((age) => slotAt(slot - age)[role].includes(member));
+    ledger.retain(
+      (member) => isAmong('publishers', member),
+      (member) => isAmong('speakers', member) || isAmong('turnTakers', member),
     );
     const findings = hadFault ? ledger.judge(false) : [];
     // A fault that ends only because its speaker has left, as in a ramp-down, must not count as a recovery.
@@ -212,17 +215,19 @@ export class MeetingListener implements AudioJudge {
   #eventsFor(series: MeetingSeries): LedgerEvents {
     const { call, session, nowMs } = this.#membership;
     return {
-      heard: ({ onsetMs, delayMs, dropoutRatio }) => {
+      heard: ({ slot, onsetMs, delayMs, dropoutRatio }) => {
         if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, session.runStartMs + onsetMs - call.dialedMs - this.#aloneMs));
         this.#lastHeardMs = nowMs();
-        const dropouts = Math.round(dropoutRatio * DROPOUT_SAMPLES);
         series.heard.add(true);
+        // The generator itself may have delayed or dropped the packets of an earlier mark.
+        if (slot < this.#firstSlot) return;
+        const dropouts = Math.round(dropoutRatio * DROPOUT_SAMPLES);
         series.delayMs.record(delayMs);
         series.dropouts.add(true, dropouts);
         series.dropouts.add(false, DROPOUT_SAMPLES - dropouts);
       },
       missed: (count) => series.heard.add(false, count),
-      echoed: () => series.echo.add(1),
+      echoed: (count) => series.echo.add(count),
       overheard: (count) => series.crosstalk.add(count),
     };
   }

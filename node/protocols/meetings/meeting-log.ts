@@ -31,6 +31,12 @@ export class MeetingLog {
     if (flags & ACTIVITY.takesTurns) turnTakers.push(member);
   }
 
+  /** A member whose reports come too late stays vanished for as long as they do. */
+  addLateMember(completedSlot: number, member: MemberId, flags: number): void {
+    if (flags & ACTIVITY.hasLeft) this.#lastSlots.delete(member);
+    else this.#lastSlots.set(member, completedSlot);
+  }
+
   /** No further report of the slot is accepted. `keptSlots` earlier ones remain available. */
   complete(slot: number, keptSlots: number): void {
     const { publishers, leavers } = this.slotAt(slot);

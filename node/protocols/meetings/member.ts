@@ -8,7 +8,7 @@ import { isMarkCodec, MARK_MS, MEETING_CODES, SLOT_CODES } from '../media/marks/
 import type { Voice } from '../media/marks/voice.ts';
 import { ACTIVITY, type ActivityReport, type SentMark } from './activity.ts';
 import { type ListeningSlot, MeetingListener } from './listener.ts';
-import { hasTurn, isMarkDue, mustYield, SLOT_MS } from './schedule.ts';
+import { hasTurn, isIdleSlot, isMarkDue, mustYield, SLOT_MS } from './schedule.ts';
 import { SILENT_MS } from './silence-watch.ts';
 import type { MeetingCall, Membership } from './types.ts';
 
@@ -22,6 +22,10 @@ const SOUND_MS_MIN = 200;
 const EARLY_MS_MAX = 500;
 /** Later digits are commands within the meeting, and no longer answers to a menu. */
 const MENU_MS_MAX = 30_000;
+/** Without marks, a greeting cannot be told from the meeting. Sound that a new member receives may be one for this long. */
+const GREETING_MS_MAX = 15_000;
+/** A greeting has ended after this much silence. */
+const GREETING_PAUSE_MS_MAX = 750;
 
 /** The context of an endpoint in a swarm. */
 export interface MeetingHost {
@@ -31,11 +35,6 @@ export interface MeetingHost {
 /** Returns null if the endpoint has no meeting. The caller must close the member. */
 export const attendMeeting = (context: EndpointContext & Partial<MeetingHost>, call: MeetingCall): MeetingMember | null =>
   context.attendMeeting?.(call) ?? null;
-
-export function describeMeetingCode(code: number, meetingCount: number): string {
-  if (code >= meetingCount) return 'a meeting of another run';
-  return code + MEETING_CODES < meetingCount ? `meeting ${code} (modulo ${MEETING_CODES})` : `meeting ${code}`;
-}
 
 export interface SlotStart {
   readonly slot: number;
@@ -51,7 +50,7 @@ export class MeetingMember implements AudioListener {
   readonly voice: Voice;
   readonly #membership: Membership;
   readonly #listener: MeetingListener;
-  readonly #onClose: () => void;
+  readonly #onClose: (unreportedMark: SentMark | null) => void;
   #state: 'dialing' | 'entered' | 'closed' = 'dialing';
   #enteredMs = 0;
   #joiningUntilMs = 0;
@@ -61,7 +60,7 @@ export class MeetingMember implements AudioListener {
   #mark: SentMark | null = null;
   #isYielding = false;
 
-  constructor(membership: Membership, voice: Voice, onClose: () => void) {
+  constructor(membership: Membership, voice: Voice, onClose: (unreportedMark: SentMark | null) => void) {
     this.voice = voice;
     this.#membership = membership;
     this.#listener = new MeetingListener(membership);
@@ -77,7 +76,7 @@ export class MeetingMember implements AudioListener {
       this.#listener.restart();
     }
     const mayBeInMenu = !this.#listener.hasHeard && nowMs() - this.#enteredMs < MENU_MS_MAX;
-    if (mayBeInMenu) this.#joiningUntilMs = nowMs() + (verify?.joinWithin ?? 0);
+    if (mayBeInMenu) this.#joiningUntilMs = nowMs() + (verify?.joinWithin ?? GREETING_MS_MAX);
   }
 
   /** The call was held or replaced, so audio may have been lost on purpose. */
@@ -89,7 +88,7 @@ export class MeetingMember implements AudioListener {
     if (this.#state === 'closed') return;
     if (this.#state === 'entered') this.#listener.close();
     this.#state = 'closed';
-    this.#onClose();
+    this.#onClose(this.#mark);
   }
 
   hasTurn(turn: number): boolean {
@@ -129,7 +128,7 @@ export class MeetingMember implements AudioListener {
   }
 
   onMark(mark: Parameters<AudioListener['onMark']>[0]): void {
-    const { meeting, session, call } = this.#membership;
+    const { meeting, meetingCount, session, call } = this.#membership;
     const { ledger } = this.#listener;
     if (this.#state !== 'entered' || this.#obstacle !== null || call.subscriptions(true) === 0) return;
     const onsetMs = mark.onsetMs - session.runStartMs;
@@ -138,6 +137,9 @@ export class MeetingMember implements AudioListener {
     const slot = latestSlot - ((latestSlot - mark.slot + SLOT_CODES) % SLOT_CODES);
     // An earlier mark may be one of this endpoint's previous call.
     if (slot * SLOT_MS < this.#enteredMs) return;
+    // Meetings that have the same code differ in their idle slots.
+    const isCodeShared = mark.meeting + MEETING_CODES < meetingCount;
+    if (isCodeShared && isIdleSlot(meeting, slot)) return ledger?.hearForeign(mark.meeting, onsetMs);
     ledger?.hear({ slot, onsetMs, delayMs: Math.max(0, onsetMs - slot * SLOT_MS - MARK_OFFSET_MS), dropoutRatio: mark.dropoutRatio });
   }
 
@@ -170,7 +172,8 @@ export class MeetingMember implements AudioListener {
 
   /** Silence is reported only after `SILENT_MS`, so sound counts from that long before the end of the prompts. */
   #isMenuAudio(slot: number): boolean {
-    return slot * SLOT_MS + SILENT_MS < this.#joiningUntilMs;
+    const mayHearPrompt = this.#membership.verify !== null || slot * SLOT_MS - this.#listener.lastSoundMs < GREETING_PAUSE_MS_MAX;
+    return mayHearPrompt && slot * SLOT_MS + SILENT_MS < this.#joiningUntilMs;
   }
 
   #speak({ slot, knownSlot }: SlotStart, mayMark: boolean): void {

@@ -24,6 +24,8 @@ const hasFirmMisses = (marks: readonly ExpectedMark[]): boolean => marks.filter(
 export class MissedMarks {
   /** By speaker, the marks since the last one that was heard. */
   readonly #unheard = new Map<MemberId, ExpectedMark[]>();
+  /** The same for muted speakers. A speaker who talks only briefly would otherwise never miss enough marks. */
+  readonly #dormant = new Map<MemberId, ExpectedMark[]>();
   /** The marks of all speakers since the last one that was heard. */
   #streak: ExpectedMark[] = [];
   /** The slots of the last period in which nobody was heard. */
@@ -38,7 +40,9 @@ export class MissedMarks {
 
   expect(speaker: MemberId, slot: number, isFirm: boolean): void {
     const mark = { speaker, slot, isFirm, isCounted: false };
-    this.#unheard.set(speaker, [...(this.#unheard.get(speaker) ?? []), mark].slice(-MARKS_MAX));
+    const earlier = this.#unheard.get(speaker) ?? this.#dormant.get(speaker) ?? [];
+    this.#dormant.delete(speaker);
+    this.#unheard.set(speaker, [...earlier, mark].slice(-MARKS_MAX));
     if (this.#streak.push(mark) > MARKS_MAX) this.#streak.shift();
   }
 
@@ -46,6 +50,7 @@ export class MissedMarks {
   hear(speaker: MemberId, slot: number): number {
     if (this.#streak.length >= MEETING_MISSES) this.#outage = { from: this.#lastHeardSlot, to: slot };
     this.#lastHeardSlot = slot;
+    this.#dormant.delete(speaker);
     if (this.#unheard.size === 0) return 0;
     this.#streak = this.#streak.filter((mark) => mark.slot > slot);
     const earlier = (this.#unheard.get(speaker) ?? []).filter((mark) => mark.slot < slot);
@@ -57,13 +62,21 @@ export class MissedMarks {
   }
 
   forget(isExcused: (mark: ExpectedMark) => boolean): void {
-    if (this.#unheard.size === 0) return;
+    if (this.#unheard.size + this.#dormant.size === 0) return;
     this.#streak = this.#streak.filter((mark) => !isExcused(mark));
-    for (const [speaker, marks] of this.#unheard) {
-      const kept = marks.filter((mark) => !isExcused(mark));
-      if (kept.length === 0) this.#unheard.delete(speaker);
-      else this.#unheard.set(speaker, kept);
-    }
+    for (const bySpeaker of [this.#unheard, this.#dormant])
+      for (const [speaker, marks] of bySpeaker) {
+        const kept = marks.filter((mark) => !isExcused(mark));
+        if (kept.length === 0) bySpeaker.delete(speaker);
+        else bySpeaker.set(speaker, kept);
+      }
+  }
+
+  /** Ends the fault of a muted speaker until its next mark is missed too. */
+  setAside(speaker: MemberId): void {
+    const marks = this.#unheard.get(speaker) ?? [];
+    this.forget((mark) => mark.speaker === speaker);
+    this.#dormant.set(speaker, marks.slice(1 - SPEAKER_MISSES));
   }
 
   /** Returns the number of missed marks that have not been counted yet. Those of the joining time count only for `missing` speakers. */

@@ -42,11 +42,16 @@ const precedes = (left: MemberId, right: MemberId): boolean => (endpointIndexOf(
 const rankAmong = (members: readonly MemberId[], member: MemberId): number =>
   members.reduce((rank, other) => rank + Number(precedes(other, member)), 0);
 
+const idlePositionOf = (meeting: number, slot: number): number => hashInts(meeting, Math.floor(slot / BLOCK_SLOTS)) % BLOCK_SLOTS;
+
+/** Whether no member of the meeting sends a mark in the slot. */
+export const isIdleSlot = (meeting: number, slot: number): boolean => slot % BLOCK_SLOTS === idlePositionOf(meeting, slot);
+
 /** The last argument is the latest slot whose reports have reached everyone. */
 export function isMarkDue(member: MemberId, meeting: number, slot: number, { speakers, suspects, turnTakers }: MeetingSlot): boolean {
   const block = Math.floor(slot / BLOCK_SLOTS);
   const position = slot % BLOCK_SLOTS;
-  const idlePosition = hashInts(meeting, block) % BLOCK_SLOTS;
+  const idlePosition = idlePositionOf(meeting, slot);
   if (position === idlePosition) return false;
   const markNumber = slot - block - Number(position > idlePosition);
   // The member that has the turn is the only speaker, even before the reports show it.

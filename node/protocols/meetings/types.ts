@@ -24,6 +24,7 @@ export type MemberSession = Pick<EndpointContext, 'runStartMs' | 'fail' | 'expec
 export interface Membership {
   readonly id: MemberId;
   readonly meeting: number;
+  readonly meetingCount: number;
   readonly session: MemberSession;
   readonly call: MeetingCall;
   /** Null if the audio is checked only for silence. */
@@ -34,5 +35,4 @@ export interface Membership {
   readonly nowMs: () => number;
   readonly slotAt: (slot: number) => MeetingSlot;
   readonly nameOf: (member: MemberId) => string;
-  readonly describeMeetingCode: (code: number) => string;
 }

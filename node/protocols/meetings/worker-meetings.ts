@@ -19,9 +19,10 @@ import {
   firstMemberId,
   groupIndexOf,
   type MemberId,
+  type SentMark,
 } from './activity.ts';
 import { MeetingLog } from './meeting-log.ts';
-import { describeMeetingCode, MARK_OFFSET_MS, MeetingMember } from './member.ts';
+import { MARK_OFFSET_MS, MeetingMember } from './member.ts';
 import { SLOT_MS } from './schedule.ts';
 import { createMeetingSeries, type MeetingSeries } from './series.ts';
 import type { MeetingCall, MemberSession, Membership } from './types.ts';
@@ -30,6 +31,8 @@ import type { MeetingCall, MemberSession, Membership } from './types.ts';
 const TRANSIT_MS = 500;
 /** A slot is kept for marks that arrive up to this many slots late. */
 const KEPT_SLOTS = 16;
+/** Late reports in this many consecutive slots taint the run. A single stall of a node leaves little unverified. */
+const LATE_SLOTS_MIN = 3;
 const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
 /** So that a small run is verified completely. */
 const ALWAYS_SAMPLED_ENDPOINTS = 10;
@@ -41,6 +44,8 @@ export interface WorkerMeetingsInit {
   readonly publish: (report: Uint8Array) => void;
   /** How long a node holds a report back. It is the same on all nodes. */
   readonly batchMs: number;
+  /** Reports that the generator has affected the measurements of this second. */
+  readonly taint: (reason: string) => void;
   /** A simulation replaces the packet path. */
   readonly createVoice?: () => Voice;
 }
@@ -53,11 +58,15 @@ export class WorkerMeetings {
   readonly #meetings = new Map<number, MeetingLog>();
   /** The members that have left in the current slot. */
   readonly #leavers: MemberId[] = [];
+  /** Their last marks, which may have collided with those of others. */
+  readonly #marksOfLeavers: SentMark[] = [];
   readonly #series = new Map<Recorder, MeetingSeries>();
   #runStartMs = 0;
   /** The current slot, or null while the worker has no members. */
   #slot: number | null = null;
   #hasDroppedPackets = false;
+  /** The latest series of slots in which reports came too late. */
+  #lateSlots = { first: 0, last: Number.NEGATIVE_INFINITY };
 
   constructor(init: WorkerMeetingsInit) {
     this.#init = init;
@@ -78,6 +87,7 @@ export class WorkerMeetings {
     const membership: Membership = {
       id,
       meeting: meetingIndex,
+      meetingCount: this.#init.scenario.meetings?.count ?? 0,
       session,
       call,
       verify: this.#verificationOf(planned, recorder),
@@ -85,10 +95,10 @@ export class WorkerMeetings {
       nowMs: this.#nowMs,
       slotAt: meeting.slotAt,
       nameOf: this.#nameOf,
-      describeMeetingCode: (code) => describeMeetingCode(code, this.#init.scenario.meetings?.count ?? 0),
     };
     const voice = this.#init.createVoice?.() ?? new Voice({ sendsMarks: membership.verify !== null });
-    const member = new MeetingMember(membership, voice, () => {
+    const member = new MeetingMember(membership, voice, (unreportedMark) => {
+      if (unreportedMark !== null) this.#marksOfLeavers.push({ ...unreportedMark, isIntact: false });
       this.#members.delete(id);
       if (call.isPublisher) this.#leavers.push(id);
       if (--meeting.localMembers === 0) this.#meetings.delete(meetingIndex);
@@ -101,11 +111,12 @@ export class WorkerMeetings {
     return member;
   }
 
-  /** Ignores a report that is malformed or comes too late. */
+  /** Ignores a report that is malformed. */
   receive(bytes: Uint8Array): void {
     if (this.#slot === null) return;
     const report = decodeReport(bytes);
-    if (report === null || report.slot <= this.#slot - this.#lagSlots || report.slot > this.#nowMs() / SLOT_MS + 1) return;
+    if (report === null || report.slot > this.#nowMs() / SLOT_MS + 1) return;
+    if (report.slot <= this.#slot - this.#lagSlots) return this.#receiveLate(report, this.#slot);
     const { slot, members, flags, marks, suspects } = report;
     for (const [index, member] of members.entries()) this.#logOf(member)?.addMember(slot, member, flags[index] ?? 0);
     for (const mark of marks) this.#logOf(mark.speaker)?.open(slot).marks.push(mark);
@@ -120,6 +131,15 @@ export class WorkerMeetings {
   readonly #nowMs = (): number => this.#init.clock.nowMs() - this.#runStartMs;
 
   readonly #nameOf = (member: MemberId): string => `${this.#init.scenario.groups[groupIndexOf(member)]?.name}-${endpointIndexOf(member)}`;
+
+  #receiveLate({ members, flags }: ActivityReport, slot: number): void {
+    const { scenario, taint } = this.#init;
+    if (scenario.meetings?.verify === undefined || !members.some((member) => this.#logOf(member))) return;
+    for (const [index, member] of members.entries()) this.#logOf(member)?.addLateMember(slot - this.#lagSlots, member, flags[index] ?? 0);
+    const first = slot > this.#lateSlots.last + 1 ? slot : this.#lateSlots.first;
+    this.#lateSlots = { first, last: slot };
+    if (slot - first + 1 >= LATE_SLOTS_MIN) taint('meeting reports arrived late');
+  }
 
   #verificationOf({ groupIndex, endpointIndex }: PlannedSession, recorder: Recorder): Membership['verify'] {
     const { meetings, seed } = this.#init.scenario;
@@ -160,7 +180,7 @@ export class WorkerMeetings {
       slot: slot - 1,
       members: leavers,
       flags: leavers.map(() => ACTIVITY.hasLeft),
-      marks: [],
+      marks: this.#marksOfLeavers.splice(0),
       suspects: [],
     };
     for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed }, report);

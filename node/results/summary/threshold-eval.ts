@@ -12,6 +12,8 @@ import { HOOK_DURATION, METRIC, SEGMENT_DURATION } from '../../stats/metrics/bui
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { REDIRECT_DURATION } from '../../stats/metrics/journey-metrics.ts';
+import { MEETING_METRIC } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURE_METRIC } from '../../stats/metrics/picture-metrics.ts';
 import { effectiveLimit } from '../../stats/percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
@@ -34,6 +36,18 @@ export interface ThresholdContext {
 
 /** A scenario's metric with the same name takes precedence. */
 const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((declaration) => [declaration.name, declaration]));
+
+/** These counters are 0 only if the check that feeds them has run, which the samples of `metric` show. */
+const EVIDENCE = new Map<string, { readonly metric: string; readonly why: string }>([
+  [MEETING_METRIC.crosstalk, { metric: MEETING_METRIC.heard, why: 'no listener was verified' }],
+  [MEETING_METRIC.echo, { metric: MEETING_METRIC.heard, why: 'no listener was verified' }],
+  [PICTURE_METRIC.excerpts, { metric: PICTURE_METRIC.excerpts, why: 'no picture was checked' }],
+]);
+
+function whyUnchecked(aggregate: Aggregate, { metric, tags: { picture: _, ...tags } }: Threshold): string | null {
+  const evidence = EVIDENCE.get(metric);
+  return evidence !== undefined && selectMetric(aggregate, evidence.metric, tags) === null ? evidence.why : null;
+}
 
 function trendValue(selected: Extract<SelectedValues, { kind: 'trend' }>, aggregation: Aggregation): number | null {
   const { histogram } = selected;
@@ -139,6 +153,8 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: Thresh
     nodeLabels === undefined
       ? (selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics)) ?? selectRedirects(aggregate, threshold))
       : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
+  const why = found === null && !threshold.isK6 ? whyUnchecked(aggregate, threshold) : null;
+  if (why !== null) return { ...resultOf(threshold, declared, null, context), why };
   // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
   const k6Ms = threshold.isK6 && context.warmUpMs === undefined ? k6DurationMs(aggregate, threshold) : undefined;

@@ -54,6 +54,9 @@ function holdsFor({ operator, limit }: LossLimit, scale: LossScale, loss: LossCo
 
 const isWithinBuiltInLimit = (lost: number, total: number): boolean => lost <= total * VERDICT_LIMITS.failedFractionMax;
 
+const isFailingTooOften = (failed: number, total: number): boolean =>
+  failed >= VERDICT_LIMITS.failedRequestsMin && !isWithinBuiltInLimit(failed, total);
+
 export class Allowances {
   readonly #aggregate: Aggregate;
   readonly #rules: RequestRules;
@@ -78,7 +81,7 @@ export class Allowances {
   /** Returns the series of each kind of request that failed more often than the built-in limit allows, and has no threshold. */
   failingRequestsOf(group: string, excusedCount = 0, clientErrors: 'excused' | 'counted' = 'excused'): FailureSeries[][] {
     const unlimited = this.failuresOf(group).filter((series) => series.request !== undefined && this.#limitsOn(series).length === 0);
-    return [...Map.groupBy(unlimited, ({ metric }) => metric)].flatMap(([metric, series]) => {
+    const failing = [...Map.groupBy(unlimited, ({ metric }) => metric)].flatMap(([metric, series]) => {
       const stream = interruptedStreamOf(metric);
       if (stream === null || this.#deliveryLimitsOn(group, stream).length > 0) return [];
       const { failed, total } = lossOf(series);
@@ -86,8 +89,14 @@ export class Allowances {
       const limitedCount = lossOf(this.failuresOf(group).filter((each) => each.metric === metric)).failed - failed;
       const rejectedCount = clientErrors === 'excused' ? Math.max(0, clientErrorCountOf(this.#aggregate, group, metric) - limitedCount) : 0;
       const unexcused = failed - rejectedCount - excusedCount - this.#allowedSessionCount(group);
-      return unexcused < VERDICT_LIMITS.failedRequestsMin || isWithinBuiltInLimit(unexcused, total) ? [] : [series];
+      return isFailingTooOften(unexcused, total) ? [series] : [];
     });
+    // An ignored BYE interrupts no stream, but leaves its call on the server. A rejected one may only have crossed the peer's.
+    const byes = unlimited.filter(({ metric, tags }) => metric === 'sip_request_failed' && tags.method === 'BYE');
+    const ignored = [...this.#aggregate.errors.values()].filter((error) => error.group === group && error.cause === 'goodbye-lost');
+    const { failed, total } = lossOf(byes);
+    const ignoredCount = Math.min(failed, sum(ignored.map(({ count }) => count)));
+    return isFailingTooOften(ignoredCount - excusedCount, total) ? [...failing, byes] : failing;
   }
 
   /** Returns whether these series of one request may fail as often as they did. */

@@ -10,7 +10,7 @@ import { requestRules } from '../aggregate/request-tally.ts';
 import type { GroupFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { RequestSummary, StreamDelivery } from '../schemas/summary-types.ts';
 import { Allowances, lossLimitsOf, SESSION_STREAMS } from './allowances.ts';
-import { isRequestLost, isStreamLost } from './delivery.ts';
+import { isConversationInterrupted, isRequestLost, isStreamLost } from './delivery.ts';
 import type { GroupVerdictFacts, LostSeries, VerdictFacts } from './facts.ts';
 import { brokenRequestsOf, type FailureSeries, interruptedStreamOf, TOTAL_LOSS } from './failures.ts';
 import { Suggestions } from './suggestions.ts';
@@ -59,6 +59,11 @@ class GroupLosses {
     return this.#streams.filter((row) => isStreamLost(row) && !this.#allowances.allowsLostStreams(row));
   }
 
+  interruptedStreams(): StreamDelivery[] {
+    if (this.#isDisturbed) return [];
+    return this.#streams.filter((row) => isConversationInterrupted(row) && !isStreamLost(row) && !this.#mayEnd(row));
+  }
+
   /** Returns the series of a request that always failed, or none if that is allowed. */
   lostRequest({ group, type, name }: RequestSummary): FailureSeries[] {
     if (group !== null && group !== this.name) return [];
@@ -97,7 +102,7 @@ class GroupLosses {
       suggestions.allowAllFailures('http_req_failed', {});
     if (this.#isRejected()) suggestions.allowFailedSessions(this.#group.sessionsFailed, this.#group.sessionsStarted);
     if (this.#isStalled()) for (const row of this.#sessionStreams()) suggestions.allowSilence(row);
-    for (const row of this.lostStreams()) suggestions.allowSilence(row);
+    for (const row of [...this.lostStreams(), ...this.interruptedStreams()]) suggestions.allowSilence(row);
   }
 
   #unallowed(isSelected: (series: FailureSeries) => boolean): FailureSeries[] {
@@ -172,6 +177,7 @@ export function withDeclarations(facts: VerdictFacts, aggregate: Aggregate, run:
     wrongResponses: wrongResponses.filter((lost) => inAnyGroup((group) => group.lostSeries(CONTENT_FAILED, lost))),
     lostTransports: lostTransports.filter((lost) => inAnyGroup((group) => group.lostSeries(JOIN_FAILED, lost))),
     brokenRequests: brokenRequestsOf(aggregate).filter((lost) => groups.some((group) => group.brokenMetrics(lost).length > 0)),
+    interruptedStreams: groups.flatMap((group) => group.interruptedStreams()),
     allowedStreams: delivery.filter((row) => isStreamLost(row) && !lostStreams.includes(row)),
   };
   // This adds the suggested thresholds to the allowances, so it must come last.

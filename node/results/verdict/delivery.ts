@@ -4,6 +4,7 @@
 import { DELIVERY_LIMITS, STREAM_OUTCOMES } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
+import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestSummary, RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
@@ -21,6 +22,10 @@ export const streamCount = (row: StreamDelivery): number => row.delivered + row.
 export const isStreamLost = (row: StreamDelivery): boolean =>
   row.never + row.stopped > streamCount(row) * VERDICT_LIMITS.failedFractionMax ||
   (row.waiting > 0 && row.delivered === 0 && row.deliveredMs === 0);
+
+/** The faults of a mixer come and go with its load and its speakers, so the end of a call does not show them. */
+export const isConversationInterrupted = (row: StreamDelivery): boolean =>
+  row.stream === SPEAKERS_STREAM && (deliveredRatio(row) ?? 1) < 1 - VERDICT_LIMITS.failedFractionMax;
 
 export const isStreamDegraded = (row: StreamDelivery): boolean =>
   row.never + row.stopped > 0 || (deliveredRatio(row) ?? 1) < VERDICT_LIMITS.deliveredRatioMin;
@@ -45,17 +50,20 @@ export function deliverySummary(aggregate: Aggregate, groups: readonly { readonl
   return [...rows.values()].sort((left, right) => rankOf(left) - rankOf(right) || (left.stream < right.stream ? -1 : 1));
 }
 
+const deliveredTimeText = (row: StreamDelivery): string =>
+  `group ${row.group}: the stream "${row.stream}" was delivered for only ${formatPercent(deliveredRatio(row) ?? 0)} of the expected time`;
+
 function streamText(row: StreamDelivery): string {
   const { group, stream, never, stopped, waiting } = row;
   const total = formatCount(streamCount(row));
-  const ratio = deliveredRatio(row);
   const losses = [
     ...(never > 0 ? [`${formatCount(never)} of ${total} "${stream}" streams never became usable`] : []),
     ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} "${stream}" streams stopped and did not recover`] : []),
   ];
   if (losses.length > 0) return `group ${group}: ${losses.join(', and ')}`;
-  if (ratio === null && waiting > 0) return `group ${group}: the stream "${stream}" had not been delivered when its sessions ended`;
-  return `group ${group}: the stream "${stream}" was delivered for only ${formatPercent(ratio ?? 0)} of the expected time`;
+  if (deliveredRatio(row) === null && waiting > 0)
+    return `group ${group}: the stream "${stream}" had not been delivered when its sessions ended`;
+  return deliveredTimeText(row);
 }
 
 const listed = (texts: readonly string[]): string =>
@@ -64,7 +72,8 @@ const listed = (texts: readonly string[]): string =>
     : `${texts.slice(0, STREAMS_NAMED).join('; ')}; and ${texts.length - STREAMS_NAMED} more`;
 
 /** Describes the streams whose loss fails the run, or returns an empty text. */
-export const lostStreamsText = (rows: readonly StreamDelivery[]): string => listed(rows.filter(isStreamLost).map(streamText));
+export const lostStreamsText = (rows: readonly StreamDelivery[], interrupted: readonly StreamDelivery[] = []): string =>
+  listed([...rows.filter(isStreamLost).map(streamText), ...rows.filter((row) => interrupted.includes(row)).map(deliveredTimeText)]);
 
 /** Describes the streams that were only partly delivered, or returns an empty text. */
 export const degradedStreamsText = (rows: readonly StreamDelivery[]): string =>

@@ -66,6 +66,8 @@ export interface VerdictFacts {
   readonly brokenRequests?: readonly LostSeries[];
   /** The rows of `delivery` whose loss a threshold allows. */
   readonly allowedStreams?: readonly StreamDelivery[];
+  /** The rows of `delivery` that were not lost, but were undelivered for too long. */
+  readonly interruptedStreams?: readonly StreamDelivery[];
   /** The lines that would allow the remaining losses. */
   readonly declarations?: readonly Declaration[];
   /** Description of the groups whose connection pool may have caused the run's failure. */

@@ -55,7 +55,7 @@ export const NOTE_RULES: readonly VerdictRule[] = [
     'stream-degraded',
     'pass',
     `Up to ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were lost, or less than ${limitText(VERDICT_LIMITS.deliveredRatioMin)} of their time was delivered.`,
-    (facts) => degradedStreamsText(streamsToExplain(facts)),
+    (facts) => degradedStreamsText(streamsToExplain(facts).filter((row) => !facts.interruptedStreams?.includes(row))),
   ),
   {
     code: 'no-thresholds',

@@ -214,8 +214,8 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   textRow(
     'stream-lost',
     'thresholdFailed',
-    `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were never usable or were unusable for their last ${formatElapsed(DELIVERY_LIMITS.stoppedAfterMs)}, or none of them began.`,
-    (facts) => lostStreamsText(unallowedStreams(facts)),
+    `More than ${limitText(VERDICT_LIMITS.failedFractionMax)} of a group's streams of one name were never usable or were unusable for their last ${formatElapsed(DELIVERY_LIMITS.stoppedAfterMs)}, or none of them began; or, without faults or impairment, its verified conversation was undelivered for more than ${limitText(VERDICT_LIMITS.failedFractionMax)} of the time.`,
+    (facts) => lostStreamsText(unallowedStreams(facts), facts.interruptedStreams),
   ),
   textRow(
     'request-stopped',

@@ -219,7 +219,8 @@ class WorkerHostImpl implements WorkerHost {
       onEnd: (id, endpoints) => this.#init.send({ type: 'fault-ended', id, endpoints }),
     });
     const publish = (report: Uint8Array): void => this.#init.send({ type: 'activity', report });
-    const meetings = await prepareMeetings({ scenario, clock: this.#timers, batchMs: message.activityBatchMs ?? 0, publish });
+    const { taint } = this.#health;
+    const meetings = await prepareMeetings({ scenario, clock: this.#timers, batchMs: message.activityBatchMs ?? 0, publish, taint });
     this.#ready = { ...result.value, types, meetingRegistry, clientFaults, meetings };
     if (message.connections) growDescriptorTable(message.connections);
     // Discard the startup work (loading, parsing), which is not part of the run.

@@ -1,4 +1,4 @@
-// Schema of the option `pictures`, which `webrtc`, `sip` and `h323` share.
+// Schema of the option `pictures`, which `webrtc`, `sip`, `h323` and `rtp` share.
 
 import { z } from 'zod';
 

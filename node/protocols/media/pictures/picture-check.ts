@@ -15,6 +15,8 @@ const PAUSE_MS = { short: 3_000, long: 30_000 };
 /** Most senders with periodic keyframes send one within this time, so they get no request. */
 const KEYFRAME_WAIT_MS = 3_000;
 const CONFIRMING_EXCERPTS = 2;
+/** When no excerpt can be recorded for this long, as without keyframes, the last one no longer says what the video shows. */
+const STALE_MS = 15_000;
 
 const FAULTS = {
   black: ['video-black', 'is black'],
@@ -45,6 +47,8 @@ export class PictureCheck {
   /** Null unless the stream has a reservation. */
   #excerpt: Excerpt | null = null;
   #keyframeDueMs = 0;
+  #staleAtMs = 0;
+  #isStale = false;
   #badExcerpts = 0;
   #unchecked: UncheckedReason | null = 'no-excerpt';
   #expectation: Expectation | undefined;
@@ -55,7 +59,7 @@ export class PictureCheck {
 
   /** Whether the video has a confirmed fault. */
   get isFaulty(): boolean {
-    return this.#badExcerpts >= CONFIRMING_EXCERPTS;
+    return this.#badExcerpts >= CONFIRMING_EXCERPTS && !this.#isStale;
   }
 
   /** Takes every packet of the stream, in any order. The payload of a packet without video is empty. */
@@ -63,6 +67,10 @@ export class PictureCheck {
     if (atMs < this.#idleUntilMs) return;
     const excerpt = this.#excerpt ?? this.#reserve(atMs);
     if (atMs < this.#idleUntilMs) return;
+    if (atMs >= this.#staleAtMs && !this.#isStale) {
+      this.#isStale = true;
+      this.#expectation?.suspend();
+    }
     if (excerpt.add(sequence, timestamp, payload, atMs)) void this.#decode(excerpt);
     else if (this.#init.required && !excerpt.hasKeyframe && atMs >= this.#keyframeDueMs) {
       this.#keyframeDueMs = atMs + KEYFRAME_WAIT_MS;
@@ -71,7 +79,7 @@ export class PictureCheck {
   }
 
   #isSuspect(): boolean {
-    return this.#badExcerpts > 0 && !this.isFaulty;
+    return this.#badExcerpts > 0 && this.#badExcerpts < CONFIRMING_EXCERPTS;
   }
 
   #reserve(atMs: number): Excerpt {
@@ -79,6 +87,7 @@ export class PictureCheck {
     // A confirmation does not wait, which delays later turns instead.
     this.#idleUntilMs = this.#isSuspect() ? atMs : turnMs;
     this.#keyframeDueMs = this.#idleUntilMs + KEYFRAME_WAIT_MS;
+    this.#staleAtMs = this.#idleUntilMs + STALE_MS;
     this.#excerpt = new Excerpt(this.#init.codec);
     return this.#excerpt;
   }
@@ -105,6 +114,7 @@ export class PictureCheck {
   #report(content: PictureContent): void {
     const { codec, required, viewer, onContent } = this.#init;
     this.#unchecked = null;
+    this.#isStale = false;
     onContent(content);
     const isAllowedStill = required !== 'moving' && (content === 'still' || content === 'gray');
     const fault = content === 'moving' || isAllowedStill ? null : FAULTS[content];

@@ -58,12 +58,17 @@ it('an excerpt begins at a keyframe, ends before a loss, and accepts a retransmi
 
 /** The decoder shows the entries of `shown` in turn, and then repeats the last. */
 function createViewers(required: PicturesOption, shown: readonly Uint8Array[][], cpuMs = 0) {
-  const seen = { decoded: 0, requests: 0, causes: [] as string[], states: [] as boolean[] };
+  const seen = { decoded: 0, requests: 0, causes: [] as string[], states: [] as (boolean | null)[] };
   let frame = 0;
   const queue = new DecoderQueue(async () => ({ result: { thumbnails: shown[seen.decoded++] ?? shown.at(-1)!, errors: 0 }, cpuMs }));
   const viewer: PictureViewer = {
     fail: (cause) => void seen.causes.push(cause),
-    expect: () => ({ set: (state: boolean): void => void seen.states.push(state), close() {} }) as Expectation,
+    expect: () =>
+      ({
+        set: (state: boolean): void => void seen.states.push(state),
+        suspend: (): void => void seen.states.push(null),
+        close() {},
+      }) as Expectation,
   };
   const statistics = createStatistics();
   const context = { clock: { nowMs: () => frame * FRAME_MS } as Clock, recorder: statistics.tagged({}) };
@@ -112,6 +117,17 @@ describe('a sampled video', () => {
     expect(seen.requests).toBe(requests);
     expect(statistics.snapshot().series).toMatchObject([{ metric: 'video_unchecked', tags: { reason: 'no-excerpt' } }]);
   });
+});
+
+it.each([
+  ['black', undefined, BLACK, undefined],
+  ['delivered', 'visible', MOVING, null],
+] as const)('a video does not stay %s when it can no longer be checked', async (_title, required, shown, state) => {
+  const { join, play, checks, seen } = createViewers(required, [shown]);
+  join();
+  await play(10);
+  await play(40, false);
+  expect([checks[0]?.isFaulty, seen.states.at(-1)]).toEqual([false, state]);
 });
 
 it('samples early and late viewers, and decodes them with about 5% of a core', async () => {

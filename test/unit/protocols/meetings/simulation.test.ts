@@ -74,6 +74,36 @@ describe('a healthy bridge', () => {
     for (const run of await simulate(60, options)) expect([run.errors, run.lostStreams]).toEqual([[], 0]);
   });
 
+  it('has no echo counted when members leave right after their marks', async () => {
+    const act: Act = (caller, simulation) => {
+      const { rng, clock } = simulation;
+      if (rng.float() > 0.15) return;
+      clock.at(clock.nowMs() + rng.below(740), caller.leave);
+      clock.at(clock.nowMs() + 2000, () => simulation.join(caller.index));
+    };
+    for (const run of await simulate(120, { size: 4, marksMax: 3, act })) expect([run.errors, run.total('meeting_echo')]).toEqual([[], 0]);
+  });
+
+  it('may greet a caller while another waits in silence, without verification', async () => {
+    const greetingMs = 12_000;
+    const route = within((_from, _to, nowMs) => nowMs > greetingMs);
+    const act: Act = ({ seat, member }, { clock }) => void (seat === 0 && member.onSound(clock.nowMs()));
+    for (const run of await simulate(25, { verify: false, size: 2, route, act })) expect(run.errors).toEqual([]);
+    for (const run of await simulate(25, { verify: false, size: 2, route: nothing, act })) expect(run.causes).toEqual(['audio-silent']);
+  });
+
+  it('is not accused while the reports of a node come too late, which taints the run', async () => {
+    for (const run of await simulate(40, { size: 6, marksMax: 2, slowLinkMs: 1000 }))
+      expect([run.errors, [...run.taints]]).toEqual([[], ['meeting reports arrived late']]);
+  });
+
+  it('is not charged with the dropouts and delay of a generator that drops packets', async () => {
+    const route = within((_speaker, { seat }) => (seat === 0 ? { delayMs: 500, dropoutRatio: 0.3 } : true));
+    const act: Act = (_caller, { workers }) => workers[0]?.noteDroppedPackets();
+    for (const run of await simulate(20, { meetings: 1, route, act }))
+      expect([run.total('meeting_dropouts', 'true'), new Set(run.samples('meeting_delay'))]).toEqual([0, new Set([40])]);
+  });
+
   it('has its delay measured, and a good score', async () => {
     for (const run of await simulate(15, {})) {
       expect(new Set(run.samples('meeting_delay'))).toEqual(new Set([40]));
@@ -114,6 +144,23 @@ describe('a broken bridge', () => {
   it('gets the lowest score for silence, even without verification', async () => {
     for (const run of await simulate(10, { verify: false, route: nothing }))
       expect([run.causes, new Set(run.scores)]).toEqual([['audio-silent'], new Set([1])]);
+  });
+
+  it('is noticed although the missing speaker talks for only a few seconds at a time', async () => {
+    const act: Act = (caller, { clock }) => void Object.assign(caller, { isMuted: caller.seat === 0 && clock.nowMs() % 9000 > 4000 });
+    for (const run of await simulate(60, { size: 4, route: withoutFirst, act })) {
+      expect(run.causes).toEqual(['speaker-missing']);
+      expect(run.lostStreams).toBeGreaterThanOrEqual(run.scores.length / 3);
+    }
+  });
+
+  it('has crosstalk between two meetings with the same code', async () => {
+    const route: Route = (speaker, listener) => speaker !== listener && speaker.meeting % 128 === listener.meeting % 128;
+    const act: Act = (caller) => void (caller.meeting % 128 !== 0 && caller.leave());
+    for (const run of await simulate(30, { meetings: 129, size: 2, marksMax: 2, route, act })) {
+      expect(run.causes).toContain('crosstalk');
+      expect(run.lostStreams).toBe(4);
+    }
   });
 
   it('names the missing speaker', async () => {

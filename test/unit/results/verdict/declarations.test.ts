@@ -1,6 +1,7 @@
 // A threshold outranks the built-in rules for the loss that it allows, and for no other.
 
 import { expect, it } from 'vitest';
+import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { requestRules } from '../../../../node/results/aggregate/request-tally.ts';
 import { stepLossesOf } from '../../../../node/results/capacity/losses.ts';
@@ -54,6 +55,11 @@ const TARGETS = {
     recorder.rate('ep_delivered', { stream: 'audio-in' }).add(second < 15, 100);
     if (second === 0) endStreams(recorder, 'audio-in', 100);
   },
+  'the conversation keeps breaking up': (recorder, second) => {
+    recordRequests(recorder, 'home', 99);
+    recorder.rate('ep_delivered', { stream: 'speakers' }).add(second % 3 > 0, 100);
+    if (second === 0) endStreams(recorder, 'speakers', 0);
+  },
 } satisfies Record<string, RunScript>;
 
 const runOf = (target: keyof typeof TARGETS, ...lines: string[]) =>
@@ -66,6 +72,8 @@ it.each([
   ['a third fails', 'http_req_failed: rate>20%', ''],
   ['a third fails', 'http_req_failed: rate<1%', 'threshold-failed'],
   ['a tenth fails', '', ''],
+  ['the conversation keeps breaking up', '', 'stream-lost'],
+  ['the conversation keeps breaking up', 'ep_delivered{stream:speakers}: rate>50%', ''],
   ['a k6 script expects a 404', '', ''],
   ['a rare request always fails', 'http_req_failed: rate<5%', 'request-lost'],
   ['a rare request always fails', 'http_req_failed{name:home}: rate<=100%', 'request-lost'],
@@ -153,4 +161,28 @@ it.each([
   const changes = { types: [{ type: 'http', metrics }], thresholds: [thresholdOf(`used: ${expression}`)] };
   const { reasons } = scriptedRun((recorder) => recorder.trend('used').record(value), changes).summary.verdict;
   expect(reasons).toMatchObject(warning === null ? [] : [{ code: 'threshold-warning', message: expect.stringContaining(warning) }]);
+});
+
+const SIP_TYPES = [{ ...sip, type: 'sip' }];
+
+it.each([
+  ['goodbye-lost', [], 'thresholdFailed'],
+  ['goodbye-lost', ['sip_request_failed: rate<50%'], 'pass'],
+  ['bye-status-481', [], 'pass'],
+])('a third of the BYEs fail with %s, with the thresholds %j and the result %s', (cause, lines, exit) => {
+  const script: RunScript = (recorder, _, fail) => {
+    for (const hasFailed of [true, false, false]) recorder.rate('sip_request_failed', { method: 'BYE' }).add(hasFailed);
+    fail(cause);
+  };
+  expect(scriptedRun(script, { types: SIP_TYPES, thresholds: lines.map(thresholdOf) }).summary.verdict.exit).toBe(exit);
+});
+
+it.each(['meeting_crosstalk', 'meeting_echo', 'video_excerpts{picture:black}'])('%s is 0 only if something was checked', (selector) => {
+  const check: RunScript = (recorder) => {
+    recorder.rate('meeting_heard').add(true);
+    recorder.counter('video_excerpts', { picture: 'moving' }).add(1);
+  };
+  const changes = { types: SIP_TYPES, thresholds: [thresholdOf(`${selector}: count==0`)] };
+  const states = [check, () => {}].map((script) => scriptedRun(script, changes).summary.thresholds[0]?.state);
+  expect(states).toEqual(['pass', 'no-samples']);
 });
