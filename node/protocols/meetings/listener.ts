@@ -35,6 +35,8 @@ export class MeetingListener implements AudioJudge {
   /** Null if the meeting is not verified. */
   readonly ledger: ListenerLedger | null;
   lastSoundMs = Number.NEGATIVE_INFINITY;
+  /** When the first mark of another member arrived, even if a late generator keeps that mark from being judged. */
+  firstOnsetMs: number | null = null;
   suspects: readonly MemberId[] = [];
   readonly #membership: Membership;
   readonly #silence: SilenceWatch;
@@ -134,7 +136,8 @@ export class MeetingListener implements AudioJudge {
   #watchSilence(slot: number, publishersMax: number): void {
     const { id, slotAt } = this.#membership;
     const { publishers, speakers, sounding } = slotAt(slot);
-    if (!this.hasHeard && speakers.every((speaker) => speaker === id)) this.#aloneMs += SLOT_MS;
+    const isWaiting = this.firstOnsetMs === null || (slot + 1) * SLOT_MS <= this.firstOnsetMs;
+    if (isWaiting && speakers.every((speaker) => speaker === id)) this.#aloneMs += SLOT_MS;
     if (this.#mayBeSilent()) return this.#silence.reset();
     const isSentBySelf = sounding.includes(id);
     const unsubscribed = Math.max(0, publishers.length - Number(publishers.includes(id)) - publishersMax);
@@ -216,7 +219,8 @@ export class MeetingListener implements AudioJudge {
     const { call, session, nowMs } = this.#membership;
     return {
       heard: ({ slot, onsetMs, delayMs, dropoutRatio }) => {
-        if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, session.runStartMs + onsetMs - call.dialedMs - this.#aloneMs));
+        const firstHeardMs = session.runStartMs + (this.firstOnsetMs ?? onsetMs);
+        if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, firstHeardMs - call.dialedMs - this.#aloneMs));
         this.#lastHeardMs = nowMs();
         series.heard.add(true);
         // The generator itself may have delayed or dropped the packets of an earlier mark.

@@ -58,6 +58,8 @@ export class MeetingMember implements AudioListener {
   #obstacle: ListeningSlot['obstacle'] = null;
   /** The mark of the current slot. */
   #mark: SentMark | null = null;
+  /** By slot code, the last slot in which it sent a mark. */
+  readonly #markedSlots: number[] = [];
   #isYielding = false;
 
   constructor(membership: Membership, voice: Voice, onClose: (unreportedMark: SentMark | null) => void) {
@@ -140,6 +142,7 @@ export class MeetingMember implements AudioListener {
     // Meetings that have the same code differ in their idle slots.
     const isCodeShared = mark.meeting + MEETING_CODES < meetingCount;
     if (isCodeShared && isIdleSlot(meeting, slot)) return ledger?.hearForeign(mark.meeting, onsetMs);
+    if (this.#markedSlots[mark.slot] !== slot) this.#listener.firstOnsetMs ??= onsetMs;
     ledger?.hear({ slot, onsetMs, delayMs: Math.max(0, onsetMs - slot * SLOT_MS - MARK_OFFSET_MS), dropoutRatio: mark.dropoutRatio });
   }
 
@@ -188,6 +191,7 @@ export class MeetingMember implements AudioListener {
     }
     const mark = { speaker: id, isIntact: false, isJoining: this.#isJoiningIn(slot), isImpaired: session.impairment !== 'none' };
     this.#mark = mark;
+    this.#markedSlots[slot % SLOT_CODES] = slot;
     this.voice.sendMark({ meeting: meeting % MEETING_CODES, slot: slot % SLOT_CODES }, atMs, (latenessMs) => {
       mark.isIntact = latenessMs <= PACKET_LATE_MS_MAX;
     });

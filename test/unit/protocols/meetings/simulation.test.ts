@@ -104,6 +104,12 @@ describe('a healthy bridge', () => {
       expect([run.total('meeting_dropouts', 'true'), new Set(run.samples('meeting_delay'))]).toEqual([0, new Set([40])]);
   });
 
+  it('is not charged with a longer time to hear while the generator sends late', async () => {
+    const act: Act = (caller, { clock }) => void Object.assign(caller, { latenessMs: clock.nowMs() < 15_000 ? 50 : 0 });
+    for (const run of await simulate(25, { act }))
+      expect(run.samples('meeting_time_to_hear').filter((timeMs) => timeMs < 5000)).toHaveLength(6);
+  });
+
   it('has its delay measured, and a good score', async () => {
     for (const run of await simulate(15, {})) {
       expect(new Set(run.samples('meeting_delay'))).toEqual(new Set([40]));
