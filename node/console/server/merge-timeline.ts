@@ -22,6 +22,8 @@ function mergeRows<T extends object>(
   for (const row of rows) {
     const update = newer.get(nameOf(row)) as Row | undefined;
     newer.delete(nameOf(row));
+    // A metric is listed as a counter until a part has samples of it.
+    if (update !== undefined && (row as Row).kind === 'counter') Object.assign(row, { kind: update.kind });
     for (const [name, cells] of columnsOf(row as Row)) {
       cells.length = keepCount;
       cells.push(...((update?.[name] as Cell[] | undefined) ?? fill(count)));

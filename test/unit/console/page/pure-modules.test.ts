@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { commonCauses, latencyChart } from '../../../../node/console/page/src/charts/chart-list.ts';
+import { chartedLatencyMetrics, commonCauses, latencyChart, mediaCharts } from '../../../../node/console/page/src/charts/chart-list.ts';
 import { downsampleColumns, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
 import { bandLabel, computeHeatGrid } from '../../../../node/console/page/src/charts/heat-bands.ts';
 import { findNodes, sortNodes, sumsByLabel } from '../../../../node/console/page/src/report/node-rows.ts';
@@ -119,6 +119,23 @@ describe('the history', () => {
     expect([...(history.column(causeKey(cause)) ?? [])]).toEqual([0, 3, 0, 0]);
     expect(commonCauses(history, ALL_GROUPS_KEY).map(({ label }) => label)).toEqual(['timeout']);
     expect(commonCauses(history, 'other')).toEqual([]);
+  });
+
+  it('keeps the chart of a latency that has no new samples', () => {
+    const history = new TimelineStore();
+    history.apply(message(true, [0, 1]));
+    const later = message(false, [2]);
+    const metrics = later.timeline.metrics.map(({ metric, group }) => ({ metric, group, kind: 'counter' as const, perS: [null] }));
+    history.apply({ ...later, timeline: { ...later.timeline, metrics } });
+    expect(chartedLatencyMetrics(history)).toEqual(['m']);
+  });
+
+  it('charts what a meeting heard before its packet statistics', () => {
+    const history = new TimelineStore();
+    const whole = message(true, [0, 1]);
+    const metrics = ['sip_rtp_jitter', 'meeting_delay'].map((metric) => ({ ...whole.timeline.metrics[0]!, metric }));
+    history.apply({ ...whole, timeline: { ...whole.timeline, metrics } });
+    expect(mediaCharts(history, ALL_GROUPS_KEY).map(({ title }) => title)).toEqual(['meeting_delay', 'sip_rtp_jitter']);
   });
 
   it("uses the swarm's overall percentiles, or those of the only group", () => {

@@ -69,3 +69,13 @@ it('keeps series that stop, with empty values, and adds new columns', () => {
   expect(merged.timeline.groups[0]).toMatchObject({ planned: [0, 0, 7, 8, 9], owned: [0, 1, 2, 3, 4] });
   expect(merged.heat[0]?.rows).toEqual([[0, 1], [1, 1], [], [], []]);
 });
+
+it('takes the kind of a metric from the part that has its samples', () => {
+  const withoutSamples = (second: number): LiveTimeline => {
+    const part = partOf(second + 1, second, 0);
+    return { ...part, timeline: { ...part.timeline, metrics: [{ metric: 'm', group: 'a', kind: 'counter', perS: [null] }] } };
+  };
+  const merged = withoutSamples(0);
+  for (const part of [partOf(2, 1, 0), withoutSamples(2)]) mergeTimeline(merged, part);
+  expect(merged.timeline.metrics).toMatchObject([{ kind: 'trend', p95: [null, 1, null] }]);
+});

@@ -127,6 +127,8 @@ function statisticReader(history: TimelineStore, metric: string, group: string, 
 }
 
 const MEDIA_METRIC = /mos|jitter|lost|loss|plc|conceal/i;
+/** In a verified meeting, these say more than any packet statistic. */
+const CONVERSATION_METRICS = ['meeting_heard', 'meeting_delay', 'meeting_dropouts'];
 
 /** Returns the trends that are shown as latencies, in order of arrival. */
 export const chartedLatencyMetrics = (history: TimelineStore): string[] => [
@@ -153,7 +155,8 @@ export function latencyChart(history: TimelineStore, metric: string, group: stri
 /** Returns one chart per media quality metric. */
 export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] {
   const names = [...new Set(history.metrics.filter(({ metric }) => MEDIA_METRIC.test(metric)).map(({ metric }) => metric))];
-  return names.slice(0, 6).map((metric): ChartSpec => {
+  const conversation = CONVERSATION_METRICS.filter((name) => history.metrics.some(({ metric }) => metric === name));
+  return [...conversation, ...names.slice(0, 6)].map((metric): ChartSpec => {
     const kind = history.metrics.find((series) => series.metric === metric)?.kind;
     if (/mos/i.test(metric)) {
       const hasSeveralGroups = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;

@@ -149,7 +149,9 @@ export class TimelineStore {
     }
     for (const series of timeline.metrics) {
       const { metric, group, kind } = series;
-      this.#metrics.set(metric + SEPARATOR + group, { metric, group, kind });
+      const key = metric + SEPARATOR + group;
+      // A part of the timeline in which a metric has no samples lists it as a counter.
+      if (kind !== 'counter' || !this.#metrics.has(key)) this.#metrics.set(key, { metric, group, kind });
       for (const name of metricColumns) put(metricKey(metric, group, name), series[name]);
     }
     for (const series of timeline.overall ?? [])
