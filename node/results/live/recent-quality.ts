@@ -1,11 +1,12 @@
 // Media and streaming quality over the last seconds, by endpoint type, for the live view.
 
 import { createHistogram, mergeHistograms } from '../../stats/histogram.ts';
+import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { isUsedBy, type MetricDeclaration, type TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { readRecent } from '../aggregate/aggregate-query.ts';
 import { type MetricValues, RECENT_S, type TypeQuality } from '../schemas/summary-types.ts';
-import { isQualityMetric, qualityValues } from '../summary/quality-metrics.ts';
+import { CONVERSATION_CATEGORY, isQualityMetric, qualityValues } from '../summary/quality-metrics.ts';
 import { metricValuesOf } from '../summary/summary-metrics.ts';
 
 function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, groups: readonly string[]): MetricValues | null {
@@ -21,15 +22,15 @@ function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, g
   return metricValuesOf(kind === 'trend' ? { kind, histogram } : { kind: 'rate', pass, total }, RECENT_S * 1000, true);
 }
 
-/** Types without quality samples in the last RECENT_S seconds are left out. */
+/** Types without quality samples in the last RECENT_S seconds are left out. Meetings span types, so they have a row of their own. */
 export function recentQuality(
   aggregate: Aggregate,
   types: readonly TypeMetrics[],
   groups: readonly { readonly group: string; readonly type: string }[],
 ): TypeQuality[] {
-  return types.flatMap((used) => {
-    const { type, metrics } = used;
-    const names = groups.filter((group) => isUsedBy(used, group)).map(({ group }) => group);
+  const isConversation = ({ name }: MetricDeclaration): boolean => MEETING_METRICS.some((declared) => declared.name === name);
+  const qualityOf = (type: string, metrics: readonly MetricDeclaration[], members: typeof groups): TypeQuality[] => {
+    const names = members.map(({ group }) => group);
     const measured = metrics
       .filter(({ name }) => isQualityMetric(name))
       .flatMap((declared) => {
@@ -38,5 +39,11 @@ export function recentQuality(
       });
     const values = qualityValues(measured);
     return values.length === 0 ? [] : [{ type, values }];
+  };
+  const byType = types.flatMap((used) => {
+    const ownMetrics = used.metrics.filter((metric) => !isConversation(metric));
+    const members = groups.filter((group) => isUsedBy(used, group));
+    return qualityOf(used.type, ownMetrics, members);
   });
+  return [...qualityOf(CONVERSATION_CATEGORY, MEETING_METRICS, groups), ...byType];
 }

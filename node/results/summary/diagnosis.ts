@@ -103,6 +103,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   ],
   [/^consent-expired$/, { text: 'the media server stopped responding', hint: 'check that it is still running, and read its log' }],
   [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
+  [/^media-declined$/, { text: 'the peer declined audio or video', hint: 'enable the offered codec on the server, or change `media`' }],
   [
     /^audio-silent$/,
     {
@@ -114,7 +115,7 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
     /^meeting-unheard$/,
     {
       text: 'listeners heard sound, but not their meeting',
-      hint: 'check the PIN, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
+      hint: 'check the PIN, `media.dtmf`, and whether the room waits for a host; for long prompts, raise `meetings.verify.joinWithin`',
     },
   ],
   [

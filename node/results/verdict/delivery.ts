@@ -5,6 +5,7 @@ import { DELIVERY_LIMITS, STREAM_OUTCOMES } from '../../stats/delivery-account.t
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { CONTENT_FAILED } from '../../stats/metrics/journey-metrics.ts';
 import { SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
+import { PICTURES_STREAM } from '../../stats/metrics/picture-metrics.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { RequestSummary, RequestsSummary, StreamDelivery } from '../schemas/summary-types.ts';
@@ -53,9 +54,17 @@ export function deliverySummary(aggregate: Aggregate, groups: readonly { readonl
 const deliveredTimeText = (row: StreamDelivery): string =>
   `group ${row.group}: the stream "${row.stream}" was delivered for only ${formatPercent(deliveredRatio(row) ?? 0)} of the expected time`;
 
+/** A fault in decoded media takes seconds to confirm, so these streams can seem to stop although they were faulty from the start. */
+export const CONTENT_LOSSES: ReadonlyMap<string, string> = new Map([
+  [SPEAKERS_STREAM, 'listeners did not hear their meeting correctly'],
+  [PICTURES_STREAM, 'sampled videos were black, frozen or undecodable'],
+]);
+
 function streamText(row: StreamDelivery): string {
   const { group, stream, never, stopped, waiting } = row;
   const total = formatCount(streamCount(row));
+  const contentLoss = CONTENT_LOSSES.get(stream);
+  if (contentLoss !== undefined && never + stopped > 0) return `group ${group}: ${formatCount(never + stopped)} of ${total} ${contentLoss}`;
   const losses = [
     ...(never > 0 ? [`${formatCount(never)} of ${total} "${stream}" streams never became usable`] : []),
     ...(stopped > 0 ? [`${formatCount(stopped)} of ${total} "${stream}" streams stopped and did not recover`] : []),

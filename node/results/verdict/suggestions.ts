@@ -8,6 +8,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { StreamDelivery } from '../schemas/summary-types.ts';
 import type { Allowances, LossLimit } from './allowances.ts';
+import { CONTENT_LOSSES } from './delivery.ts';
 import type { Declaration } from './facts.ts';
 import { type FailureSeries, type LossCounts, type LossScale, lossOf, TOTAL_LOSS } from './failures.ts';
 
@@ -84,7 +85,7 @@ export class Suggestions {
   }
 
   allowSilence({ stream, never, deliveredMs, stopped }: StreamDelivery): void {
-    const hasAlwaysBegun = never === 0 && (deliveredMs > 0 || stopped > 0);
+    const hasAlwaysBegun = never === 0 && (deliveredMs > 0 || stopped > 0) && !CONTENT_LOSSES.has(stream);
     this.#streams[stream] = hasAlwaysBegun ? 'may-end' : 'optional';
   }
 

@@ -2,7 +2,9 @@
 
 import { expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { recentQuality } from '../../../../node/results/live/recent-quality.ts';
 import { renderCompactSummary } from '../../../../node/results/render/terminal/summary-compact.ts';
+import { CURRENT_REVISION } from '../../../../node/results/schemas/revision.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { betterDirectionOf } from '../../../../node/stats/direction.ts';
@@ -21,10 +23,10 @@ function reportOf(recordByGroup: Record<string, (recorder: Recorder) => void>) {
   const groups = Object.keys(recordByGroup).map((group) => ({ group, type: 'sip', sessionsDue: 0, activePeakPlanned: 0 }));
   const summary = summarize(
     aggregate,
-    sampleFacts({ groups, types: [{ type: 'sip', metrics: [...MEETING_METRICS, ...PICTURE_METRICS] }] }),
+    sampleFacts({ revision: CURRENT_REVISION, groups, types: [{ type: 'sip', metrics: [...MEETING_METRICS, ...PICTURE_METRICS] }] }),
   );
   summarySchema.parse(summary);
-  return { summary, text: renderCompactSummary(summary, { color: false, columns: 100 }).join(' ').replace(/\s+/g, ' ') };
+  return { aggregate, summary, text: renderCompactSummary(summary, { color: false, columns: 100 }).join(' ').replace(/\s+/g, ' ') };
 }
 
 it('shows what each group heard, and no value for listeners that were not verified', () => {
@@ -56,6 +58,26 @@ it('notes black video, says what was not checked, and leaves out the synthetic i
   expect(text).toContain('the video was black in 3 of 3 excerpts');
   expect(text).not.toContain('gray');
   expect([summary.pictures?.length, summary.conversation]).toEqual([3, undefined]);
+});
+
+it.each([
+  ['speakers', '3 of 3 listeners did not hear their meeting correctly'],
+  ['pictures', '3 of 3 sampled videos were black, frozen or undecodable'],
+])('explains the loss of %s, and suggests a declaration that also holds for a fault from the start', (stream, reason) => {
+  const { text } = reportOf({ phones: (recorder) => recorder.counter('ep_streams', { stream, outcome: 'stopped' }).add(3) });
+  expect(text).toContain(reason);
+  expect(text).toContain(`streams: { ${stream}: optional }`);
+});
+
+it('shows one live value for the listeners of all types', () => {
+  const { aggregate } = reportOf({
+    sip: (recorder) => recorder.rate('meeting_heard').add(true, 3),
+    h323: (recorder) => recorder.rate('meeting_heard').add(false),
+  });
+  // The live view leaves out the two newest seconds.
+  for (const number of [2, 3]) addWindowToAggregate(aggregate, 'node', makeWindow({ number, checks: [true] }));
+  const types = ['sip', 'h323'].map((type) => ({ type, group: type, metrics: MEETING_METRICS }));
+  expect(recentQuality(aggregate, types, types)).toMatchObject([{ type: 'meetings', values: [{ value: 0.75 }] }]);
 });
 
 it('comparisons know which direction of each meeting metric is better', () => {
