@@ -3,6 +3,7 @@
 
 import { G711_SAMPLES } from '../codec/g711.ts';
 import { G722LowBand } from '../codec/g722.ts';
+import type { DecodeBatch, PacketPlayer } from './decode-batch.ts';
 import { type HeardMark, MarkDetector } from './detector.ts';
 import { type MarkCodec, markCodecOf, SAMPLES_PER_MS } from './format.ts';
 import { payloadLevel, sampleLevel } from './level.ts';
@@ -11,6 +12,8 @@ import { type OpusStreamDecoder, openOpusDecoder } from './opus-decoders.ts';
 export type { HeardMark } from './detector.ts';
 
 export interface AudioListener {
+  /** Defers the decoding of Opus, and thus `onSound` and `onMark`. Their times remain those of the arrival. */
+  readonly decodeBatch?: DecodeBatch;
   /** Asked at a stream's first packet in each codec. The answer is ignored for a codec that cannot carry marks. */
   decodes(codec: string): boolean;
   /** Called a few times a second while there is sound, or while the codec does not reveal the level. */
@@ -76,7 +79,7 @@ export class AudioTap {
     if (step === 1 || step > HELD_PACKETS_MAX || step < -MISORDER_MAX) {
       if (step !== 1) this.#release(true);
       this.#sequence = sequence & 0xffff;
-      this.#play(bytes, start, end, timestamp, atMs);
+      this.#accept(bytes, start, end, timestamp, atMs);
     } else if (step > 1) {
       if (this.#held === null) this.#heldSinceMs = atMs;
       this.#held ??= new Map();
@@ -93,8 +96,8 @@ export class AudioTap {
   }
 
   close(): void {
-    this.#detector = null;
     this.#closeOpus();
+    this.#detector = null;
   }
 
   #checkLevel(bytes: Uint8Array, start: number, end: number, atMs: number): number {
@@ -119,11 +122,19 @@ export class AudioTap {
       const [oldest] = this.#held.values();
       if (oldest === undefined) this.#held = null;
       else this.#heldSinceMs = oldest.atMs;
-      this.#play(packet.payload, 0, packet.payload.length, packet.timestamp, packet.atMs);
+      this.#accept(packet.payload, 0, packet.payload.length, packet.timestamp, packet.atMs);
     }
   }
 
-  #play(bytes: Uint8Array, start: number, end: number, timestamp: number, atMs: number): void {
+  /** Takes the next packet in order. */
+  #accept(bytes: Uint8Array, start: number, end: number, timestamp: number, atMs: number): void {
+    if (this.#codec === 'opus' && !this.#prepareOpus(bytes, start, end)) return;
+    const batch = this.#opus && this.#listener.decodeBatch;
+    if (batch) batch.add(this.#play, bytes.subarray(start, end), timestamp, atMs);
+    else this.#play(bytes, start, end, timestamp, atMs);
+  }
+
+  readonly #play: PacketPlayer = (bytes, start, end, timestamp, atMs) => {
     const count = this.#decode(bytes, start, end);
     if (count === 0) return;
     const gap = this.#gapBefore(timestamp, count, atMs);
@@ -136,7 +147,7 @@ export class AudioTap {
     }
     if (gap > 0) this.#detector?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
     this.#detector?.push(samples, count, atMs);
-  }
+  };
 
   /** Returns the number of missing samples. Bridges rebase timestamps when they switch sources, so the arrival decides after a jump. */
   #gapBefore(timestamp: number, count: number, atMs: number): number {
@@ -149,7 +160,7 @@ export class AudioTap {
   /** Fills `samples` and returns their number. */
   #decode(bytes: Uint8Array, start: number, end: number): number {
     const codec = this.#codec as MarkCodec;
-    if (codec === 'opus') return this.#decodeOpus(bytes, start, end);
+    if (codec === 'opus') return this.#opus?.decode(bytes, start, end, samples) ?? 0;
     const count = Math.min(end - start, samples.length);
     if (codec === 'G722') {
       this.#g722 ??= new G722LowBand();
@@ -161,21 +172,23 @@ export class AudioTap {
     return count;
   }
 
-  #decodeOpus(bytes: Uint8Array, start: number, end: number): number {
+  /** Returns whether the packet needs a decoder and has one. */
+  #prepareOpus(bytes: Uint8Array, start: number, end: number): boolean {
     this.#silentPackets = payloadLevel('opus', bytes, start, end) === 'silent' ? this.#silentPackets + 1 : 0;
     if (this.#silentPackets > IDLE_PACKETS || this.#detector === null) {
       this.#closeOpus();
-      return 0;
+      return false;
     }
     this.#opus ??= openOpusDecoder();
     if (this.#opus === null) {
       this.close();
       this.#listener.onUndecodable?.();
     }
-    return this.#opus?.decode(bytes, start, end, samples) ?? 0;
+    return Boolean(this.#opus);
   }
 
   #closeOpus(): void {
+    if (this.#opus) this.#listener.decodeBatch?.flush();
     this.#opus?.close();
     this.#opus = undefined;
   }

@@ -8,6 +8,7 @@ import { G722_SILENCE, G722_TONE, G722LowBand } from '../../../../../node/protoc
 import { EngineTap } from '../../../../../node/protocols/media/engine/engine-tap.ts';
 import { silentPayloadOf } from '../../../../../node/protocols/media/engine/silence.ts';
 import { AudioTap } from '../../../../../node/protocols/media/marks/audio-tap.ts';
+import { DecodeBatch } from '../../../../../node/protocols/media/marks/decode-batch.ts';
 import { MARK_CODECS } from '../../../../../node/protocols/media/marks/format.ts';
 import { payloadLevel } from '../../../../../node/protocols/media/marks/level.ts';
 import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus-decoders.ts';
@@ -47,6 +48,24 @@ it.each(['PCMA', 'opus'] as const)('counts lost %s packets as dropouts', async (
   const packets = markPackets(MARK, codec);
   const { marks } = await receive(codec, packets, { order: [...packets.keys()].filter((index) => index !== 10 && index !== 17) });
   expect(marks).toMatchObject([{ ...MARK, dropoutRatio: expect.closeTo(0.09, 1) }]);
+});
+
+it('hears the same from Opus streams that share a batch, up to their last packet', async () => {
+  const streams = [0, 1, 2, 3, 4].map((slot) => markPackets({ ...MARK, slot }, 'opus'));
+  const expected = await Promise.all(streams.map((packets) => receive('opus', packets)));
+  await loadOpusDecoders();
+  const decodeBatch = new DecodeBatch();
+  const listeners = streams.map(() => ({ ...recordingListener(), decodeBatch }));
+  const taps = listeners.map((listener) => new AudioTap(listener, 'opus'));
+  for (const index of streams[0]!.keys())
+    for (const [stream, tap] of taps.entries()) {
+      const payload = streams[stream]![index]!;
+      tap.packet(payload, 0, payload.length, index, 960 * (index - 10), 20 * index);
+      payload.fill(0);
+    }
+  for (const tap of taps) tap.close();
+  expect(listeners.flatMap(({ marks }) => marks)).toHaveLength(5);
+  expect(listeners).toMatchObject(expected.map(({ marks, soundsMs }) => ({ marks, soundsMs })));
 });
 
 it('drops a packet that comes much too late, as after a retransmission', async () => {
