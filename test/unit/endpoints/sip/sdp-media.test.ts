@@ -28,7 +28,14 @@ const sdpOf = (lines: readonly string[]): string => ['v=0', `o=- 1 1 IN IP4 ${HO
 
 async function call(
   answer: readonly string[],
-  { policies = {} as StreamPolicies, timeoutMs = 5000, isCaller = true, isSecure = false, hasAudioOnlyCallees = false } = {},
+  {
+    policies = {} as StreamPolicies,
+    timeoutMs = 5000,
+    isCaller = true,
+    isSecure = false,
+    offersH264 = false,
+    hasAudioOnlyCallees = false,
+  } = {},
 ) {
   let nowMs = 0;
   const manual = createManualNetwork();
@@ -48,7 +55,23 @@ async function call(
     series,
   });
   const kinds = { audio: resources('audio-80k'), video: resources('video-150k'), content: null };
-  const group = { ...kinds, engine, hasAudioOnlyCallees, host: HOST, nowMs: () => nowMs, admitTarget() {} } as unknown as MediaGroup;
+  if (offersH264) kinds.video.codecs = [{ name: 'H264', payloadType: 97, clockRateHz: 90_000 }, ...kinds.video.codecs];
+  const sampled: { codec: string; requestKeyframe: () => void; bytes: number }[] = [];
+  const sample = (codec: string, requestKeyframe: () => void) => {
+    const entry = { codec, requestKeyframe, bytes: 0 };
+    sampled.push(entry);
+    return { onPacket: (_sequence: number, _timestamp: number, { length }: Uint8Array) => (entry.bytes += length), close() {} };
+  };
+  const pictures = { of: () => sample };
+  const group = {
+    ...kinds,
+    pictures,
+    engine,
+    hasAudioOnlyCallees,
+    host: HOST,
+    nowMs: () => nowMs,
+    admitTarget() {},
+  } as unknown as MediaGroup;
   const owner = {
     rng: createRng(1),
     runStartMs: 0,
@@ -94,7 +117,17 @@ async function call(
     return [...errors, ...outcomes.filter((outcome) => !outcome.endsWith('delivered'))];
   }
 
-  return { streams, series, rejection, rtcpRoutes, play, report, end, reoffer: (...lines: string[]) => sdp.answerTo(sdpOf(lines)) };
+  return {
+    streams,
+    sampled,
+    series,
+    rejection,
+    rtcpRoutes,
+    play,
+    report,
+    end,
+    reoffer: (...lines: string[]) => sdp.answerTo(sdpOf(lines)),
+  };
 }
 
 describe('RTCP', () => {
@@ -190,6 +223,38 @@ it.each([
   expect(rejection).toEqual({ reason, detail: expect.stringContaining(advice) });
 });
 
+describe('the picture check', () => {
+  it.each([
+    ['a=rtcp-fb:96 nack pli', 0],
+    ['a=rtcp-fb:96 nack', 1],
+  ])('of a video with %s asks for %i keyframes through signaling', async (feedback, count) => {
+    const { play, streams, sampled } = await call([AUDIO, video(), feedback]);
+    let requests = 0;
+    streams.requestFastUpdate = () => requests++;
+    play(1, VIDEO_PORT);
+    sampled[0]!.requestKeyframe();
+    expect(requests).toBe(count);
+  });
+
+  it('gets the packets of the codec that the answer prefers', async () => {
+    const answer = [AUDIO, video().replace('AVP 96', 'AVP 96 97'), 'a=rtpmap:97 H264/90000'];
+    const { play, sampled } = await call(answer, { offersH264: true });
+    play(1, VIDEO_PORT);
+    expect(sampled).toMatchObject([{ codec: 'VP8', bytes: 50 * 160 }]);
+  });
+
+  it('follows an incoming channel that opens later and in another format, as in H.245', async () => {
+    const { play, streams, sampled } = await call([AUDIO, video()]);
+    const codec = { name: 'VP8', clockRateHz: 90_000 };
+    const remote = { host: HOST, port: VIDEO_PORT, rtcpPort: null, ssrc: null };
+    const outgoing = { codec, remote, isSending: true, sendPayloadType: 96, limits: { isSingleNalUnit: false } };
+    const incoming = { incoming: { codec: { ...codec, name: 'H264' }, scoredAs: '' }, isReceiving: true, receivePayloadTypes: [96] };
+    streams.applyNegotiated([{ kind: 'video', ...outgoing, ...incoming, dtmfPayloadType: null, ptimeMs: null, srtp: null }]);
+    play(1, VIDEO_PORT);
+    expect(sampled).toMatchObject([{ codec: 'H264' }]);
+  });
+});
+
 describe('forwarded videos', () => {
   const LINES = [AUDIO, video(), video(5002, 'sendonly'), video(5004, 'sendonly')];
 
@@ -202,6 +267,12 @@ describe('forwarded videos', () => {
     reoffer(...LINES);
     play(12, AUDIO_PORT, ...sources);
     expect([end(), series.losses.lost > 0]).toEqual([problems, problems.length > 0]);
+  });
+
+  it('are accepted from a meeting of 50', async () => {
+    const { reoffer } = await call([AUDIO, video()]);
+    const answer = reoffer(AUDIO, video(), ...Array.from({ length: 49 }, (_, index) => video(5002 + 2 * index, 'sendonly')));
+    expect(answer.ok && answer.sdp.match(/a=recvonly/g)?.length).toBe(49);
   });
 
   it('are not missed after their senders have left', async () => {
