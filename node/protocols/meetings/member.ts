@@ -4,6 +4,7 @@
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { QualityInput } from '../media/emodel.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
+import { DecodeBatch } from '../media/marks/decode-batch.ts';
 import { isMarkCodec, MARK_MS, MEETING_CODES, SLOT_CODES } from '../media/marks/format.ts';
 import type { Voice } from '../media/marks/voice.ts';
 import { ACTIVITY, type ActivityReport, type SentMark } from './activity.ts';
@@ -46,7 +47,11 @@ export interface SlotStart {
   readonly isDisturbed: boolean;
 }
 
+/** All members share it, as they share the Opus library. */
+const decodeBatch = new DecodeBatch();
+
 export class MeetingMember implements AudioListener {
+  readonly decodeBatch: DecodeBatch = decodeBatch;
   readonly voice: Voice;
   readonly #membership: Membership;
   readonly #listener: MeetingListener;
@@ -88,6 +93,7 @@ export class MeetingMember implements AudioListener {
 
   close(): void {
     if (this.#state === 'closed') return;
+    decodeBatch.flush();
     if (this.#state === 'entered') this.#listener.close();
     this.#state = 'closed';
     this.#onClose(this.#mark);
@@ -101,6 +107,7 @@ export class MeetingMember implements AudioListener {
   advance(start: SlotStart, report: ActivityReport): void {
     const { knownSlot, isLate, isDisturbed } = start;
     const { call, verify } = this.#membership;
+    decodeBatch.flush();
     this.#knownSlot = knownSlot;
     if (this.#state === 'entered') {
       if (isDisturbed) this.#listener.restart();
