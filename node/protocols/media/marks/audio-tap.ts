@@ -40,6 +40,11 @@ const HELD_PACKETS_MAX = 16;
 const MISORDER_MAX = 100;
 /** Enough silence to separate what precedes a pause from what follows it. */
 const GAP_SAMPLES_MAX = 250 * SAMPLES_PER_MS;
+/**
+ * A packet that overlaps the audio before it by at most this much continues it. Asterisk gives all packets of one mixing
+ * interval (up to 80 ms) the same timestamp, which it reads from its clock.
+ */
+const OVERLAP_SAMPLES_MAX = 120 * SAMPLES_PER_MS;
 const OPUS_TICKS_PER_SAMPLE = 6;
 /** After this many silent Opus packets, nothing is decoded until there is sound. Most tracks of a forwarding server are silent. */
 const IDLE_PACKETS = 25;
@@ -137,9 +142,7 @@ export class AudioTap {
   readonly #play: PacketPlayer = (bytes, start, end, timestamp, atMs) => {
     const count = this.#decode(bytes, start, end);
     if (count === 0) return;
-    const gap = this.#gapBefore(timestamp, count, atMs);
-    this.#playedMs = atMs;
-    this.#nextTimestamp = (timestamp + count * this.#ticksPerSample) | 0;
+    const gap = this.#advanceTimeline(timestamp, count, atMs);
     if (this.#packetsToLevel > 0) this.#packetsToLevel--;
     else if (sampleLevel(samples, count) !== 'silent') {
       this.#packetsToLevel = SOUND_SKIP_PACKETS;
@@ -149,11 +152,16 @@ export class AudioTap {
     this.#detector?.push(samples, count, atMs);
   };
 
-  /** Returns the number of missing samples. Bridges rebase timestamps when they switch sources, so the arrival decides after a jump. */
-  #gapBefore(timestamp: number, count: number, atMs: number): number {
+  /** Places a packet of `count` samples, and returns how many are missing before it. */
+  #advanceTimeline(timestamp: number, count: number, atMs: number): number {
     const gap = (((timestamp - this.#nextTimestamp) | 0) / this.#ticksPerSample) | 0;
-    if (Math.abs(gap) <= GAP_SAMPLES_MAX) return gap;
     const pauseMs = atMs - this.#playedMs - count / SAMPLES_PER_MS;
+    const isContinuous = Number.isFinite(pauseMs) && gap >= -OVERLAP_SAMPLES_MAX && gap < count / 2;
+    this.#nextTimestamp = ((isContinuous ? this.#nextTimestamp : timestamp) + count * this.#ticksPerSample) | 0;
+    this.#playedMs = atMs;
+    if (isContinuous) return 0;
+    if (Math.abs(gap) <= GAP_SAMPLES_MAX) return gap;
+    // Bridges rebase timestamps when they switch sources, so the arrival decides after a jump.
     return pauseMs < REORDER_MS ? 0 : Math.min(GAP_SAMPLES_MAX, Math.round(pauseMs * SAMPLES_PER_MS));
   }
 

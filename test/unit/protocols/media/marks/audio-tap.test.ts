@@ -68,6 +68,17 @@ it('hears the same from Opus streams that share a batch, up to their last packet
   expect(listeners).toMatchObject(expected.map(({ marks, soundsMs }) => ({ marks, soundsMs })));
 });
 
+it.each([2, 4])('hears a mark whose packets share an inexact timestamp in groups of %i, as from ConfBridge', (size) => {
+  const listener = recordingListener();
+  const tap = new AudioTap(listener, 'PCMU');
+  for (const [index, payload] of markPackets(MARK, 'PCMU').entries()) {
+    const group = Math.floor(index / size);
+    const atMs = 20 * size * group + [0, -1, -4, 6][group % 4]!;
+    tap.packet(payload, 0, payload.length, index, 8 * atMs, atMs);
+  }
+  expect(listener.marks).toMatchObject([{ ...MARK, dropoutRatio: 0 }]);
+});
+
 it('drops a packet that comes much too late, as after a retransmission', async () => {
   const packets = markPackets(MARK, 'PCMU');
   const { marks } = await receive('PCMU', packets, { order: [...packets.keys()].toSpliced(20, 0, 1).toSpliced(1, 1) });
