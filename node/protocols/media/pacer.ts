@@ -136,6 +136,8 @@ export class Pacer<Source> {
     const cycleStartMs = startMs - (compiled?.dueMs[firstPacket] ?? 0);
     const cycleTimestamp = firstTimestamp - (firstPacket === 0 ? 0 : (compiled?.ticks[firstPacket] ?? 0));
     this.#doubles.set([cycleStartMs, 0, Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY], stream * DOUBLES + START);
+    // The row may have belonged to a stream that has closed.
+    this.setDiverted(stream, false);
     this.#ints.set([firstPacket, firstSequence, cycleTimestamp, group, NONE, compiled?.count ?? 0], stream * INTS);
     if (compiled !== null) this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
