@@ -12,7 +12,7 @@ import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd,
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
-import { withoutNoise } from '../marks/payloads.ts';
+import { audibleScriptOf } from '../marks/payloads.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
@@ -171,7 +171,7 @@ class Engine implements MediaEngine, PacketSink {
   }
 
   openStream(given: MediaStreamInit): MediaStream {
-    const init = given.voice?.sendsMarks && given.script !== null ? { ...given, script: withoutNoise(given.script) } : given;
+    const init = given.voice && given.script ? { ...given, script: audibleScriptOf(given.script, given.voice.sendsMarks) } : given;
     const { script, series } = init;
     const port = init.port as EnginePort;
     if (!port.isOpen) throw new Error('the media port is closed');

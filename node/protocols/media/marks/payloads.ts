@@ -133,7 +133,7 @@ function tonePacket(codec: 'opus' | 'G722', packetMs: number, bytes: number): Pi
 const toneScripts = new WeakMap<PacketScript, PacketScript>();
 
 /** Replaces a byte pattern with the default tone, because a mixer decodes the pattern to noise of an arbitrary level. */
-export function withoutNoise(script: PacketScript): PacketScript {
+function withoutNoise(script: PacketScript): PacketScript {
   const { codec, cycleMs, isPattern } = script;
   if (!isPattern || (codec !== 'opus' && codec !== 'G722') || !canCarryMark(codec, cycleMs)) return script;
   const toneScript = toneScripts.get(script) ?? {
@@ -143,4 +143,35 @@ export function withoutNoise(script: PacketScript): PacketScript {
   };
   toneScripts.set(script, toneScript);
   return toneScript;
+}
+
+/** The tone has no room for a send stamp, so one of this many packets keeps the pattern. */
+const STAMPED_CYCLE_PACKETS = 10;
+const stampedToneScripts = new WeakMap<PacketScript, PacketScript>();
+
+/** Makes the Opus pattern audible, if that is possible at the same bitrate. */
+function withStampedTone(script: PacketScript): PacketScript {
+  const { cycleMs, cycleTicks } = script;
+  const pattern = script.packets[0] as ScriptPacket;
+  const tone = withoutNoise(script).packets[0] as ScriptPacket;
+  if (tone === pattern || tone.payload.length !== pattern.payload.length) return script;
+  const toneScript = stampedToneScripts.get(script) ?? {
+    ...script,
+    isPattern: false,
+    cycleMs: STAMPED_CYCLE_PACKETS * cycleMs,
+    cycleTicks: STAMPED_CYCLE_PACKETS * cycleTicks,
+    packets: Array.from({ length: STAMPED_CYCLE_PACKETS }, (_, index) => ({
+      ...(index === 0 ? pattern : tone),
+      dueMs: index * cycleMs,
+      timestamp: index * cycleTicks,
+    })),
+  };
+  stampedToneScripts.set(script, toneScript);
+  return toneScript;
+}
+
+/** Returns what a member of a meeting sends. The Opus pattern decodes to almost nothing, which would hide a silent mixer. */
+export function audibleScriptOf(script: PacketScript, sendsMarks: boolean): PacketScript {
+  if (sendsMarks) return withoutNoise(script);
+  return script.codec === 'opus' ? withStampedTone(script) : script;
 }

@@ -2,9 +2,10 @@
 
 import { expect, it } from 'vitest';
 import { createMediaEngine } from '../../../../../node/protocols/media/engine/engine.ts';
+import type { MediaStreamInit } from '../../../../../node/protocols/media/engine/engine-types.ts';
 import { MARK_CODECS, type MarkCodec } from '../../../../../node/protocols/media/marks/format.ts';
 import { loadOpusDecoders } from '../../../../../node/protocols/media/marks/opus-decoders.ts';
-import { silentPayload } from '../../../../../node/protocols/media/marks/payloads.ts';
+import { audibleScriptOf, silentPayload } from '../../../../../node/protocols/media/marks/payloads.ts';
 import { Voice } from '../../../../../node/protocols/media/marks/voice.ts';
 import type { PacketScript } from '../../../../../node/protocols/media/packet-script.ts';
 import { patternScript } from '../../../../../node/protocols/media/sources.ts';
@@ -55,10 +56,9 @@ async function echoedStream(script: PacketScript, isDecoding = true, dtmfPayload
   const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
   const voice = new Voice({ sendsMarks: true });
   const listener = recordingListener(isDecoding);
-  const stream = engine.openStream({
+  const init: MediaStreamInit = {
     port,
     script,
-    voice,
     listener,
     series: createRecordingSeries(),
     ssrc: 1,
@@ -71,7 +71,8 @@ async function echoedStream(script: PacketScript, isDecoding = true, dtmfPayload
     receive: { payloadTypes: [96], clockRateHz: script.clockRateHz, codec: script.codec, expectedBitsPerSecond: null },
     dtmfPayloadType,
     srtp: null,
-  });
+  };
+  const stream = engine.openStream({ ...init, voice });
   const sent: Buffer[] = [];
   function playUntil(untilMs: number, stepMs = 2): void {
     while (nowMs < untilMs) {
@@ -83,7 +84,7 @@ async function echoedStream(script: PacketScript, isDecoding = true, dtmfPayload
   }
   const latenessesMs: number[] = [];
   const sendMark = (atMs: number): void => voice.sendMark(MARK, atMs, (ms) => latenessesMs.push(ms));
-  return { stream, sent, voice, playUntil, sendMark, latenessesMs, ...listener };
+  return { engine, init, stream, sent, voice, playUntil, sendMark, latenessesMs, ...listener };
 }
 
 it.each(MARK_CODECS.flatMap((codec) => [10, 20, 30, 60].map((ptimeMs) => [codec, ptimeMs] as const)))(
@@ -131,6 +132,26 @@ it('keeps the packet time for digits in a recording with pauses', async () => {
   const { stream, playUntil, sent } = await echoedStream({ ...script, packets, cycleMs: 400, cycleTicks: 3200 }, false, null);
   playUntil(stream.sendDtmf('1'));
   expect(sent.map(({ length }) => length)).toEqual(Array(8).fill(172));
+});
+
+it.each(['mark', 'mute'])('a stream that closes during a %s does not affect the next one', async (state) => {
+  const { engine, init, stream, sendMark, playUntil } = await echoedStream(scriptOf('PCMU'));
+  if (state === 'mark') sendMark(100);
+  else stream.setSilence('silence');
+  playUntil(200);
+  stream.close();
+  const next = engine.openStream({ ...init, startAtMs: 220 });
+  playUntil(400);
+  expect(next.close().packetsSent).toBe(10);
+});
+
+it('makes Opus without a file audible, at the same bitrate and with room for send stamps', async () => {
+  const script = audibleScriptOf(patternScript({ codec: 'opus', ptimeMs: 20 }), false);
+  const { voice, playUntil, sent } = await echoedStream(script, false);
+  playUntil(1000);
+  expect(voice.takeSentSoundMs()).toBeGreaterThanOrEqual(900);
+  expect(sent.map(({ length }) => length)).toEqual(Array(50).fill(92));
+  expect(script.packets.some(({ hasFiller }) => hasFiller)).toBe(true);
 });
 
 it('counts only the audible part of a file as sound', async () => {
