@@ -191,7 +191,7 @@ export class MeetingMember implements AudioListener {
     const known = slotAt(knownSlot);
     const atMs = session.runStartMs + slot * SLOT_MS + MARK_OFFSET_MS;
     if (!mayMark || !isMarkDue(id, meeting, slot, known)) {
-      this.#isYielding = mustYield(id, slot, known);
+      this.#isYielding = mustYield(id, slot, known) || this.voice.masksMarks;
       // Two pauses cover the whole slot, because the members' audio reaches the mixer with different delays.
       if (this.#isYielding) for (const offsetMs of [0, SLOT_MS - MARK_MS]) this.voice.yieldTo(atMs - MARK_OFFSET_MS + offsetMs);
       return;

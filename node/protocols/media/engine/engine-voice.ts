@@ -3,6 +3,7 @@
 
 import { type MarkCodec, markCodecOf } from '../marks/format.ts';
 import { payloadLevel } from '../marks/level.ts';
+import { masksMarks } from '../marks/masking.ts';
 import { canCarryMark } from '../marks/payloads.ts';
 import type { Voice, VoiceCarrier } from '../marks/voice.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
@@ -47,6 +48,10 @@ export class EngineVoice implements VoiceCarrier {
     this.#soundMs = soundByScript.get(script) ?? new Float32Array(script.packets.length).fill(Number.NaN);
     soundByScript.set(script, this.#soundMs);
     voice.attach(this);
+  }
+
+  get masksMarks(): boolean {
+    return masksMarks(this.#script);
   }
 
   isOpen(): boolean {

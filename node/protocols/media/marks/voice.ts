@@ -8,6 +8,8 @@ import { canCarryMark, MarkPayloads, silentPayload } from './payloads.ts';
 export interface VoiceCarrier {
   /** Undefined if the codec or the packet time cannot carry marks. */
   readonly markCodec: MarkCodec | undefined;
+  /** Its own audio would hide the marks of other members. */
+  readonly masksMarks?: boolean;
   /** The stream is being sent and is not muted. */
   isOpen(): boolean;
   takeSoundMs(): number;
@@ -48,6 +50,10 @@ export class Voice {
 
   get canMark(): boolean {
     return this.isOpen && this.#carrier?.markCodec !== undefined;
+  }
+
+  get masksMarks(): boolean {
+    return this.#carrier?.masksMarks === true;
   }
 
   /** Returns how much of the audio since the last call was certainly audible, not counting marks. */

@@ -1,6 +1,7 @@
 // Speaker marks on their way through the packet engine and through a peer connection, on manual clocks.
 
 import { expect, it } from 'vitest';
+import { encodeG711 } from '../../../../../node/protocols/media/codec/g711.ts';
 import { createMediaEngine } from '../../../../../node/protocols/media/engine/engine.ts';
 import type { MediaStreamInit } from '../../../../../node/protocols/media/engine/engine-types.ts';
 import { MARK_CODECS, type MarkCodec } from '../../../../../node/protocols/media/marks/format.ts';
@@ -210,4 +211,15 @@ it('sends every mark between the 60 ms packets that browsers record', async () =
   }
   expect(listener.marks).toHaveLength(12);
   for (const { peer } of [link.publisher, link.viewer]) peer.close();
+});
+
+it.each([
+  [1004, 10_000, true],
+  [1004, 500, false],
+  [440, 10_000, false],
+])('a file with a tone of %i Hz and an amplitude of %i masks marks: %s', async (hz, amplitude, isMasking) => {
+  const samples = Int16Array.from({ length: 160 }, (_, at) => amplitude * Math.sin((2 * Math.PI * hz * at) / 8000));
+  const packets = [{ dueMs: 0, timestamp: 0, marker: false, payload: encodeG711('PCMU', samples) }];
+  const { voice } = await echoedStream({ kind: 'audio', codec: 'PCMU', clockRateHz: 8000, packets, cycleMs: 20, cycleTicks: 160 });
+  expect(voice.masksMarks).toBe(isMasking);
 });
