@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chartedLatencyMetrics, commonCauses, latencyChart, mediaCharts } from '../../../../node/console/page/src/charts/chart-list.ts';
-import { downsampleColumns, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
+import { downsampleColumns, isolatedIndexes, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
 import { bandLabel, computeHeatGrid } from '../../../../node/console/page/src/charts/heat-bands.ts';
 import { findNodes, sortNodes, sumsByLabel } from '../../../../node/console/page/src/report/node-rows.ts';
 import { annotationsAt, annotationsOf, formatAnnotationLength } from '../../../../node/console/page/src/state/annotations.ts';
@@ -479,4 +479,8 @@ it.each([
   [37, 0, 'active'],
 ])('%i active and %i planned users are shown with "%s"', (active, planned, text) => {
   expect(plannedUsersText(active, planned)).toBe(text);
+});
+
+it('a value between two gaps is drawn as a point', () => {
+  expect(isolatedIndexes([0, null, 1, 2, null, 3, null])).toEqual([0, 5]);
 });

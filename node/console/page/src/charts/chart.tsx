@@ -14,7 +14,7 @@ import { themeColor } from '../state/theme.ts';
 import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
 import { type ChartSpec, valueScale } from './chart-spec.ts';
-import { downsampleColumns } from './downsample-columns.ts';
+import { downsampleColumns, isolatedIndexes } from './downsample-columns.ts';
 
 const HEIGHT = 168;
 /** The pointer selects annotations within this distance. */
@@ -78,7 +78,12 @@ function optionsOf(
           width: 1,
           ...(isDashed ? { dash: [5, 4] } : {}),
           ...(isFilled ? { fill: () => `${themeColor(name)}1f` } : {}),
-          points: { show: false },
+          points: {
+            show: false,
+            size: 4,
+            fill: () => themeColor(name),
+            filter: (plot, series) => isolatedIndexes(plot.data[series] ?? []),
+          },
         }),
       ),
     ],

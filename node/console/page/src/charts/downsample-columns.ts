@@ -68,3 +68,12 @@ export function sumHistoryColumns(columns: readonly (Float32Array | null)[], len
   }
   return sum;
 }
+
+/** Returns the indexes of the values between two gaps, which a line does not show. */
+export function isolatedIndexes(values: ArrayLike<number | null | undefined>): number[] {
+  const hasValue = (index: number): boolean => Number.isFinite(values[index]);
+  const indexes: number[] = [];
+  for (let index = 0; index < values.length; index++)
+    if (hasValue(index) && !hasValue(index - 1) && !hasValue(index + 1)) indexes.push(index);
+  return indexes;
+}
