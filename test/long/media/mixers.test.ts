@@ -86,7 +86,9 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
   describe('fail with the cause of each broken state', () => {
     test.concurrent.each(['ConfBridge', 'lossy ConfBridge', 'AudioBridge'])('on %s', async (name) => {
       const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
-      const { code, json, summary } = await run(await lab.scenario(states, harness.folder));
+      // Marks that leave late prove nothing, so the largest run needs spare ones on a slow machine.
+      const talkSeconds = name === 'ConfBridge' ? 32 : undefined;
+      const { code, json, summary } = await run(await lab.scenario(states, harness.folder, talkSeconds));
       // Every meeting has one phone, and every state affects what that phone hears.
       const errors = summary.errors.causes.filter(({ group }) => group === 'phones');
       const explanation = JSON.stringify([summary.errors.causes, speakersRowsOf(summary)], null, 1);

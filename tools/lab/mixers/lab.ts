@@ -12,7 +12,7 @@ import { type MixerState, statesByMeeting } from './states.ts';
 
 export interface MixerLab {
   /** The states must be of one mixer. Each call uses new rooms, so that runs can overlap. The scenario must be saved in `folder`. */
-  scenario(states: readonly MixerState[], folder: string): Promise<object>;
+  scenario(states: readonly MixerState[], folder: string, talkSeconds?: number): Promise<object>;
   stop(): Promise<void>;
 }
 
@@ -77,7 +77,7 @@ export async function startMixerLab(): Promise<MixerLab> {
     owned(dropDatagrams(lossyPorts.join('-'), LOSS_PERCENT));
     let nextRoom = 2_000;
 
-    const scenario = async (states: readonly MixerState[], folder: string): Promise<object> => {
+    const scenario = async (states: readonly MixerState[], folder: string, talkSeconds = TALK_SECONDS): Promise<object> => {
       const rooms = new Map(states.map((state) => [state, nextRoom++]));
       const rows = statesByMeeting(states).map((state) => dataRowOf(state, rooms.get(state)!));
       const table = { file: `meetings-${nextRoom}.csv`, count: rows.length };
@@ -85,13 +85,13 @@ export async function startMixerLab(): Promise<MixerLab> {
       const { mixer } = states[0]!;
       if (mixer !== 'AudioBridge') {
         const hasPin = states.some(({ pin }) => pin !== undefined);
-        return scenarioOf(confBridgeGroups(confBridges[mixer], hasPin), table, TALK_SECONDS + (hasPin ? PIN_SECONDS : 0));
+        return scenarioOf(confBridgeGroups(confBridges[mixer], hasPin), table, talkSeconds + (hasPin ? PIN_SECONDS : 0));
       }
       for (const [{ mode }, room] of rooms) {
         await requestAudioBridge(janus, 'create', room);
         if (mode === 'muted') await requestAudioBridge(janus, 'mute_room', room);
       }
-      return scenarioOf(audioBridgeGroups(janus), table, TALK_SECONDS);
+      return scenarioOf(audioBridgeGroups(janus), table, talkSeconds);
     };
     return { scenario, stop: stopAll };
   } catch (error) {
