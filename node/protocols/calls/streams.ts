@@ -67,6 +67,8 @@ export type CallOwner = Pick<EndpointContext, 'rng' | 'runStartMs' | 'impairedLi
 interface OpenStream {
   readonly stream: MediaStream;
   negotiated: NegotiatedStream;
+  /** Where packets go. During a hold, this can differ from the negotiated address. */
+  destination: NegotiatedStream['remote'];
   /** Whether the stream is in the delivery account now. */
   isExpected: boolean;
 }
@@ -137,11 +139,8 @@ export class CallStreams implements CallMedia {
     for (const { isSending, isReceiving, isForwarded, remote } of negotiated) {
       // RTCP is sent to the source of a forwarded video.
       if (!(isForwarded ? isReceiving : isSending)) continue;
-      try {
-        this.#group.admitTarget(`${uriHost(remote.host)}:${remote.port}`);
-      } catch (error) {
-        return (error as Error).message;
-      }
+      const refusal = this.#describeRefusal(remote);
+      if (refusal !== null) return refusal;
     }
     this.#negotiated = negotiated.filter(({ isForwarded }) => !isForwarded);
     this.#forwardedLines = negotiated.filter(({ isForwarded, isReceiving }) => isForwarded && isReceiving);
@@ -150,6 +149,16 @@ export class CallStreams implements CallMedia {
     for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
     return null;
+  }
+
+  /** Explains why an address is not an allowed target, or returns null. */
+  #describeRefusal({ host, port }: NegotiatedStream['remote']): string | null {
+    try {
+      this.#group.admitTarget(`${uriHost(host)}:${port}`);
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 
   /** Explains why the peer cannot receive one of the group's media files as negotiated, or returns null. */
@@ -230,6 +239,8 @@ export class CallStreams implements CallMedia {
     const audio = this.#streams.get('audio');
     if (audio === undefined) return null;
     const { dtmfPayloadType, hasInbandDtmf, isSending } = audio.negotiated;
+    // The address of a peer that only sends has not been checked yet.
+    if (!isSending && this.#describeRefusal(audio.destination) !== null) return null;
     return dtmfPayloadType !== null || (hasInbandDtmf && isSending) ? audio.stream.sendDtmf(digits) : null;
   }
 
@@ -417,10 +428,14 @@ export class CallStreams implements CallMedia {
     }
     for (const each of negotiated) {
       const open = this.#streams.get(each.kind);
-      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each, isExpected: false });
+      if (open === undefined)
+        this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each, destination: each.remote, isExpected: false });
       else {
         // An SDP hold may carry no address. A separately negotiated direction always has one.
-        if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
+        if (each.isSending || each.incoming !== undefined) {
+          open.stream.retarget(each.remote);
+          open.destination = each.remote;
+        }
         if (!hasSameReceiveFormat(each, open.negotiated)) open.stream.setReceiveFormat(this.#receiveConfig(each), each.dtmfPayloadType);
         // Silence during the peer's hold does not count as a gap.
         if (this.#isHeldByPeer(open.negotiated) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);

@@ -153,6 +153,17 @@ it('send DTMF only if negotiated, and send media only to allowed targets', () =>
   expect(takeTranscript()).toEqual(['audio is silent', 'audio hears']);
 });
 
+it.each([
+  ['127.0.0.1', 200],
+  ['10.0.0.1', null],
+])('send DTMF to a send-only peer at %s only if it is an allowed target', (host, endMs) => {
+  const { streams } = createHarness();
+  const remote = { host, port: 9, rtcpPort: null, ssrc: null };
+  streams.applyNegotiated([negotiated('audio', 9, { remote, isSending: false, dtmfPayloadType: 101 })]);
+  streams.start(0, () => {});
+  expect(streams.sendDtmf('12')).toBe(endMs);
+});
+
 it('expect no packets from a peer that holds the call, but monitor a send-only peer', () => {
   const { streams, takeTranscript } = createHarness();
   streams.applyNegotiated([negotiated('audio', 1)]);
