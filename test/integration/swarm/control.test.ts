@@ -20,10 +20,6 @@ let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
 }, SWARM_TIMEOUT_MS);
-async function killAll(): Promise<void> {
-  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => harness.processes().length === 0);
-}
 afterAll(() => harness.close());
 
 const LONG = { holdS: 110 };
@@ -37,10 +33,10 @@ async function startRunningSwarm(name: string, ...flags: string[]): Promise<{ ra
 }
 
 describe('an operator', () => {
-  afterEach(killAll);
+  afterEach(() => harness.killAll());
 
   it('can query the status with only the ticket, but cannot send commands with it', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const { folder } = await startRunningSwarm('ticket');
+    const { ran, folder } = await startRunningSwarm('ticket');
     const ticket = readFileSync(join(folder, 'ticket'), 'utf8').trim();
     const statusResult = await harness.run('status', ticket, '--json');
     expect(JSON.parse(statusResult.out())).toMatchObject({ phase: 'running' });
@@ -50,7 +46,12 @@ describe('an operator', () => {
     expect(stopped.err()).toContain('operator key');
     expect(stopped.code).toBe(104);
     expect((await harness.run('stop', ticket, '--now', '--key', join(folder, 'operator.key'))).code).toBe(0);
-    await harness.untilStatus(seedFolder(folder), 'the run ends', ({ phase }) => phase !== 'running');
+    // The seed may exit before `stop` does, and then it has no status.
+    const hasStopped = async (): Promise<boolean> => {
+      const status = await harness.status(seedFolder(folder));
+      return status === null ? ran.child.exitCode === 105 : status.phase !== 'running';
+    };
+    await until('the run ends', hasStopped, SWARM_TIMEOUT_MS);
   });
 
   it('interrupts once: the swarm drains and prints the summary', { timeout: SWARM_TIMEOUT_MS }, async () => {
@@ -76,7 +77,7 @@ describe('an operator', () => {
 // These tests share one run and depend on their order. Each leaves the run with two nodes that carry the whole load.
 describe('a run in progress', () => {
   let shared: { ran: StartedCommand; folder: string };
-  afterAll(killAll);
+  afterAll(() => harness.killAll());
 
   it('accepts a node under load, which keeps its identity after a kill and restart', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     shared = await startRunningSwarm('long');

@@ -272,24 +272,28 @@ it('passes under attack and counts the rejections', { timeout: SWARM_TIMEOUT_MS 
     addresses.map((address) => Number(address.split('/')[4])),
     socketPathOf(seed),
   );
-  const after = await harness.untilStatus(
-    seed,
-    'unauthenticated connections are rejected',
-    ({ counters }) => (counters.refusedConnections ?? 0) > 0,
-  );
-  const counted = Object.keys(after.counters)
-    .filter((name) => (after.counters[name] ?? 0) > 0)
-    .join('\n');
-  for (const what of ['malformed-message', 'malformed-gossip', 'bad-signature', 'malformed\n', 'refusedRequests', 'log broken-chain'])
-    expect(counted).toContain(what);
-  for (const what of [
+  // The inputs arrive on separate connections and streams, so one counter says nothing about the others.
+  let missingCounters = [
+    'refusedConnections',
+    'malformed-message',
+    'malformed-gossip',
+    'bad-signature',
+    'malformed\n',
+    'refusedRequests',
+    'log broken-chain',
     'batches-of-a-non-voter',
     'progress-of-a-non-voter',
     'ack-of-a-non-voter',
     'windows-without-proof',
     'malformed-delivery',
-  ])
-    expect(counted).toContain(what);
+  ];
+  const readMissingCounters = async (): Promise<string[]> => {
+    const counters = Object.entries((await harness.status(seed))?.counters ?? {});
+    const counted = counters.flatMap(([name, count]) => (count > 0 ? [name] : [])).join('\n');
+    missingCounters = missingCounters.filter((name) => !counted.includes(name));
+    return missingCounters;
+  };
+  await expect.poll(readMissingCounters, { timeout: SWARM_TIMEOUT_MS, interval: 100 }).toEqual([]);
 
   expectPassed(await command.ended, command.out(), command.err());
   const summary = JSON.parse(command.out()) as Summary;

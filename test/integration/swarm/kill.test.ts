@@ -18,14 +18,14 @@ import {
 } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
+/** The hold of a run that its test stops, and that must not end earlier. */
+const UNTIL_STOPPED_S = 110;
+
 let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
 }, SWARM_TIMEOUT_MS);
-afterEach(async () => {
-  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => harness.processes().length === 0);
-});
+afterEach(() => harness.killAll());
 afterAll(() => harness.close());
 
 /** Starts `run`, waits until the load is running, and returns the run folder. */
@@ -49,8 +49,9 @@ async function ordinaryNode(folder: string): Promise<string> {
 async function startSeparateProcesses(
   policy: 'terminate' | 'reelect',
   name = policy as string,
+  holdS = 25,
 ): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[] }> {
-  const scenario = harness.scenario(`coordinator-${policy}`, { holdS: 25 });
+  const scenario = harness.scenario(`coordinator-${policy}`, { holdS });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
   const seed = harness.start('seed', '--expect-nodes', '2', '--data', join(harness.folder, `${name}-seed`), ...flags);
   await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
@@ -97,17 +98,24 @@ describe('kill -9', () => {
   });
 
   it('of a worker starts a replacement, and counts its endpoints as generator errors', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    const { ran, folder } = await startRunningSwarm(() =>
-      harness.start('run', harness.scenario('worker', { holdS: 8 }), '--nodes', '1', '--workers', '1', '--json'),
-    );
-    const node = await harness.status(nodeFolder(folder, 1));
-    const [worker] = node?.workerPids ?? [];
-    process.kill(worker ?? -1, 'SIGKILL');
+    const scenario = harness.scenario('worker', { holdS: UNTIL_STOPPED_S });
+    const { ran, folder } = await startRunningSwarm(() => harness.start('run', scenario, '--nodes', '1', '--workers', '1', '--json'));
+    const node = await harness.untilStatus(nodeFolder(folder, 1), 'a worker is running', ({ workerPids }) => workerPids.length > 0);
+    const worker = node.workerPids[0]!;
+    process.kill(worker, 'SIGKILL');
     await harness.untilStatus(
       nodeFolder(folder, 1),
       'a replacement worker is running',
       ({ workerPids }) => workerPids.length === 1 && workerPids[0] !== worker,
     );
+    await harness.untilStatus(
+      seedFolder(folder),
+      'the replacement has started all endpoints',
+      // The number of active endpoints could still be the dead worker's.
+      ({ nodes }) => nodes.some(({ health }) => (health?.started ?? 0) >= 24),
+      true,
+    );
+    ran.child.kill('SIGINT');
     await ran.ended;
     const summary = JSON.parse(ran.out()) as Summary;
     const deaths = summary.errors.causes.filter(({ cause }) => cause === 'worker-died');
@@ -195,7 +203,7 @@ describe('kill -9', () => {
 
 describe('stopping a seed', () => {
   it('with SIGTERM hands the run over to the other nodes, even under `terminate`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over');
+    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over', UNTIL_STOPPED_S);
     const first = folders[0] as string;
     process.kill(seed.pid, 'SIGTERM');
     expect(await seed.ended).toBe(105);
@@ -211,7 +219,8 @@ describe('stopping a seed', () => {
   });
 
   it('with Ctrl-C drains the run and prints its summary', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
-    const { seed, joined } = await startSeparateProcesses('reelect', 'drained');
+    const { seed, joined, folders } = await startSeparateProcesses('reelect', 'drained', UNTIL_STOPPED_S);
+    await harness.untilStatus(folders[0]!, 'all endpoints have started', ({ board }) => board.endpointsActive === 12, true);
     process.kill(seed.pid, 'SIGINT');
     for (const ran of [seed, ...joined]) expect(await ran.ended).toBe(105);
     const summary = JSON.parse(readFileSync(join(harness.folder, 'drained-seed', 'report', 'summary.json'), 'utf8')) as Summary;

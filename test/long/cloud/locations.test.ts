@@ -12,10 +12,7 @@ let harness: SwarmHarness;
 beforeAll(async () => {
   harness = await createSwarmHarness();
 }, SWARM_TIMEOUT_MS);
-afterEach(async () => {
-  for (const line of harness.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('all processes have exited', () => harness.processes().length === 0);
-});
+afterEach(() => harness.killAll());
 afterAll(() => harness.close());
 
 const group = (name: string, endpoints: number, constraints: string): string => `  ${name}:

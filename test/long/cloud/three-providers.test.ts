@@ -100,6 +100,13 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
     expect(full.nodes.filter(({ labels }) => labels.vendor === 'cedar').every(({ shards }) => shards > 0)).toBe(true);
 
     for (const { vendor, child } of machines) if (vendor === 'alder') child.kill('SIGKILL');
+    // The seed can be declared lost later than the load node, and `nodesLive` does not count it.
+    await harness.untilStatus(
+      secondSeed.folder,
+      'the nodes of the failed provider are lost',
+      ({ nodes }) => nodes.every(({ labels, state }) => labels.vendor !== 'alder' || state === 'lost'),
+      true,
+    );
     const after = await harness.untilStatus(
       secondSeed.folder,
       'the remaining nodes run the full load',

@@ -47,6 +47,8 @@ export interface SwarmHarness {
   pidOf(dataFolder: string): number;
   /** Returns the command lines of the processes that belong to this harness. */
   processes(): string[];
+  /** Kills those processes, including any that they start meanwhile, and waits until none is left. */
+  killAll(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -111,6 +113,13 @@ function processesWith(harnessFolder: string): string[] {
   return found;
 }
 
+/** Returns how many processes were found. Any of them may exit by itself before it gets the signal. */
+function killProcessesWith(harnessFolder: string): number {
+  const lines = processesWith(harnessFolder);
+  for (const line of lines) trySignal(processOf(Number(line.split(' ')[0])), 'SIGKILL');
+  return lines.length;
+}
+
 /** With `hasOwnProgram`, the harness uses a copy of the program that the test may modify. */
 export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promise<SwarmHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-kit-'));
@@ -167,10 +176,11 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
     },
     pidOf: (dataFolder) => Number(readFileSync(join(dataFolder, 'pid'), 'utf8')),
     processes: () => processesWith(folder),
+    killAll: () => until('all processes have exited', () => killProcessesWith(folder) === 0),
     async close() {
       for (const child of children) child.kill('SIGKILL');
       await target.stop();
-      for (const line of processesWith(folder)) trySignal(processOf(Number(line.split(' ')[0])), 'SIGKILL');
+      killProcessesWith(folder);
       rmSync(folder, { recursive: true, force: true });
     },
   };
