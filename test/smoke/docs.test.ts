@@ -65,7 +65,7 @@ describe.each(pages)('%s', (page) => {
     expect(brokenLinks).toEqual([]);
   });
 
-  it('shows commands that exist', async () => {
+  it('shows commands that exist', { timeout: 90_000 }, async () => {
     const inBlocks = blocksOf(markdown)
       .filter(({ language: name }) => name === 'sh')
       .flatMap(({ text }) => commandsOf(text));

@@ -33,7 +33,7 @@ const { version, dependencies, optionalDependencies } = JSON.parse(readFileSync(
 };
 const olderNodePath = findOlderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 600_000;
 
 /** The most expensive tests run only on request. */
 const onRequest = process.env.QUILT_TEST_INSTALL === undefined ? needFor('npm run test:install runs it') : needs('curl', 'git');

@@ -153,7 +153,8 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(255, 255, 255)');
     expect(await page.locator('.top').isVisible()).toBe(false);
     expect(await page.getByRole('button').filter({ visible: true }).count()).toBe(0);
-    expect(await horizontalOverflow(page)).toBe(0);
+    // The charts take their new width in a later frame.
+    await expect.poll(() => horizontalOverflow(page)).toBe(0);
     expect(
       await page.evaluate(
         '[...document.querySelectorAll(".scroll")].filter((one) => getComputedStyle(one).overflowX !== "visible").length',

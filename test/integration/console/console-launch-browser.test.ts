@@ -62,7 +62,8 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
     await page.getByRole('timer').waitFor();
     await page.getByText('The run is over').waitFor();
     await card.getByText('all 2 instances have terminated').waitFor();
-    expect(await card.locator('.chip').textContent()).toBe('over');
+    // The chip changes only when the process exits.
+    await expect.poll(() => card.locator('.chip').textContent(), { timeout: SWARM_TIMEOUT_MS }).toBe('over');
 
     await page.getByRole('tab', { name: 'Runs' }).click();
     await page.getByRole('button', { name: /^Run .* again$/ }).click();

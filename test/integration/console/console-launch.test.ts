@@ -198,7 +198,7 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     await json('orders', { order: 'stop', mode: 'drain' });
     await until('the launch has ended', () => started()?.isRunning === false, SWARM_TIMEOUT_MS);
     expect(started()).toMatchObject({ hasFailed: false, exitCode: 105, said: expect.arrayContaining(['all 2 instances have terminated']) });
-    expect(messages.some((message) => message.type === 'report')).toBe(true);
+    await expect.poll(() => messages.some((message) => message.type === 'report')).toBe(true);
   });
 
   it('is repeated with the current scenario, and stopped before it has a run', { timeout: SWARM_TIMEOUT_MS }, async () => {

@@ -122,6 +122,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
   it('supports the keyboard for tabs, charts and table sorting', async () => {
     const { page } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
+    await page.getByRole('tab', { name: 'Catapult' }).waitFor();
     await page.getByRole('tab', { name: 'Scoreboard' }).focus();
     await page.keyboard.press('ArrowRight');
     await page.getByRole('heading', { name: 'Scenarios' }).waitFor();
@@ -157,8 +158,15 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     const { page } = await open({ hostile: HOSTILE }, '#/live');
     await page.getByRole('timer').waitFor();
     await page.locator('.events li').first().waitFor();
-    for (const hash of ['#/runs', '#/runs/2026-11-27T08-00-00-rush-hour', '#/runs/a/b', '#/live']) {
+    for (const [hash, readySelector] of [
+      ['#/runs', '[aria-labelledby=tab-runs] tbody tr'],
+      ['#/runs/2026-11-27T08-00-00-rush-hour', '#run-files'],
+      ['#/runs/a/b', '.compared'],
+      ['#/live', '[aria-labelledby=tab-live] .events li'],
+    ] as const) {
       await page.evaluate(`location.hash = '${hash}'`);
+      // The previous view has the same text.
+      await page.locator(readySelector).first().waitFor();
       await page.getByText('onerror').first().waitFor();
       expect(await page.locator('#app img').count()).toBe(0);
       const text = await page.locator('#app').textContent();
@@ -179,7 +187,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
     const before = await page.getByRole('timer').textContent();
-    await expect.poll(() => page.getByRole('timer').textContent(), { timeout: 10_000 }).not.toBe(before);
+    await expect.poll(() => page.getByRole('timer').textContent()).not.toBe(before);
     expect(await page.evaluate('window.isSame')).toBe(true);
   });
 
@@ -228,6 +236,8 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
       .getByRole('link', { name: /rush-hour/ })
       .first()
       .waitFor();
+    // The demo sends its report only to pages that are connected.
+    await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
     const [listRequest] = await Promise.all([page.waitForRequest(`${demo.url}/api/v1/runs`), demo.finish()]);
     expect(listRequest.method()).toBe('GET');
     await page
@@ -248,6 +258,7 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
   it('shows when an unreachable swarm last responded, whether its run has ended, and where the report is', async () => {
     const { page, demo } = await open({ mode: 'watch' }, '#/live');
     await page.getByRole('timer').waitFor();
+    await page.getByRole('region', { name: 'Run controls' }).waitFor();
     const heardWallMs = 1_700_000_000_000;
     const lastResponseTime = await page.evaluate<string>(`new Date(${heardWallMs}).toLocaleTimeString()`);
     const away = { type: 'away', message: 'nobody answers', heardWallMs, isForming: false } as const;

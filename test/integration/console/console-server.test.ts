@@ -53,7 +53,8 @@ async function login(code: string): Promise<{ status: number; cookie: string }> 
 
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  harness.scenario('mine', { holdS: 40 });
+  // Every test stops its runs, which must not end earlier on a busy machine.
+  harness.scenario('mine', { holdS: 90 });
   writeFileSync(join(harness.folder, 'notes.yaml'), 'not: a scenario\n');
   mkdirSync(join(harness.folder, 'scenarios'));
   symlinkSync('/etc/hostname', join(harness.folder, 'scenarios', 'link.yaml'));
@@ -258,6 +259,8 @@ describe('a run', () => {
     );
     await json('/api/v1/orders', { body: { order: 'stop', mode: 'drain' } });
     await until('the run has ended', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, SWARM_TIMEOUT_MS);
+    // The list has the exit code as soon as the summary exists, before the other files of the run are written.
+    await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, SWARM_TIMEOUT_MS);
     const [row] = await json<RunRow[]>('/api/v1/runs');
     const targets = [expect.stringMatching(/^127\.0\.0\.1:\d+$/)];
     expect(await json(`/api/v1/runs/${row?.id}/summary`)).toMatchObject({ run: { end: 'stopped', targets } });
@@ -274,7 +277,6 @@ describe('a run', () => {
     expect((await fetchApi('/api/v1/runs/latest/comparison/..%2f..', { cookie: readerCookie })).status).toBe(404);
     expect((await fetchApi('/api/v1/runs/no-such-run/report.html', { cookie: readerCookie })).status).toBe(404);
     expect(await json('/api/v1/report')).toMatchObject({ text: expect.stringContaining('mine') });
-    await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, SWARM_TIMEOUT_MS);
     expect(await json('/api/v1/run')).toEqual({ isRunning: false, run: row, complaint: null }); // released wording
     const stored = await json<{ timeline: TimelineReport; heat: object[] }>(`/api/v1/runs/${row?.id}/timeline`);
     expect(stored.timeline.atMs.length).toBeGreaterThanOrEqual(fullTimeline.timeline.atMs.length);

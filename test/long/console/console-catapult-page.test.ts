@@ -1,5 +1,5 @@
 import type { Page, Request } from 'playwright-core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
 import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';
@@ -87,6 +87,9 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByRole('dialog').waitFor();
     const state = { ...createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1), runId: 'another' };
     demo.send({ type: 'state', state });
+    // The page would reconnect after six silent seconds, and receive the first run again.
+    const heartbeat = setInterval(() => demo.send({ type: 'events', isWhole: false, events: [] }), 1000);
+    onTestFinished(() => clearInterval(heartbeat));
     await page.getByRole('alert').getByText('The page switched to another run').waitFor();
     expect(await page.getByRole('dialog').count(), 'the dialog referred to the previous run').toBe(0);
     const started = {
@@ -219,6 +222,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const { page } = await open({ hostile: HOSTILE }, '#/runs');
     const dialog = page.getByRole('dialog');
     const runAgainButton = (id: string) => page.getByRole('button', { name: `Run ${id} again` });
+    await runAgainButton(LAUNCHED).waitFor();
     expect(await runAgainButton('2026-11-23T08-00-00-rush-hour').count(), 'a run without a start record').toBe(0);
     await runAgainButton('2026-11-26T08-00-00-rush-hour').click();
     await dialog.getByText('spike.yaml has changed since that run').waitFor();
@@ -249,7 +253,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     expect(await rows.nth(1).getByLabel('Instance type').inputValue()).toBe('e2-standard-4');
     expect(await page.getByLabel('Public address of this computer').inputValue()).toBe('203.0.113.7');
     await page.reload();
-    await expect.poll(() => rows.count(), { timeout: 10_000 }).toBe(2);
+    await expect.poll(() => rows.count()).toBe(2);
   });
 
   it('lets operators create a read-only link, and shows the equivalent command', async () => {

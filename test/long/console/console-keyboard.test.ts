@@ -99,7 +99,7 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page by keyboard
     await expect.poll(() => hasFocus(log)).toBe(true);
     await page.keyboard.press('Escape');
     await log.waitFor({ state: 'detached' });
-    expect(await hasFocus(opener)).toBe(true);
+    await expect.poll(() => hasFocus(opener)).toBe(true);
   });
 
   it('confirms a stop, and cancels on Escape', async () => {

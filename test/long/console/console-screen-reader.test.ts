@@ -248,7 +248,7 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
     await recordAnnouncements(page);
     for (let seconds = 0; seconds < 4; seconds++) {
       const before = await page.getByRole('timer').textContent();
-      await expect.poll(() => page.getByRole('timer').textContent(), { timeout: 5000 }).not.toBe(before);
+      await expect.poll(() => page.getByRole('timer').textContent()).not.toBe(before);
     }
     expect(await announcements(page)).toEqual([]);
   });

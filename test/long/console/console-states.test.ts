@@ -56,7 +56,7 @@ async function expectReport(): Promise<void> {
   );
   for (const { selector } of stored.thresholds) expect(await report.textContent()).toContain(selector);
   expect(await status()).toBe('run over');
-  expect(await page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);
+  await expect.poll(() => page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);
   const pageText = await text();
   for (const forbidden of ['ended without a run', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(forbidden);
 }

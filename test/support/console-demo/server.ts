@@ -94,8 +94,9 @@ function simulateRun({ nodes, groups, hours, hostile, started }: Required<DemoSe
     for (const send of watchers) send(message);
   };
   const ticker = setInterval(() => {
-    second += 1;
+    // The run waits for a page, so that one which loads slowly misses no event.
     if (watchers.size === 0) return;
+    second += 1;
     broadcast({ type: 'state', state: state() });
     broadcast(feed.timeline(second - LATE_S, second + 1, false));
     const events = feed.events(second).slice(feed.events(second - 1).length);

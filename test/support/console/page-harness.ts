@@ -136,6 +136,8 @@ export async function goToView(page: Page, demo: DemoServer, { hash, readySelect
   demo.accept();
   await page.goto('about:blank');
   await page.goto(`${demo.url}/${hash}`);
+  // The footer, the tabs and the controls need the session, which can arrive after the run's state.
+  await page.locator('footer.bottom', { hasText: 'access' }).waitFor({ state: 'attached' });
   if (hash === '#/live') await page.getByRole('timer').waitFor();
   if (hash.startsWith('#/catapult') && hash !== NEW_SCENARIO_HASH) await page.locator('.curve svg').waitFor();
   await navigate?.(page, demo);
