@@ -1,7 +1,7 @@
 // The page's global state: session, swarm state, events, report and connection status. Components read it with
 // `useModel`. Charts subscribe to the timeline store directly, because Preact does not draw them.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { isMoreComplete } from '../../../completeness.ts';
 import { EVENTS_MAX } from '../../../limits.ts';
@@ -53,7 +53,8 @@ export function updateModel(changes: Partial<PageModel>): void {
 
 export function useModel(): PageModel {
   const [, setRenderCount] = useState(0);
-  useEffect(() => {
+  // An ordinary effect runs a frame later, and would miss a change in between.
+  useLayoutEffect(() => {
     const listener = (): void => setRenderCount((count) => count + 1);
     listeners.add(listener);
     return () => void listeners.delete(listener);

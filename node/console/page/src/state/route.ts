@@ -1,6 +1,6 @@
 // Hash-based routing. The route is the list of path segments after `#/`; the first one selects the tab.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 function segmentsOf(hash: string): string[] {
   return hash
@@ -23,7 +23,8 @@ export function goTo(...segments: readonly string[]): void {
 
 export function useRoute(): string[] {
   const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
+  // An ordinary effect runs a frame later, and would miss a change in between.
+  useLayoutEffect(() => {
     const listener = (): void => setHash(location.hash);
     addEventListener('hashchange', listener);
     return () => removeEventListener('hashchange', listener);
