@@ -16,7 +16,8 @@ import { runOnTwoNodes } from '../shared/run-scenario.ts';
 export const about = 'correct verdicts on healthy and broken meetings in Asterisk ConfBridge and Janus AudioBridge';
 
 const HEALTHY_RUNS = 20;
-const CONCURRENT_RUNS = 3;
+/** On two cores, swarms that run side by side taint each other. */
+const CONCURRENT_RUNS = 1;
 
 interface Trial {
   readonly state: MixerState;
