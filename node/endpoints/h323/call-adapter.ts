@@ -3,7 +3,8 @@
 
 import type { MediaGroup } from '../../protocols/calls/media-group.ts';
 import type { CallRequestSeries, CallSeries } from '../../protocols/calls/metrics.ts';
-import { type CallStreams, DECLINED_FILE, type NegotiatedStream, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
+import type { NegotiatedStream } from '../../protocols/calls/negotiated-stream.ts';
+import { type CallStreams, DECLINED_FILE, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
 import type { H245Request } from '../../protocols/h323/control/types.ts';

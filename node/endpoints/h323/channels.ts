@@ -5,7 +5,7 @@
 
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from '../../protocols/calls/media-options.ts';
-import type { NegotiatedStream } from '../../protocols/calls/streams.ts';
+import type { NegotiatedStream } from '../../protocols/calls/negotiated-stream.ts';
 import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
 import { parseProfileLevelId } from '../../protocols/media/codec/video/h264-levels.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';

@@ -7,9 +7,7 @@ import { uriHost } from '../../base/host-port.ts';
 import { allowsSilence } from '../../stats/delivery-account.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
 import type { CallStats } from '../clients/types.ts';
-import type { ReceiverLimits } from '../media/codec/video/types.ts';
-import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey, StreamDirection } from '../media/engine/engine-types.ts';
-import { COMFORT_NOISE } from '../media/engine/silence.ts';
+import type { MediaPort, MediaStream, MediaStreamInit, StreamDirection } from '../media/engine/engine-types.ts';
 import { randomStart, scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import { QUALITY_INTERVAL_MS } from '../media/quality.ts';
 import { SendStamps } from '../media/send-stamp.ts';
@@ -21,34 +19,8 @@ import { type ForwardedLine, ForwardedVideos } from './forwarded-videos.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
 import type { UnmeasuredReason } from './metrics.ts';
+import { allowsComfortNoise, hasSameEncoding, hasSameReceiveFormat, keysOf, type NegotiatedStream } from './negotiated-stream.ts';
 import type { CallMedia } from './types.ts';
-
-/** The negotiated parameters for one media kind. */
-export interface NegotiatedStream {
-  readonly kind: MediaKind;
-  /** An additional video of a forwarding bridge, which is only received. */
-  readonly isForwarded?: boolean;
-  /** Directions from the local point of view. */
-  readonly isSending: boolean;
-  readonly isReceiving: boolean;
-  readonly codec: { readonly name: string; readonly clockRateHz: number };
-  /** Set if each direction is negotiated separately (H.323): the incoming codec, and the codec whose parameters are used for its MOS. */
-  readonly incoming?: { readonly codec: NegotiatedStream['codec']; readonly scoredAs: string };
-  readonly sendPayloadType: number;
-  /** Video only. */
-  readonly limits?: ReceiverLimits | undefined;
-  readonly acceptsPli?: boolean | undefined;
-  /** The first is that of the incoming codec. */
-  readonly receivePayloadTypes: readonly number[];
-  /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
-  readonly dtmfPayloadType: number | null;
-  /** Whether digits are sent as tones, which needs G.711. */
-  readonly hasInbandDtmf?: boolean;
-  readonly remote: RemoteMedia;
-  /** Packet duration requested by the peer, or null if unspecified. */
-  readonly ptimeMs: number | null;
-  readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
-}
 
 /** The cause of the generator's error if `describeUnsendable` finds a reason. */
 export const UNSENDABLE_FILE = 'media-file-unsendable';
@@ -585,22 +557,3 @@ export class CallStreams implements CallMedia {
     this.#expectations?.setExpecting(kind, isDeclined || this.#streams.get(kind)?.isExpected === true);
   }
 }
-
-/** Every Opus decoder handles DTX. Other codecs need the CN format. */
-const allowsComfortNoise = ({ codec, receivePayloadTypes }: NegotiatedStream): boolean =>
-  codec.name.toLowerCase() === 'opus' || receivePayloadTypes.includes(COMFORT_NOISE);
-
-/** A change of codec, payload type, packetization mode or SRTP key requires a new stream. */
-const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
-  one.codec.name === other.codec.name &&
-  one.sendPayloadType === other.sendPayloadType &&
-  one.limits?.isSingleNalUnit === other.limits?.isSingleNalUnit &&
-  keysOf(one) === keysOf(other);
-
-const hasSameReceiveFormat = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
-  one.incoming?.codec.name === other.incoming?.codec.name &&
-  one.receivePayloadTypes[0] === other.receivePayloadTypes[0] &&
-  one.dtmfPayloadType === other.dtmfPayloadType;
-
-const keysOf = ({ srtp }: NegotiatedStream): string =>
-  srtp === null ? '' : [srtp.send, srtp.receive].map(({ keyAndSalt }) => Buffer.from(keyAndSalt).toString('base64')).join(' ');

@@ -5,7 +5,8 @@ import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import { CallExpectations } from '../../../../node/protocols/calls/call-expectations.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from '../../../../node/protocols/calls/media-group.ts';
-import { CallStreams, type NegotiatedStream } from '../../../../node/protocols/calls/streams.ts';
+import type { NegotiatedStream } from '../../../../node/protocols/calls/negotiated-stream.ts';
+import { CallStreams } from '../../../../node/protocols/calls/streams.ts';
 import type {
   MediaPause,
   MediaPort,
