@@ -140,7 +140,7 @@ const verifySchema = z.strictObject({
   sample: percentageSchema
     .default(0.05)
     .describe(
-      'Fraction of the listeners with Opus whose audio is decoded, in addition to the first 10 endpoints of each group. ' +
+      'Fraction of the listeners with Opus whose audio is decoded. It is raised until it covers about 10 endpoints of each group. ' +
         'The others are checked only for silence. G.711 and G.722 are always decoded.',
     ),
   maxDelay: positiveDurationSchema

@@ -2,7 +2,7 @@
 // previous one, and lets them judge the latest slot whose reports have arrived from all workers.
 
 import type { Clock } from '../../base/clock.ts';
-import { hashInts } from '../../base/rng.ts';
+import { curvePeak } from '../../plan/load-profile.ts';
 import { meetingOf } from '../../plan/plan.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
@@ -23,6 +23,7 @@ import {
 } from './activity.ts';
 import { MeetingLog } from './meeting-log.ts';
 import { MARK_OFFSET_MS, MeetingMember } from './member.ts';
+import { isInOpusSample } from './opus-sample.ts';
 import { SLOT_MS } from './schedule.ts';
 import { createMeetingSeries, type MeetingSeries } from './series.ts';
 import type { MeetingCall, MemberSession, Membership } from './types.ts';
@@ -34,8 +35,6 @@ const KEPT_SLOTS = 16;
 /** Late reports in this many consecutive slots taint the run. A single stall of a node leaves little unverified. */
 const LATE_SLOTS_MIN = 3;
 const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
-/** So that a small run is verified completely. */
-const ALWAYS_SAMPLED_ENDPOINTS = 10;
 
 export interface WorkerMeetingsInit {
   readonly scenario: ValidScenario;
@@ -142,12 +141,14 @@ export class WorkerMeetings {
   }
 
   #verificationOf({ groupIndex, endpointIndex }: PlannedSession, recorder: Recorder): Membership['verify'] {
-    const { meetings, seed } = this.#init.scenario;
-    if (meetings?.verify === undefined) return null;
+    const { scenario } = this.#init;
+    const verify = scenario.meetings?.verify;
+    const group = scenario.groups[groupIndex];
+    if (verify === undefined || group === undefined) return null;
     const series = this.#series.get(recorder) ?? createMeetingSeries(recorder);
     this.#series.set(recorder, series);
-    const rank = hashInts(seed, groupIndex, endpointIndex) / 2 ** 32;
-    return { ...meetings.verify, series, isSampled: endpointIndex < ALWAYS_SAMPLED_ENDPOINTS || rank < meetings.verify.sample };
+    const plannedCount = group.load.unit === 'endpoints' ? curvePeak(group.load.segments) : 0;
+    return { ...verify, series, isSampled: isInOpusSample(endpointIndex, plannedCount, verify.sample) };
   }
 
   /** Returns undefined if the member's meeting has no member in this worker. */

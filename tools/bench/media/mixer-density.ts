@@ -1,6 +1,6 @@
 // Measures what `meetings.verify` costs a generator: the calls per core of a real worker with and without it, in meetings
 // of five who all talk through the test target's mixer. WebRTC participants are decoded at the default sample, and have no
-// video, which would hide the cost. The first ten are always decoded, so a larger run pays less for each participant.
+// video, which would hide the cost. The sample has about ten listeners at least, so a larger run pays less for each participant.
 // The result is the case whose ratio is the lowest relative to its goal.
 
 import { out } from '../../../node/adapters/terminal.ts';
@@ -92,7 +92,7 @@ async function measure(
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(describeCores());
-  const [rounds, seconds] = quick ? [1, 6] : [3, 10];
+  const [rounds, seconds] = quick ? [1, 6] : [5, 10];
   const results: (BenchResult & { baseline: number })[] = [];
   for (const each of CASES) {
     const { name, calls, goal } = each;

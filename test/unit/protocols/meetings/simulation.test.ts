@@ -198,7 +198,7 @@ it.each<[string, MeetingOptions]>([
   }
 });
 
-it('decodes the first ten Opus listeners and a sample of the rest', async () => {
+it('decodes a sample of the Opus listeners', async () => {
   const run = await new MeetingSimulation(1, { meetings: 100, size: 2, codec: 'opus' }).run(8);
   const verified = run.total('meeting_listeners', 'verified');
   expect(verified).toBeGreaterThan(10);
