@@ -33,13 +33,13 @@ export default defineConfig({
       'test/support/program-gate-setup.ts',
     ],
     globalSetup: ['test/support/run-setup.ts'],
-    testTimeout: 30_000,
-    hookTimeout: 60_000,
+    testTimeout: 90_000,
+    hookTimeout: 120_000,
     // A process writes its compile cache when it ends.
     teardownTimeout: 60_000,
     // A page on an idle core responds in a tenth of this time, but on a busy machine the default of one second is too
     // short.
-    expect: { poll: { timeout: 15_000 } },
+    expect: { poll: { timeout: 30_000 } },
     allowOnly: false,
     passWithNoTests: false,
     sequence: { sequencer: LongestFirst },

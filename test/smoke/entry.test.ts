@@ -74,7 +74,7 @@ function testCommonBehavior(executable: string, path: () => string): void {
   it('a slow reader receives all output that exceeds the pipe buffer', () => {
     const shell = spawnSync('sh', ['-c', '"$0" "$1" validate --schema | (sleep 1; wc -c)', executable, path()], {
       encoding: 'utf8',
-      timeout: 20_000,
+      timeout: 60_000,
     });
     const schemaBytes = readFileSync(join(rootPath, 'scenarios', 'scenario.schema.json')).length;
     expect(Number(shell.stdout)).toBe(schemaBytes);

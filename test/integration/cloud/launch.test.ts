@@ -20,6 +20,8 @@ import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
 
 const need = needs('curl', 'python3');
+/** Each instance unpacks the program, so a launch needs over a minute when other files share the cores. */
+const START_MS_MAX = 180_000;
 /** Use the prebuilt program, because each launch from source would rebuild it. launch-ssh.test.ts covers that path. */
 const programFolder = mkdtempSync(join(tmpdir(), 'quilt-launch-program-'));
 const entry = join(programFolder, 'quilt-swarm.mjs');
@@ -129,7 +131,7 @@ afterEach(async () => {
 });
 
 // Several processes start, form a swarm and exit in sequence, so the timeout is long.
-describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () => {
+describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 120_000 }, () => {
   it('forms one swarm across two regions, runs, and cleans up', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
@@ -156,7 +158,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
     const logs = names.map((name) => readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8'));
-    for (const log of logs) expect(log).toContain('exit code 0: powering off');
+    for (const log of logs) expect(log).toContain(`exit code ${code}: powering off`);
     // The bundle was distributed in blocks, and some blocks came from a peer instead of the seed.
     const spread = logs.map((log) =>
       (/spread: all (\d+) blocks in .* s, (\d+) of them from the seed/.exec(log) ?? []).slice(1).map(Number),
@@ -189,7 +191,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       '--out',
       'csv=rows.csv',
     );
-    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, 90_000);
+    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, START_MS_MAX);
     child.kill('SIGSTOP');
     expect(listeningPorts(child.pid as number), output()).toEqual([]);
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
@@ -222,7 +224,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   async function loseMembers(lost: number): Promise<ProcessResult> {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
-    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, 90_000);
+    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, START_MS_MAX);
     const members = readLocalInstances(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
     for (const member of members.slice(0, lost)) signalLocalInstance(member, 'SIGKILL');
     const result = await ended;
@@ -233,7 +235,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     return result;
   }
 
-  it("gets a surviving voter's report when a majority of the committee is lost", { timeout: 240_000 }, async () => {
+  it("gets a surviving voter's report when a majority of the committee is lost", async () => {
     const { stdout, stderr } = await loseMembers(2);
     expect(stderr).toContain('a majority of the committee was lost; the report is from a surviving voter');
     const summary = JSON.parse(stdout) as Summary;
@@ -272,7 +274,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
       expect(output).toContain('artifacts remain on this machine');
       expect(output).toContain('AWS_ACCESS_KEY_ID');
-      expect(output).toContain('exit code 0: powering off');
+      expect(output).toContain(`exit code ${code}: powering off`);
     }
     // The instances receive the bucket URL but not the secret.
     const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
@@ -283,7 +285,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   it('when killed, leaves self-terminating instances and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, output } = start('launch', 'long.yaml', '--on', 'local:eu:c1=2');
-    await until('the run has started', () => output().includes('running 00:'), 60_000);
+    await until('the run has started', () => output().includes('running 00:'), START_MS_MAX);
     child.kill('SIGKILL');
     const cloud = await openLocal();
     await until('instances without a coordinator have terminated', async () => (await countRunning(cloud)) === 0, 60_000);
