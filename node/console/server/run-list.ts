@@ -15,6 +15,8 @@ import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import type { RunRow } from '../protocol.ts';
 
 const RUNS_MAX = 200;
+const CHARTS_WAIT_MS_MAX = 10_000;
+const CHARTS_POLL_MS = 100;
 const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'no such run', hint: 'GET /api/v1/runs lists them' };
 
 export interface RunList {
@@ -55,7 +57,9 @@ export function createRunList(root: string): RunList {
     },
     async timeline(id) {
       const folder = folderOf(id);
-      return folder === null ? fail(NO_RUN) : timelineOf(folder, id);
+      if (folder === null) return fail(NO_RUN);
+      await waitForCharts(folder);
+      return timelineOf(folder, id);
     },
     startRecord(id) {
       const folder = folderOf(id);
@@ -70,6 +74,16 @@ export function createRunList(root: string): RunList {
       return ok({ record, text: existsSync(path) ? readFileSync(path, 'utf8') : null });
     },
   };
+}
+
+/** A run is listed as ended once it has a summary, but its timeline and then its heat map can take seconds longer. */
+async function waitForCharts(folder: string): Promise<void> {
+  const has = (file: string): boolean => existsSync(join(folder, file));
+  for (let waitedMs = 0; waitedMs < CHARTS_WAIT_MS_MAX; waitedMs += CHARTS_POLL_MS) {
+    const arePending = has(RUN_FILES.summary) && !has(RUN_FILES.heat) && isRunInProgress(folder);
+    if (!arePending) return;
+    await new Promise((resolve) => setTimeout(resolve, CHARTS_POLL_MS));
+  }
 }
 
 function runRow(id: string, folder: string): RunRow {

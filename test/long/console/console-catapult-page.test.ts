@@ -189,6 +189,20 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     });
   });
 
+  it('confirms a launch only with the plan of the current form', async () => {
+    const { page } = await open({}, '#/catapult');
+    await page.getByRole('button', { name: 'Clouds' }).click();
+    const launch = page.getByRole('button', { name: 'Launch…' });
+    await launch.waitFor();
+    const gate = Promise.withResolvers<void>();
+    await page.route('**/api/v1/plan*', (route) => gate.promise.then(() => route.continue()));
+    await page.locator('.placement').getByLabel('Region').fill('there');
+    await launch.click();
+    expect(await page.getByRole('dialog').count()).toBe(0);
+    gate.resolve();
+    await page.getByRole('dialog').getByText('--on local:there:').waitFor();
+  });
+
   it('imports a dropped file and a pasted command, and keeps unsaved edits', async () => {
     const { page } = await open({ hostile: HOSTILE }, '#/catapult/bridge.yaml');
     await page.locator('.cm-content').click();

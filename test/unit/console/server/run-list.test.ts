@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createRunList, type RunList } from '../../../../node/console/server/run-list.ts';
-import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
+import { socketPathOf } from '../../../../node/runtime/control.ts';
+import { openRunFolder, RUN_FILES } from '../../../../node/runtime/run-folder.ts';
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
@@ -51,4 +52,22 @@ it('reports an unknown verdict while one node is still running', async () => {
   writeRunFolder(process.pid);
   expect(list.runs()).toMatchObject([{ verdict: 'unknown', exitCode: null }]);
   expect(await list.summary(ID)).toMatchObject({ ok: false });
+});
+
+it('waits for the charts of a run that has just written its summary', async () => {
+  writeRunFolder(UNUSED_PID);
+  const [summary, charts] = [await list.summary(ID), await list.timeline(ID)];
+  if (!summary.ok || !charts.ok) expect.fail('The report was not rebuilt.');
+  const folder = join(root, 'runs', 'ending');
+  const run = openRunFolder(folder);
+  const seed = join(folder, RUN_FILES.nodes, 'seed');
+  mkdirSync(seed, { recursive: true });
+  writeFileSync(join(seed, 'pid'), `${process.pid}\n`);
+  writeFileSync(socketPathOf(seed), '');
+  run.writeSummary(summary.value, '');
+  const pending = list.timeline('ending');
+  run.writeTimeline(charts.value.timeline);
+  run.writeHeat(charts.value.heat);
+  run.close();
+  expect(await pending).toMatchObject({ ok: true, value: { timeline: { atMs: [-1000, 0, 1000] } } });
 });

@@ -2,7 +2,7 @@
 // after the last edit. Starting saves the text first, because the run reads the file. If the file has changed on disk,
 // the user must choose which version to keep.
 
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { InstancesRequest, PlanView, ProblemView, RerunView, ScenarioRow, StartRequest, TotalLoadRequest } from '../../../protocol.ts';
 import { Card, Chip, ErrorNotice, Loading } from '../components/components.tsx';
 import { ApiError, api, type VersionedScenario } from '../state/api.ts';
@@ -123,15 +123,16 @@ function usePlan(
   nodes: number,
   instances: InstancesRequest | undefined,
   total: TotalLoadRequest | undefined,
-): { plan: PlanView | null; error: unknown } {
-  const [result, setResult] = useState<{ plan: PlanView | null; error: unknown }>({ plan: null, error: null });
+): { plan: PlanView | null; error: unknown; isStale: boolean } {
+  const [result, setResult] = useState<{ plan: PlanView | null; error: unknown; key: string }>({ plan: null, error: null, key: '' });
   const inputsJson = JSON.stringify({ variables, machines: instances, total });
+  const key = JSON.stringify([path, text, inputsJson, nodes]);
   useEffect(() => {
     if (text === null) return;
     let isCurrent = true;
     const cancel = after(result.plan === null ? 0 : PLAN_DEBOUNCE_MS, () => {
       api.plan({ path, text, nodes, ...(JSON.parse(inputsJson) as Pick<StartRequest, 'variables' | 'machines' | 'total'>) }).then(
-        (plan) => isCurrent && setResult({ plan, error: null }),
+        (plan) => isCurrent && setResult({ plan, error: null, key }),
         (error: unknown) => isCurrent && setResult((previous) => ({ ...previous, error })),
       );
     });
@@ -139,8 +140,8 @@ function usePlan(
       isCurrent = false;
       cancel();
     };
-  }, [path, text, inputsJson, nodes]);
-  return result;
+  }, [key]);
+  return { plan: result.plan, error: result.error, isStale: result.key !== key };
 }
 
 /** Holds the form values, initialized from a stored run if one is given. */
@@ -187,8 +188,8 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   const [error, setError] = useState<unknown>(null);
   const [hasSaved, setHasSaved] = useState(false);
   const [isBusy, setBusy] = useState(false);
-  const editor = useRef<Editor | null>(null);
-  const { plan, error: planError } = usePlan(path, text, variables, nodes, instances, total);
+  const [editor, setEditor] = useState<Editor | null>(null);
+  const { plan, error: planError, isStale: isPlanStale } = usePlan(path, text, variables, nodes, instances, total);
   const canStart = session?.canStart === true;
 
   useEffect(() => {
@@ -206,7 +207,7 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   useEffect(() => {
     if (plan?.ok === true) setNodesDefault(plan.nodesDefault);
   }, [plan]);
-  useEffect(() => editor.current?.setProblems(plan?.ok === false ? plan.problems : []), [plan]);
+  useEffect(() => editor?.setProblems(plan?.ok === false ? plan.problems : []), [plan, editor]);
 
   const runAction = async (action: () => Promise<unknown>): Promise<void> => {
     setBusy(true);
@@ -226,7 +227,7 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
   const reload = async (): Promise<void> => {
     const file = await api.scenario(path);
     setSaved(file);
-    editor.current?.setText(file.text);
+    editor?.setText(file.text);
     setText(file.text);
   };
   const isChanged = saved !== null && text !== saved.text;
@@ -244,15 +245,13 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
     });
     goTo('live');
   };
-  const onGoTo = ({ line, column }: ProblemView): void => editor.current?.goTo(line ?? 1, column ?? 1);
+  const onGoTo = ({ line, column }: ProblemView): void => editor?.goTo(line ?? 1, column ?? 1);
   return (
     <div class="workbench">
       <Card title={displayText(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
         {rerunId !== null && form.from !== null && <PrefillNotice id={rerunId} view={form.from} />}
         {saved === null && error === null && <Loading what="the scenario" />}
-        {saved !== null && (
-          <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
-        )}
+        {saved !== null && <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={setEditor} />}
         {plan?.ok === false && <ProblemList problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
         <LoadFields plan={plan} load={form.load} onLoad={form.setLoad} />
         <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
@@ -264,6 +263,7 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
           </button>
           <StartButton
             plan={plan}
+            isPlanStale={isPlanStale}
             isEnabled={canStart && !isBusy && invalidFields.length === 0}
             shouldFocus={isJustCreated}
             onStart={(agreedUsd) => void runAction(() => start(agreedUsd))}

@@ -8,6 +8,8 @@ import { CostTable } from './cost-table.tsx';
 
 interface StartButtonProps {
   readonly plan: PlanView | null;
+  /** The form has changed since the plan was made, so the confirmation waits for the next plan. */
+  readonly isPlanStale: boolean;
   readonly isEnabled: boolean;
   /** Whether to focus the button once it is enabled, unless another element has the focus. */
   readonly shouldFocus: boolean;
@@ -15,7 +17,7 @@ interface StartButtonProps {
   readonly onStart: (agreedUsd: number | null) => void;
 }
 
-export function StartButton({ plan, isEnabled, shouldFocus, onStart }: StartButtonProps) {
+export function StartButton({ plan, isPlanStale, isEnabled, shouldFocus, onStart }: StartButtonProps) {
   const [isConfirming, setConfirming] = useState(false);
   const button = useRef<HTMLButtonElement>(null);
   const placeablePlan = plan?.ok === true && plan.unplaceable.length === 0 ? plan : null;
@@ -39,7 +41,7 @@ export function StartButton({ plan, isEnabled, shouldFocus, onStart }: StartButt
         {isCloudLaunch ? 'Launch…' : 'Start the run'}
       </button>
       {plan?.ok === true && <CommandLine command={plan.start} />}
-      {isConfirming && cost !== null && plan?.ok === true && (
+      {isConfirming && !isPlanStale && isPlanReady && cost !== null && plan?.ok === true && (
         <ConfirmDialog
           title="Launch these instances?"
           confirmLabel="Launch"
