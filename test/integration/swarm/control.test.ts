@@ -116,7 +116,7 @@ describe('a run in progress', () => {
     await harness.untilStatus(
       seedFolder(folder),
       'the remaining node runs the whole load',
-      ({ board }) => board.endpointsActive === 12,
+      ({ board, shards, shardsOwned }) => shardsOwned === shards && board.nodesLive === 2 && board.endpointsActive === 12,
       true,
     );
   });

@@ -13,7 +13,7 @@ import { nodeFolder, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.
 
 const k6 = needs('k6', 'curl', 'python3');
 
-const STEADY = "export const options = { vus: 2, duration: '8s' }; export default () => (get('/' + exec.vu.idInTest), sleep(0.2));";
+const STEADY = "export const options = { vus: 2, duration: '12s' }; export default () => (get('/' + exec.vu.idInTest), sleep(0.2));";
 
 /** Returns the k6 processes that descend from a process. */
 function k6Below(ancestor: number): number[] {
