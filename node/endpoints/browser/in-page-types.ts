@@ -16,6 +16,8 @@ export interface PageRtcStats {
   readonly ssrc?: number;
   readonly packetsReceived?: number;
   readonly packetsSent?: number;
+  readonly framesSent?: number;
+  readonly jitter?: number;
   readonly remoteId?: string;
   readonly fractionLost?: number;
   readonly lastPacketReceivedTimestamp?: number;
@@ -43,6 +45,7 @@ export interface PagePeerConnection {
   readonly remoteDescription: { readonly sdp: string } | null;
   addEventListener(name: string, listener: (event: TrackEvent) => void): void;
   getStats(): Promise<PageRtcStatsReport>;
+  getSenders(): { readonly track: object | null }[];
   getTransceivers(): {
     readonly mid: string | null;
     readonly currentDirection: string | null;

@@ -10,6 +10,7 @@ import type {
   PageRtcStatsReport,
   PageWindow,
 } from './in-page-types.ts';
+import type { PageReceiverReport } from './messages.ts';
 
 /** Reports each Web Vital whenever it changes. */
 function watchVitals(window: PageWindow): void {
@@ -112,11 +113,35 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Pe
   });
 }
 
+/** The statistics hold only the latest receiver report, so this polls them. Returns a function that takes a sent stream's new reports. */
+function collectReceiverReports(connection: PagePeerConnection): (id: string) => PageReceiverReport[] {
+  const POLL_MS = 1000;
+  const streams = new Map<string, { readonly timestamp: number; readonly reports: PageReceiverReport[] }>();
+  const collect = (report: PageRtcStatsReport): void => {
+    for (const { id, type, remoteId, packetsSent = 0, framesSent = packetsSent } of report.values()) {
+      const remote = report.get(remoteId);
+      const { timestamp, reports = [] } = streams.get(id) ?? {};
+      if (type !== 'outbound-rtp' || remote?.jitter === undefined || remote.timestamp === timestamp) continue;
+      streams.set(id, { timestamp: remote.timestamp, reports: [...reports, { jitter: remote.jitter, framesSent }] });
+    }
+  };
+  const timer = setInterval(() => {
+    const isSending = connection.connectionState === 'connected' && connection.getSenders().some(({ track }) => track !== null);
+    if (isSending) connection.getStats().then(collect, () => {});
+    if (connection.signalingState === 'closed') clearInterval(timer);
+  }, POLL_MS);
+  return (id) => streams.get(id)?.reports.splice(0) ?? [];
+}
+
 /**
  * Returns a function that lists the statistics of the sent and the promised streams, joined with the peer's reports.
  * The browser has no statistics for a stream without packets, so an empty entry stands in for it.
  */
-function listStreams(window: PageWindow, connection: PagePeerConnection): (report: PageRtcStatsReport) => Partial<PageRtcStats>[] {
+function listStreams(
+  window: PageWindow,
+  connection: PagePeerConnection,
+  takeReports: ReturnType<typeof collectReceiverReports>,
+): (report: PageRtcStatsReport) => Partial<PageRtcStats>[] {
   const clock = window.performance;
   const reports = new Map<string, { timestamp: number; seenMs: number }>();
   const withReport = (stats: PageRtcStats, remote: PageRtcStats | undefined) => {
@@ -141,19 +166,15 @@ function listStreams(window: PageWindow, connection: PagePeerConnection): (repor
         .filter((stats) => stats.mid === mid)
         .map((stats) => {
           const played = receiver.getSynchronizationSources().find(({ source }) => source === stats.ssrc);
-          return {
-            ...stats,
-            rtpTimestamp: played?.rtpTimestamp,
-            playedAtMs: played?.timestamp,
-            clockRate: report.get(stats.codecId)?.clockRate,
-          };
+          return { ...stats, rtpTimestamp: played?.rtpTimestamp, playedAtMs: played?.timestamp };
         });
       // An m-line without an SSRC may be an unused slot.
       const hasSsrc = sections.some((section) => section.split(/\r?\n/).includes(`a=mid:${mid}`) && section.includes('a=ssrc:'));
       if (flowing.length > 0 || !hasSsrc) return flowing;
       return [{ id: `mid ${mid}`, type: 'inbound-rtp', kind: track.kind, mid, trackIdentifier: track.id }];
     });
-    return [...received, ...all.filter(({ type }) => type === 'outbound-rtp')];
+    const sent = all.filter(({ type }) => type === 'outbound-rtp').map((stats) => ({ ...stats, receiverReports: takeReports(stats.id) }));
+    return [...received, ...sent];
   };
 }
 
@@ -201,7 +222,8 @@ function watchStreams(
     const streams = list(report).map((stats) => {
       const { publisher = `mid ${stats.mid}`, flowsSinceMs = reportedMs } = tracks.get(stats.trackIdentifier) ?? {};
       const flowingMs = stats.type === 'outbound-rtp' ? reportedMs : reportedMs - flowsSinceMs;
-      return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs };
+      const { mimeType, clockRate } = report.get(stats.codecId) ?? {};
+      return { ...stats, codec: mimeType?.split('/')[1], clockRate, publisher, flowingMs };
     });
     const rttS = pairOf(report)?.currentRoundTripTime;
     await window.quiltReport({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
@@ -237,7 +259,7 @@ function watchStreams(
 function watchPeers(
   window: PageWindow,
   guard: PeerGuard,
-  [join, streams, list]: [typeof watchJoin, typeof watchStreams, typeof listStreams],
+  [join, streams, list, collect]: [typeof watchJoin, typeof watchStreams, typeof listStreams, typeof collectReceiverReports],
   timeoutMs: number,
 ): void {
   const clock = window.performance;
@@ -256,7 +278,7 @@ function watchPeers(
       const connection: PagePeerConnection = Reflect.construct(native, [guard.filterConfiguration(configuration)], derived);
       join(window, connection, guard, timeoutMs);
       const id = `${clock.timeOrigin} ${createdCount++}`;
-      watched.set(connection, { id, flush: streams(window, connection, id, list(window, connection)) });
+      watched.set(connection, { id, flush: streams(window, connection, id, list(window, connection, collect(connection))) });
       return connection;
     },
   });
@@ -269,5 +291,6 @@ function watchPeers(
 
 /** `patterns` match the host:port of the run's targets. */
 export const pageScript = (patterns: readonly RegExp[], timeoutMs: number): string => `
-  (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]), [${watchJoin}, ${watchStreams}, ${listStreams}], ${timeoutMs});
+  (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]),
+    [${watchJoin}, ${watchStreams}, ${listStreams}, ${collectReceiverReports}], ${timeoutMs});
   (${watchVitals})(window);`;

@@ -9,6 +9,9 @@ const total = amount.catch(0);
 const text = z.string().transform((value) => value.slice(0, 200));
 const media = z.enum(['audio', 'video']);
 
+/** The jitter in a receiver report, and the video frames or audio packets that the stream had sent by then. */
+const receiverReportSchema = z.object({ jitter: total, framesSent: total });
+
 const streamSchema = z.object({
   id: text,
   type: z.enum(['inbound-rtp', 'outbound-rtp']),
@@ -23,6 +26,8 @@ const streamSchema = z.object({
   reportAgeMs: amount.nullable().catch(null),
   /** The packet count of the peer's last sender report. */
   reportedPackets: total,
+  /** The peer's reports about a sent stream since the previous message. */
+  receiverReports: z.array(receiverReportSchema).max(100).catch([]),
   /** The RTP timestamp of the last frame that was played, when it was played, and the codec's clock rate. */
   rtpTimestamp: total,
   playedAtMs: z.number().catch(0),
@@ -61,6 +66,7 @@ export const pageMessageSchema = z.discriminatedUnion('what', [
   z.object({ what: z.literal('stats'), connection: text, rttMs: amount.nullable(), streams: z.array(streamSchema).max(1000) }),
 ]);
 
+export type PageReceiverReport = z.output<typeof receiverReportSchema>;
 export type PageStreamStats = z.output<typeof streamSchema>;
 export type PageMessage = z.output<typeof pageMessageSchema>;
 export type StatsMessage = Extract<PageMessage, { what: 'stats' }>;

@@ -8,6 +8,7 @@ import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { videoScore } from '../../protocols/webrtc/video-score.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import type { PageStreamStats, StatsMessage } from './messages.ts';
+import { ReceptionStall } from './reception-stall.ts';
 import type { TrackMeasurement } from './track-delivery.ts';
 
 /** A shorter interval has too few packets and frames for a quality score. */
@@ -34,6 +35,7 @@ interface Stream {
   /** Packets that the peer had reported as sent but that had not arrived, when the stream last flowed. */
   unseenPackets: number;
   readonly pace: PlayoutPace;
+  readonly reception: ReceptionStall;
 }
 
 export class PeerMeter {
@@ -61,7 +63,7 @@ export class PeerMeter {
       if (!isInbound && isIgnored) continue;
       let ratio: TrackMeasurement['ratio'] = 'unknown';
       if (delta('flowingMs') >= INTERVAL_MS_MIN)
-        ratio = isInbound ? this.#measureReceived(stream, delta, rttMs ?? 0, isAnyFlowing) : this.#measureSent(stats, delta);
+        ratio = isInbound ? this.#measureReceived(stream, delta, rttMs ?? 0, isAnyFlowing) : this.#measureSent(stream, delta);
       // The worst layer counts for a sent track. A received track has several streams after a change of its SSRC.
       const other = tracks.get(`${stats.type} ${mid}`)?.ratio;
       if (typeof other === 'number') ratio = typeof ratio === 'number' ? (isInbound ? Math.max : Math.min)(ratio, other) : other;
@@ -72,7 +74,16 @@ export class PeerMeter {
 
   #update(key: string, stats: PageStreamStats): { readonly stream: Stream; readonly delta: StatDelta } {
     const previous = this.#streams.get(key);
-    const stream = { ongoingFreezeMs: 0, presumedLost: 0, unseenPackets: 0, pace: new PlayoutPace(), ...previous, stats };
+    const stream = {
+      ongoingFreezeMs: 0,
+      presumedLost: 0,
+      unseenPackets: 0,
+      pace: new PlayoutPace(),
+      reception: new ReceptionStall(),
+      ...previous,
+      stats,
+    };
+    for (const report of stats.receiverReports) stream.reception.add(report, stats.clockRate);
     this.#streams.delete(key);
     this.#streams.set(key, stream);
     if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
@@ -81,10 +92,11 @@ export class PeerMeter {
     return { stream, delta: (total) => Math.max(0, stats[total] - ((start as Partial<PageStreamStats>)[total] ?? 0)) };
   }
 
-  #measureSent({ kind, reportAgeMs, fractionLost }: PageStreamStats, delta: StatDelta): TrackMeasurement['ratio'] {
+  #measureSent({ stats, reception }: Stream, delta: StatDelta): TrackMeasurement['ratio'] {
+    const { kind, reportAgeMs, fractionLost } = stats;
     if (delta('packetsSent') === 0) return 'paused';
     if (reportAgeMs === null) return 0;
-    const lossRatio = reportAgeMs > REPORT_TIMEOUT_MS ? 1 : fractionLost;
+    const lossRatio = reportAgeMs > REPORT_TIMEOUT_MS || reception.isStalled ? 1 : fractionLost;
     this.#recorder.trend('webrtc_sent_loss', { media: kind }).record(lossRatio);
     return 1 - lossRatio;
   }

@@ -89,3 +89,39 @@ it('measures a sent track by the receiver reports, until they stop', () => {
   const sent = (packetsSent: number, reportAgeMs: number) => ({ type: 'outbound-rtp', fractionLost: 0.25, packetsSent, reportAgeMs });
   expect(measured(sent(1, 0), sent(200, 0), sent(400, 10_000), sent(400, 15_000)).ratios).toEqual(['unknown', 0.75, 0, 'paused']);
 });
+
+/** The audio jitter that Janus reported to Chromium until a firewall dropped the RTP. All later reports repeated the last value. */
+const JANUS_JITTER_TICKS = [1098, 1467, 1535, 981, 1143];
+const constant = (ticks: number): number[] => new Array(5).fill(ticks);
+
+it.each([
+  ['stalls and recovers', 50, [JANUS_JITTER_TICKS, constant(1143), constant(1143), JANUS_JITTER_TICKS], [0, 0, 1]],
+  ['stalls in infrequent reports', 250, [[981], [1143], [1143], [1143], [1143], [1143], [1143]], [1, 1, 1, 1, 1, 0]],
+  ['repeats by chance', 50, [JANUS_JITTER_TICKS, constant(981), constant(1143)], [1, 1]],
+  ['stalls at a low frame rate', 2, [JANUS_JITTER_TICKS, constant(1143)], [0]],
+  ['is small and repeats during DTX', 3, [JANUS_JITTER_TICKS, constant(20), constant(20)], [1, 1]],
+  ['repeats while a static screen sends only padding', 0, [JANUS_JITTER_TICKS, constant(1143), constant(1143)], [1, 1]],
+  ['settles near zero', 50, [JANUS_JITTER_TICKS, constant(15), constant(15)], [1, 1]],
+  ['is rounded to milliseconds', 50, [[144, 96, 144], constant(48), constant(48)], [1, 1]],
+  ['is a constant', 50, [constant(100), constant(100), constant(100)], [1, 1]],
+])('measures a sent track whose reported jitter %s', (_, framesPerReport, intervals, ratios) => {
+  const clockRate = 48_000;
+  let reportCount = 0;
+  const totals = intervals.map((jitters, index) => ({
+    type: 'outbound-rtp',
+    clockRate,
+    packetsSent: 250 * index,
+    reportAgeMs: 0,
+    receiverReports: jitters.map((ticks) => ({ jitter: ticks / clockRate, framesSent: framesPerReport * reportCount++ })),
+  }));
+  expect(measured(...totals).ratios).toEqual(['unknown', ...ratios]);
+});
+
+it.each([
+  ['count no further packets', { reportedPackets: 190, reportAgeMs: 0 }, 'paused'],
+  ['count further packets', { reportedPackets: 240, reportAgeMs: 0 }, 0],
+  ['stop too', { reportedPackets: 190, reportAgeMs: 5_000 }, 0],
+])('measures one of several tracks that stops, if its sender reports %s', (_, reports, ratio) => {
+  const video = { packetsReceived: 190, framesDecoded: 150, reportedPackets: 190, reportAgeMs: 0, others };
+  expect(measured(video, { ...video, silentMs: 5_000, ...reports }).ratios).toEqual([1, ratio]);
+});
