@@ -4,6 +4,7 @@
 // shutdown itself takes too long.
 
 import { isDiskFull, type Result } from '../base/errors.ts';
+import { bootId } from '../base/programs/boot-id.ts';
 import { createRedactor } from '../base/redactor.ts';
 import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
@@ -202,6 +203,8 @@ class RunningNode {
       state: this.#state,
       executor,
       addresses: scout?.addresses ?? [],
+      bootId: bootId(),
+      onLocalPacketFault: () => this.#pool?.disableGso(),
       commandLabels: scout?.commandLabels,
       evaluateRecent: (interval, result) => this.#statistics.evaluateRecent(interval, result),
       emit: (event) => this.#push(event),

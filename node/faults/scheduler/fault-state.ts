@@ -50,6 +50,7 @@ export interface FaultState {
   readonly injections: Map<string, InjectionRecord>;
   readonly heals: Map<string, HealCommand>;
   readonly addresses: Map<NodeId, readonly string[]>;
+  readonly bootIds: Map<NodeId, string>;
   readonly healCommands: Map<NodeId, string>;
   /** The names of each scout's labels that come from commands. */
   readonly commandLabels: Map<NodeId, readonly string[]>;
@@ -116,6 +117,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     injections: new Map(),
     heals: new Map(),
     addresses: new Map(),
+    bootIds: new Map(),
     healCommands: new Map(),
     commandLabels: new Map(),
     preflightReports: new Map(),
@@ -132,6 +134,7 @@ function buildFaultState({ facts, chain, coordinators }: NodeState): FaultState 
     if (!chain.roster.has(author) || !isFaultMessage(message)) continue;
     if (message.say === 'here') {
       faultState.addresses.set(author, message.addresses);
+      if (message.bootId !== undefined) faultState.bootIds.set(author, message.bootId);
       if (message.healCommand !== undefined) faultState.healCommands.set(author, message.healCommand);
       if (message.commandLabels !== undefined) faultState.commandLabels.set(author, message.commandLabels);
     } else if (message.say === 'labels') {

@@ -34,6 +34,13 @@ export function isFaultTarget(state: NodeState, { actor, where }: Fault, host: H
   return matchesWhere({ ...request.readings.get(node)?.labels, ...capabilities.labels }, where);
 }
 
+/** Returns the scheduled and manual faults that may select a scout on the machine with this boot ID. */
+export function faultsOnMachine(state: NodeState, bootId: string): Fault[] {
+  const { bootIds, injections } = faultStateOf(state);
+  const scouts = [...bootIds].flatMap(([node, id]) => (id === bootId ? (state.chain.roster.get(node) ?? []) : []));
+  return [...injections.values()].map(({ fault }) => fault).filter((fault) => scouts.some((scout) => isFaultTarget(state, fault, scout)));
+}
+
 /** Returns the scouts that must run their label commands before the hosts of this fault can be selected. */
 export const labelReadersOf = (state: NodeState, fault: Fault): NodeId[] =>
   liveMembers(state)

@@ -110,6 +110,7 @@ export type FaultMessage =
   | {
       readonly say: 'here';
       readonly addresses: readonly string[];
+      readonly bootId?: string;
       readonly healCommand?: string;
       readonly commandLabels?: readonly string[];
     };
@@ -190,7 +191,13 @@ const isMessage = eitherOf(
     scouts: countShape,
     refusals: listShape(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
   }),
-  fields({ say: oneOf('here'), addresses: texts, healCommand: optionalShape(text), commandLabels: optionalShape(texts) }),
+  fields({
+    say: oneOf('here'),
+    addresses: texts,
+    bootId: optionalShape(text),
+    healCommand: optionalShape(text),
+    commandLabels: optionalShape(texts),
+  }),
   fields<LabelRequest>({ say: oneOf('read-labels'), term: countShape, id, atSwarmMs: numberShape }),
   fields<LabelReport>({ say: oneOf('labels'), id, atSwarmMs: numberShape, labels: recordOf(text, 64), failures: texts }),
 );

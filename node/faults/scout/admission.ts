@@ -2,8 +2,9 @@
 // concurrent faults, and one fault per resource, because a second fault would record the first one's damage as the
 // state to restore. A stuck fault counts until it is healed.
 
+import { bootId } from '../../base/programs/boot-id.ts';
 import type { HostChange } from '../fault.ts';
-import { bootId, type JournalRecord, networkNamespaceOf } from './journal.ts';
+import { type JournalRecord, networkNamespaceOf } from './journal.ts';
 
 const localRecordsOf = (records: readonly JournalRecord[]) =>
   records.flatMap(({ entry, ...record }) =>

@@ -19,8 +19,9 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { bootId } from '../../base/programs/boot-id.ts';
 import type { HostChange } from '../fault.ts';
-import { type FoundProcess, isProcessRunning, processOf, readTextOrEmpty } from './processes.ts';
+import { type FoundProcess, isProcessRunning, processOf } from './processes.ts';
 import { SignalLog, writeJournalFile } from './signal-log.ts';
 
 const VERSION = 1;
@@ -51,7 +52,6 @@ export interface JournalRecord {
   readonly entry: JournalEntry | null;
 }
 
-export const bootId = (): string => readTextOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 export const networkNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
 export const pidNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/pid`);
 

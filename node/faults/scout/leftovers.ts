@@ -4,12 +4,13 @@
 
 import { rm } from 'node:fs/promises';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { bootId } from '../../base/programs/boot-id.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { healingMsMax } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet } from './actions.ts';
 import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIABLE, withUndoTag } from './host-runtime.ts';
-import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
+import { type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
 import { networkPathOf } from './network-namespaces.ts';
 import { allPids, environmentVariableOf, FAULT_TAG_VARIABLE, type FoundProcess, isProcessRunning, trySignal } from './processes.ts';
 import { type ServiceRuntime, signalLogAfterReboot } from './services.ts';

@@ -11,6 +11,7 @@ import type { CommandLabels, FaultExecutor } from '../../faults/scheduler/fault-
 import { type FaultState, faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import {
   exitedOnPurpose,
+  faultsOnMachine,
   isFaultTarget,
   labelReadersOf,
   ownHost,
@@ -27,6 +28,7 @@ import type { Note } from '../../results/aggregate/notes.ts';
 import { stopBreachText } from '../../results/verdict/breaches.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
+import { loadFaultTypes } from '../registry/fault-registry.ts';
 
 export interface NodeFaultSchedulerInit {
   readonly clock: RuntimeClock;
@@ -34,6 +36,10 @@ export interface NodeFaultSchedulerInit {
   readonly executor: FaultExecutor;
   /** The addresses of a scout's host. */
   readonly addresses: readonly string[];
+  /** Identifies this node's machine, or is empty. */
+  readonly bootId: string;
+  /** Called after `begin`, as soon as the run has a fault that may act on the packets of this load node's machine. */
+  readonly onLocalPacketFault: () => void;
   readonly commandLabels?: CommandLabels | undefined;
   /** Evaluates recent statistics. The callback may be called asynchronously. */
   readonly evaluateRecent: (interval: SwarmInterval, onResult: (evaluations: RecentEvaluations) => void) => void;
@@ -117,6 +123,7 @@ export class NodeFaultScheduler {
     executor.renew(faultLeaseUntilMs(state));
     if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
     this.#readLabels();
+    if (state.config.role === 'load' && this.#dispatcherContext !== null) void this.#announceLocalPacketFaults();
     if (this.#dispatcherContext !== null) this.#runDispatcher(this.#dispatcherContext);
     for (const action of dueFaultActions(state, this.#assignments, clock.nowMs())) {
       if (action.do === 'apply') this.#execute(action.task);
@@ -125,6 +132,16 @@ export class NodeFaultScheduler {
     }
     this.#updateHealingWait();
     this.#emitNotes();
+  }
+
+  /** A `command` or a scout's plug-in does not say what it acts on, so it may be a packet filter too. */
+  async #announceLocalPacketFaults(): Promise<void> {
+    const { state, bootId, onLocalPacketFault } = this.#init;
+    for (const { type } of faultsOnMachine(state, bootId)) {
+      if (!this.#markEmitted(`local ${type}`)) continue;
+      const hitUnit = (await loadFaultTypes()).get(type)?.hitUnit ?? 'packets';
+      if (hitUnit === 'packets' && !this.#isClosed) onLocalPacketFault();
+    }
   }
 
   /** A service may need longer to shut down and start again than the endpoints need to leave. */
@@ -201,13 +218,14 @@ export class NodeFaultScheduler {
 
   /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
   async #preflight(): Promise<void> {
-    const { state, executor, addresses, commandLabels } = this.#init;
+    const { state, executor, addresses, bootId, commandLabels } = this.#init;
     const faultState = faultStateOf(state);
     const { healCommand } = executor;
     if (this.#markEmitted('here'))
       this.#emitReport({
         say: 'here',
         addresses,
+        ...(bootId && { bootId }),
         ...(healCommand && { healCommand }),
         ...(commandLabels && { commandLabels: commandLabels.names }),
       });

@@ -58,6 +58,8 @@ export interface WorkerPool {
   /** Applies a client fault on all workers, including those that start before it ends. */
   injectFault(fault: TimedClientFault): void;
   healFault(id: string): void;
+  /** Makes all present and future workers send each UDP packet separately. */
+  disableGso(): void;
   /** Returns the endpoints that an ended client fault affected, and whether every worker has reported its count. */
   faultHits(id: string): { readonly endpoints: number; readonly isComplete: boolean };
   /** Requests an immediate delta from every worker. */
@@ -90,6 +92,7 @@ class Pool implements WorkerPool {
   /** The worker of each claimed segment, and how far it has prepared it. */
   readonly #segments = new Map<ClaimId, { readonly slot: WorkerSlot; readonly shard: Shard; stage: 'new' | 'requested' | 'prepared' }>();
   #faults: TimedClientFault[] = [];
+  #isGsoDisabled = false;
   /** By fault ID: the sum of the workers' counts, and the workers that have yet to report. */
   readonly #faultHits = new Map<string, { endpoints: number; readonly awaited: Set<WorkerSlot> }>();
   #cancelWatch: () => void = () => {};
@@ -116,6 +119,7 @@ class Pool implements WorkerPool {
         initialMessages: () => [
           ...this.#setupData,
           ...factMessages(this.#facts),
+          ...(this.#isGsoDisabled ? [{ type: 'disable-gso' } as const] : []),
           { type: 'grant', untilMs: this.#grantUntilMs },
           ...this.#activeFaults().map((fault) => ({ type: 'client-fault', fault }) as const),
         ],
@@ -254,6 +258,11 @@ class Pool implements WorkerPool {
   faultHits(id: string): { endpoints: number; isComplete: boolean } {
     const hits = this.#faultHits.get(id);
     return { endpoints: hits?.endpoints ?? 0, isComplete: hits?.awaited.size === 0 };
+  }
+
+  disableGso(): void {
+    this.#isGsoDisabled = true;
+    this.#broadcast({ type: 'disable-gso' });
   }
 
   flush(): void {

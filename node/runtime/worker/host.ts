@@ -11,6 +11,7 @@ import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import { valuesFor } from '../../plan/substitute.ts';
+import { setGsoEnabled } from '../../protocols/media/udp/gso.ts';
 import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
 import { createStatistics } from '../../stats/stats.ts';
@@ -150,6 +151,9 @@ class WorkerHostImpl implements WorkerHost {
         break;
       case 'heal-fault':
         this.#ready?.clientFaults.end(message.id);
+        break;
+      case 'disable-gso':
+        setGsoEnabled(false);
         break;
       case 'flush':
         this.#deltas.flush();

@@ -66,6 +66,8 @@ export type ToWorker =
   | { readonly type: 'client-fault'; readonly fault: TimedClientFault }
   /** Ends a client fault early. */
   | { readonly type: 'heal-fault'; readonly id: string }
+  /** A fault may act on this machine's packets, so they must not be coalesced. */
+  | { readonly type: 'disable-gso' }
   /** Requests an immediate delta. */
   | { readonly type: 'flush' }
   | { readonly type: 'exit' };

@@ -10,10 +10,11 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
+import { bootId } from '../../../node/base/programs/boot-id.ts';
 import { WITHDRAWALS } from '../../../node/core/fault-injection.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
-import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { FaultJournal } from '../../../node/faults/scout/journal.ts';
 import {
   type FoundProcess,
   findProcesses,

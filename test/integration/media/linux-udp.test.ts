@@ -2,6 +2,7 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { setGsoEnabled } from '../../../node/protocols/media/udp/gso.ts';
 import { LinuxNetwork } from '../../../node/protocols/media/udp/linux.ts';
 import { type LinuxCalls, linuxCalls } from '../../../node/protocols/media/udp/linux-calls.ts';
 import { needFor } from '../../support/prerequisites.ts';
@@ -47,6 +48,15 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('Linux UDP network'), (
     const sent = send(streams, payload);
     await until('all have arrived', () => received.length === streams);
     expect({ messageCounts, received }).toEqual({ messageCounts: [messages], received: sent });
+  });
+
+  it('sends single packets on an open socket once the offload is disabled', async () => {
+    const { messageCounts, send } = await setUp();
+    onTestFinished(() => setGsoEnabled(true));
+    send(20);
+    setGsoEnabled(false);
+    send(20);
+    expect(messageCounts).toEqual([1, 20]);
   });
 
   it('sends single packets once a route has rejected a train', async () => {

@@ -4,9 +4,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { bootId } from '../../../node/base/programs/boot-id.ts';
 import { hostCharts } from '../../../node/console/page/src/charts/host-charts.ts';
 import { ALL_GROUPS_KEY, TimelineStore } from '../../../node/console/page/src/state/history.ts';
-import { bootId } from '../../../node/faults/scout/journal.ts';
 import type { Summary, TimelineReport } from '../../../node/results/schemas/summary-types.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';

@@ -65,6 +65,9 @@ export interface FaultSchedulerHarnessInit extends Partial<FaultSchedule> {
   readonly readRole?: (node: NodeId, atMs: number) => LabelReading | null;
   readonly healOutcome?: FaultOutcome;
   readonly healMs?: number;
+  /** These nodes share a machine. Every other node has its own. */
+  readonly colocatedNodes?: readonly NodeId[];
+  readonly onLocalPacketFault?: (node: NodeId) => void;
 }
 
 const windowOf = (startMs: number, isFailing: boolean): Window => ({
@@ -144,6 +147,8 @@ export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
       state,
       executor: executorOf(node, clock),
       addresses: [`10.0.0.${schedulers.size}`],
+      bootId: init.colocatedNodes?.includes(node) ? 'shared' : node,
+      onLocalPacketFault: () => init.onLocalPacketFault?.(node),
       commandLabels: init.readRole && {
         names: ['role'],
         read() {

@@ -6,9 +6,10 @@ import { copyFileSync, existsSync, mkdirSync, statSync, utimesSync, writeFileSyn
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, inspectHost } from '../../../node/app/faults/host-faults.ts';
 import { planFaults, withLocation } from '../../../node/app/plan/fault-plan.ts';
+import { bootId } from '../../../node/base/programs/boot-id.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import { performAction } from '../../../node/faults/scout/actions.ts';
-import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { FaultJournal } from '../../../node/faults/scout/journal.ts';
 import { healLeftovers } from '../../../node/faults/scout/leftovers.ts';
 import {
   allPids,

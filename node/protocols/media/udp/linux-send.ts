@@ -7,6 +7,7 @@
 
 import type { PayloadStore } from '../packet-batch.ts';
 import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
+import { isGsoEnabled } from './gso.ts';
 import type { LinuxCalls } from './linux-calls.ts';
 import {
   CMSG_DATA,
@@ -192,7 +193,7 @@ export class SendBatch {
   #assignMessages(count: number): number {
     const rows = this.#rows;
     const streamMessages = this.#streamMessages;
-    const usesGso = this.#socket.usesGso && !this.#isGsoUnsupported;
+    const usesGso = this.#socket.usesGso && !this.#isGsoUnsupported && isGsoEnabled();
     const sharesTrains = usesGso && count >= SHARED_TRAINS_PACKETS_MIN;
     if (sharesTrains) this.#firstTrains.fill(NONE);
     let messages = 0;

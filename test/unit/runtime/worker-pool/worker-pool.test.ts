@@ -113,6 +113,17 @@ describe('the worker pool', () => {
     expect(workers[1]?.sent.filter(({ type }) => type === 'client-fault')).toMatchObject([{ fault: { id: 'lasting' } }]);
   });
 
+  it('disables segmentation offload in a worker and in its replacement', async () => {
+    const { clock, workers, pool, ready } = createFixture(1);
+    ready();
+    pool.disableGso();
+    expect(workers[0]?.sent).toContainEqual({ type: 'disable-gso' });
+    workers[0]?.die();
+    await clock.advance(1000);
+    ready();
+    expect(workers[1]?.sent).toContainEqual({ type: 'disable-gso' });
+  });
+
   it('adds up the endpoints that a fault hit in its workers', () => {
     const { workers, pool, ready } = createFixture(2);
     ready();
