@@ -14,12 +14,13 @@ import { SendStamps } from '../media/send-stamp.ts';
 import { describeClip, describeExcess } from '../media/sources-clips.ts';
 import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
+import { DeclinedStreams, REQUESTED_KINDS } from './declined-streams.ts';
 import { describeSilence } from './error-reporting.ts';
-import { type ForwardedLine, ForwardedVideos } from './forwarded-videos.ts';
+import { ForwardedVideos } from './forwarded-videos.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
 import type { UnmeasuredReason } from './metrics.ts';
-import { allowsComfortNoise, hasSameEncoding, hasSameReceiveFormat, keysOf, type NegotiatedStream } from './negotiated-stream.ts';
+import { allowsComfortNoise, hasSameEncoding, hasSameReceiveFormat, type NegotiatedStream } from './negotiated-stream.ts';
 import type { CallMedia } from './types.ts';
 
 /** The cause of the generator's error if `describeUnsendable` finds a reason. */
@@ -27,8 +28,6 @@ export const UNSENDABLE_FILE = 'media-file-unsendable';
 /** The cause for `describeDeclined`. A peer may decline video for reasons of its own, so this error is the target's. */
 export const DECLINED_FILE = 'media-file-declined';
 
-/** The kinds that a caller asks for. Content comes only while someone presents. */
-const REQUESTED_KINDS = ['audio', 'video'] as const;
 /** Ten seconds of audio in 20 ms packets, which is two RTCP intervals. */
 const UNREPORTED_PACKETS_MAX = 500;
 
@@ -62,10 +61,7 @@ export class CallStreams implements CallMedia {
    * and need not send at all.
    */
   readonly #wasTwoWay = new Set<MediaKind>();
-  /** Media kinds that the peer has agreed to send at some time. */
-  readonly #wasPromised: Partial<Record<MediaKind, true>> = {};
-  /** Media kinds that stay in the delivery account although the peer has declined them. */
-  readonly #declined: Partial<Record<MediaKind, 'new' | 'reported'>> = {};
+  readonly #declined: DeclinedStreams;
   #forwardedLines: readonly NegotiatedStream[] = [];
   /** Null unless the peer has offered additional videos. */
   #forwarded: ForwardedVideos | null = null;
@@ -99,6 +95,7 @@ export class CallStreams implements CallMedia {
     this.#group = group;
     this.#ports = ports;
     this.#owner = owner;
+    this.#declined = new DeclinedStreams(group);
     this.cname = rng.uint32().toString(36);
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
@@ -116,7 +113,7 @@ export class CallStreams implements CallMedia {
     }
     this.#negotiated = negotiated.filter(({ isForwarded }) => !isForwarded);
     this.#forwardedLines = negotiated.filter(({ isForwarded, isReceiving }) => isForwarded && isReceiving);
-    for (const { kind, isReceiving } of negotiated) if (isReceiving) this.#wasPromised[kind] = true;
+    this.#declined.recordPromises(negotiated);
     this.#startMs = atMs;
     for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
@@ -246,16 +243,6 @@ export class CallStreams implements CallMedia {
     return kind === 'video' && this.#forwarded !== null && !this.#streams.get(kind)?.stream.totals().packetsUsable;
   }
 
-  /** Whether the peer has never agreed to send a stream that the caller asked for, or has removed it outside a hold. */
-  #isDeclined(kind: MediaKind): boolean {
-    if (!this.#isCaller || this.#group[kind] === null || this.#isHeld) return false;
-    if (kind === 'video' && this.#group.hasAudioOnlyCallees && !this.#wasPromised.video) return false;
-    const isAgreed = (wanted: MediaKind): boolean =>
-      this.#wasPromised[wanted] === true && this.#negotiated?.some((each) => each.kind === wanted) === true;
-    const isHeldByPeer = isAgreed('audio') && !this.#expects('audio');
-    return !isAgreed(kind) && !isHeldByPeer;
-  }
-
   #expects(kind: MediaKind): boolean {
     if (this.#isForwarded(kind)) return this.#forwardedLines.length > 0;
     return this.#negotiated?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
@@ -306,10 +293,8 @@ export class CallStreams implements CallMedia {
   checkDeclined(): void {
     for (const kind of REQUESTED_KINDS) {
       const isAllowed = allowsSilence(this.#owner.streamPolicy?.(`${kind}-in`), this.#begun.has(kind));
-      if (this.#declined[kind] !== 'new' || isAllowed) continue;
-      this.#declined[kind] = 'reported';
-      const action = this.#wasPromised[kind] ? `has removed ${kind} from the call` : `has not agreed to send ${kind}`;
-      this.#onError('media-declined', this.#rejections[kind] ?? `the peer ${action}`);
+      const refusal = isAllowed ? null : this.#declined.takeUnreported(kind);
+      if (refusal !== null) this.#onError('media-declined', this.#rejections[kind] ?? refusal);
     }
   }
 
@@ -361,7 +346,7 @@ export class CallStreams implements CallMedia {
   }
 
   leave(): void {
-    for (const stream of this.#forwarded?.streams ?? []) stream.sendBye();
+    this.#forwarded?.sendBye();
     this.#endStreams((stream) => stream.sendBye());
   }
 
@@ -420,22 +405,13 @@ export class CallStreams implements CallMedia {
 
   #openForwarded(): void {
     if (this.#forwarded === null && this.#forwardedLines.length === 0) return;
-    this.#forwarded ??= new ForwardedVideos((ratio) => {
-      if (this.#isForwarded('video')) this.#onUsable('video', 'in', ratio);
+    this.#forwarded ??= new ForwardedVideos({
+      openStream: (line, overrides) => this.#openStream(line, { ...overrides, ssrc: this.#owner.rng.uint32() }),
+      onUsable: (ratio) => {
+        if (this.#isForwarded('video')) this.#onUsable('video', 'in', ratio);
+      },
     });
-    this.#forwarded.setLines(this.#forwardedLines.map((line) => this.#forwardedLineOf(line)));
-  }
-
-  #forwardedLineOf(line: NegotiatedStream): ForwardedLine {
-    return {
-      key: JSON.stringify([line.remote, line.receivePayloadTypes, keysOf(line)]),
-      open: (onUsable) =>
-        this.#openStream(line, {
-          script: null,
-          ssrc: this.#owner.rng.uint32(),
-          onUsable: (direction, ratio) => direction === 'in' && onUsable(ratio),
-        }),
-    };
+    this.#forwarded.setLines(this.#forwardedLines);
   }
 
   #receiveConfig({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
@@ -518,7 +494,7 @@ export class CallStreams implements CallMedia {
   #setRequired(kind: MediaKind, isRequired: boolean): void {
     const isForwarded = this.#isForwarded(kind);
     this.#streams.get(kind)?.stream.setExpecting(isRequired && !isForwarded);
-    if (kind === 'video') for (const stream of this.#forwarded?.streams ?? []) stream.setExpecting(isRequired && isForwarded);
+    if (kind === 'video') this.#forwarded?.setExpecting(isRequired && isForwarded);
   }
 
   /** Applies the negotiated direction, mute and hold to every stream. */
@@ -546,14 +522,16 @@ export class CallStreams implements CallMedia {
       if (kind === 'video' && !isExpected) this.#videoPacketsAtCheck = null;
       open.isExpected = isExpected;
     }
-    for (const kind of REQUESTED_KINDS) this.#expectDeclined(kind);
+    this.#expectDeclined();
   }
 
-  #expectDeclined(kind: MediaKind): void {
-    const isDeclined = this.#isDeclined(kind);
-    if (!isDeclined && this.#declined[kind] === undefined) return;
-    if (isDeclined) this.#declined[kind] ??= 'new';
-    else delete this.#declined[kind];
-    this.#expectations?.setExpecting(kind, isDeclined || this.#streams.get(kind)?.isExpected === true);
+  #expectDeclined(): void {
+    const state = { negotiated: this.#negotiated, isRequesting: this.#isCaller && !this.#isHeld, expectsAudio: this.#expects('audio') };
+    for (const kind of REQUESTED_KINDS) {
+      const wasDeclined = this.#declined.has(kind);
+      this.#declined.update(kind, state);
+      if (this.#declined.has(kind)) this.#expectations?.setExpecting(kind, true);
+      else if (wasDeclined) this.#expectations?.setExpecting(kind, this.#streams.get(kind)?.isExpected === true);
+    }
   }
 }
