@@ -10,6 +10,15 @@ import { createServer } from 'node:net';
 const FIRST_PORT = 20_000;
 const LAST_PORT = 32_000;
 
+/**
+ * A program may take seconds to bind its port. An abstract socket (unix(7)) keeps every other caller in the network
+ * namespace from choosing that port until this process exits. Rejects if the port is already reserved.
+ */
+async function reserve(port: number): Promise<void> {
+  if (process.platform !== 'linux') return;
+  await once(createServer().listen(`\0quilt-lab-port-${port}`).unref(), 'listening');
+}
+
 /** Returns an even port on 127.0.0.1 that was just free for both UDP and TCP. The following ports are usually free too. */
 export async function freePort(): Promise<number> {
   for (;;) {
@@ -17,6 +26,7 @@ export async function freePort(): Promise<number> {
     const socket = createSocket('udp4');
     const server = createServer();
     try {
+      await reserve(port);
       socket.bind(port, '127.0.0.1');
       await once(socket, 'listening');
       server.listen(port, '127.0.0.1');

@@ -5,10 +5,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { selfSigned } from '../../self-signed.ts';
+import { freePort } from '../ports.ts';
 import { type Api, connectApi, pollFor } from './api.ts';
 
 export const CONTROL_PLANE_PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'setpriv'] as const;
@@ -58,14 +58,6 @@ const API_SERVER_FLAGS = {
 };
 const RBAC = 'rbac.authorization.k8s.io';
 
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
-}
-
 function kubeconfigText(server: string, ca: string, token: string, namespace: string): string {
   return JSON.stringify({
     apiVersion: 'v1',
@@ -106,7 +98,7 @@ export async function startControlPlane(): Promise<ControlPlane> {
     writeFileSync(join(folder, name), content, { mode: 0o600 });
     return join(folder, name);
   };
-  const [etcdPort, peerPort, apiPort] = await freePorts(3);
+  const [etcdPort, peerPort, apiPort] = [await freePort(), await freePort(), await freePort()];
   const [etcd, server, token] = [`http://127.0.0.1:${etcdPort}`, `https://127.0.0.1:${apiPort}`, randomUUID()];
   const { key, cert: ca } = selfSigned();
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
