@@ -3,7 +3,8 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { startTarget } from '../../../node/target/target.ts';
-import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
+import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
 
 const LEAVE = { leave: true };
 const group = (behavior: object, shape: object[] = [{ step: 1, for: '20s' }]) => ({
@@ -18,10 +19,28 @@ async function serve(settings: Parameters<typeof startTarget>[0] = {}) {
   return { target, server: `h323:127.0.0.1:${target.h323Port}`, register: { gatekeeper: `127.0.0.1:${target.gatekeeperPort}` } };
 }
 
-async function run(groups: object) {
+const TWO_ROOMS = [{ step: 2, for: '1m' }];
+
+/** Starts the second group when both rooms of the first have registered, and stops the first when all calls have ended. */
+async function answerThenCall({ host, shards, grant, load, metric, waitForMessage }: WorkerHarness): Promise<void> {
+  const start = (index: number): string[] => {
+    const own = shards.filter(({ groupIndex }) => groupIndex === index);
+    for (const shard of own) load(shard);
+    return own.map(({ id }) => `${id}.1`);
+  };
+  const untilStopped = (claims: string[]) => Promise.all(claims.map((id) => waitForMessage('stopped', ({ ids }) => ids.includes(id))));
+  grant(60_000);
+  const answering = start(0);
+  await until('the answering rooms have registered', () => trendOf(metric('h323_register_duration')).count === 2);
+  await untilStopped(start(1));
+  host.handle({ type: 'stop', ids: answering, graceMs: 10_000, reason: 'drain' });
+  await untilStopped(answering);
+}
+
+async function run(groups: object, drive = (harness: WorkerHarness) => harness.runAll()) {
   const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(() => harness.close());
-  await harness.runAll();
+  await drive(harness);
   return {
     causes: [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))],
     samples: (name: string, tags = {}) => trendOf(harness.metric(`h323_${name}`, tags)).count,
@@ -57,13 +76,11 @@ it.each(['direct', 'routed'] as const)(
     const common = { server, register, auth: { password: 'secret' }, fastConnect: false };
     const media = (codec: string) => ({ audio: { codec, accept: ['PCMU', 'opus'] }, content: 'video-150k' });
     const steps = [{ content: '600ms' }, { content: '600ms' }, LEAVE];
-    const { causes, samples } = await run({
-      answering: group({ ...common, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
-      calling: group({ ...common, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
-        { step: 0, for: '1s' },
-        { step: 2, for: '4s' },
-      ]),
-    });
+    const groups = {
+      answering: group({ ...common, from: '7${endpoint.index}', media: media('PCMU') }, TWO_ROOMS),
+      calling: group({ ...common, call: '7${endpoint.index}', media: media('opus'), do: steps }, TWO_ROOMS),
+    };
+    const { causes, samples } = await run(groups, answerThenCall);
     expect(causes).toEqual([]);
     expect([samples('register_duration'), samples('mos'), samples('rtp_first_packet', { media: 'content' })]).toEqual([4, 4, 4]);
   },
@@ -72,13 +89,14 @@ it.each(['direct', 'routed'] as const)(
 it('an endpoint held by an empty capability set records no loss', async () => {
   const { server, register } = await serve();
   const common = { server, register, media: { video: 'video-150k' } };
-  const { causes, trend } = await run({
-    answering: group({ ...common, from: '7${endpoint.index}' }, [{ step: 2, for: '8s' }]),
-    calling: group({ ...common, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] }, [
-      { step: 0, for: '1s' },
-      { step: 2, for: '7s' },
-    ]),
-  });
+  const groups = {
+    answering: group({ ...common, from: '7${endpoint.index}' }, TWO_ROOMS),
+    calling: group(
+      { ...common, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] },
+      TWO_ROOMS,
+    ),
+  };
+  const { causes, trend } = await run(groups, answerThenCall);
   expect(causes).toEqual([]);
   expect(trend('rtp_bitrate', { media: 'audio' }).min).toBeGreaterThan(0.7);
 });

@@ -1,7 +1,7 @@
 // Tests that calls to healthy independent peers are delivered in full, also across mute and hold, and that only peers
 // that forward the payload give an end-to-end delay.
 
-import { describe, expect, it, type TestContext } from 'vitest';
+import { describe, expect, it, type TestContext, vi } from 'vitest';
 import { NUMBERS, needsAsterisk, startAsterisk } from '../../support/peers/asterisk.ts';
 import { startBaresip } from '../../support/peers/baresip.ts';
 import { startLinphone } from '../../support/peers/linphone.ts';
@@ -30,6 +30,9 @@ async function expectDelivered({ onTestFinished }: TestContext, type: string, be
 
 const callTo = (port: number, steps: object[]) => ({ server: `sip:127.0.0.1:${port}`, call: `sip:bob@127.0.0.1:${port}`, do: steps });
 
+// The calls mostly wait, so all of them run at once.
+vi.setConfig({ maxConcurrency: 6 });
+
 const phones = needs('baresip', 'linphone-daemon', 'sipp');
 describe.skipIf(phones.isMissing).concurrent(phones.title('SIP peers'), { timeout: 90_000 }, () => {
   it.for([
@@ -51,8 +54,12 @@ describe.skipIf(phones.isMissing).concurrent(phones.title('SIP peers'), { timeou
 });
 
 const asterisk = needsAsterisk();
-it.skipIf(asterisk.isMissing)(asterisk.title("Asterisk's echo delivers an H.323 call with mute"), { timeout: 90_000 }, async (test) => {
-  const { server, stop } = await startAsterisk();
-  test.onTestFinished(stop);
-  await expectDelivered(test, 'h323', { server, call: NUMBERS.echo, do: MUTE }, ['audio-in'], true);
-});
+it.skipIf(asterisk.isMissing).concurrent(
+  asterisk.title("Asterisk's echo delivers an H.323 call with mute"),
+  { timeout: 90_000 },
+  async (test) => {
+    const { server, stop } = await startAsterisk();
+    test.onTestFinished(stop);
+    await expectDelivered(test, 'h323', { server, call: NUMBERS.echo, do: MUTE }, ['audio-in'], true);
+  },
+);

@@ -1,7 +1,7 @@
 // Tests remote write (--out prometheus-rw) and scraping (--metrics-listen) with a real Prometheus. The stored totals
 // must match the summary.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
@@ -16,6 +16,25 @@ const prometheus = needs('prometheus');
 let harness: SwarmHarness;
 let peer: Prometheus;
 
+/** The run lasts until the target has a meeting, because Prometheus applies new scrape targets only every five seconds. */
+function writeOpenEndedScenario(): string {
+  const list = { url: '/api/meetings', captures: { total: '$.total' }, until: { value: '${captured.total}', equals: '1' } };
+  const callers = {
+    type: 'http',
+    load: { endpoints: 12, shape: [{ ramp: '100%', over: '1s' }, { hold: '2m' }] },
+    behavior: { baseUrl: harness.target.url, think: '200ms', repeat: 1, requests: [list] },
+  };
+  const scenario = { name: 'peer', groups: { callers }, thresholds: { http_req_failed: 'rate<0.01' }, shards: { endpoints: 2 } };
+  const path = join(harness.folder, 'peer.yaml');
+  writeFileSync(path, JSON.stringify(scenario));
+  return path;
+}
+
+async function endRun(): Promise<void> {
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ title: 'End' }) };
+  expect((await fetch(`${harness.target.url}/api/meetings`, request)).ok).toBe(true);
+}
+
 describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () => {
   beforeAll(async () => {
     [harness, peer] = await Promise.all([createSwarmHarness(), startPrometheus()]);
@@ -26,7 +45,7 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
   });
 
   it('matches the summary through remote write, and scrapes the nodes', { timeout: SWARM_TIMEOUT_MS }, async () => {
-    const scenario = harness.scenario('peer', { holdS: 8 });
+    const scenario = writeOpenEndedScenario();
     const command = harness.start('run', scenario, '-n', '2', '--json', '--metrics-listen', '0', '--out', `prometheus-rw=${peer.writeUrl}`);
     await until('the run has a folder', () => existsSync(join(harness.folder, 'runs')), SWARM_TIMEOUT_MS);
     const metricsAddresses = (): string[] => {
@@ -43,7 +62,9 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
       async () => (await peer.query('quilt_run_endpoints_planned{job="scraped"}'))[0]?.value === 12,
       SWARM_TIMEOUT_MS,
     );
+    await until('every node is scraped', async () => (await peer.query('quilt_node_coordinator{job="scraped"}')).length === 3);
     expect(await peer.query('sum(quilt_node_coordinator{job="scraped"})')).toMatchObject([{ value: 1 }]);
+    await endRun();
     expectPassed(await command.ended, command.out(), command.err());
 
     const summary = JSON.parse(command.out()) as Summary;

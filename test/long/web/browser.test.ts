@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { EndpointType } from '../../../node/api/endpoint.ts';
 import { endpointType } from '../../../node/endpoints/browser/index.ts';
+import { processOf, trySignal } from '../../../node/faults/scout/processes.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { endpointCompliance } from '../../compliance/endpoint.ts';
 import { createEndpointHarness } from '../../compliance/endpoint-harness.ts';
@@ -170,8 +171,9 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: SWARM_TIMEOUT_M
     await until('the page has loaded', () => beacons.length > 0, SWARM_TIMEOUT_MS);
     const chromiums = pidsMatching(/^\d+ \S*chrom/);
     expect(chromiums.length).toBeGreaterThan(0);
-    for (const id of chromiums) process.kill(id, 'SIGSTOP');
-    for (const id of pidsMatching(/worker/)) if (!chromiums.includes(id)) process.kill(id, 'SIGKILL');
+    // Chromium's short-lived processes may have exited since they were listed.
+    for (const id of chromiums) trySignal(processOf(id), 'SIGSTOP');
+    for (const id of pidsMatching(/worker/)) if (!chromiums.includes(id)) trySignal(processOf(id), 'SIGKILL');
     await expect.poll(() => pidsMatching(/chrom/).filter((id) => chromiums.includes(id))).toEqual([]);
   });
 });
