@@ -3,7 +3,8 @@
 // has them. The launch that binds a bundle port also owns that pair's mesh port. Explicit ports are used as given, and
 // local instances use any free port.
 
-import { type AddressInfo, createServer, type Server } from 'node:net';
+import { randomInt } from 'node:crypto';
+import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudFinding } from '../../../bootstrap/cloud.ts';
@@ -15,6 +16,8 @@ export const BUNDLE_PORT = 4002;
 const PORT_PAIRS = 10;
 const PORTS_PER_PAIR = 2;
 const ALL_INTERFACES = '0.0.0.0';
+/** Below the ephemeral range, whose ports the kernel may assign to any socket while an instance is still booting. */
+const LOCAL_PORTS = { first: 10_000, count: 10_000 } as const;
 
 export interface RequestedPorts {
   /** Ports from the flags. Undefined selects a free one. */
@@ -46,14 +49,14 @@ const isFree = (port: number, host: string): Promise<boolean> =>
 
 /** Returns distinct ports that are currently free, for committee instances on this computer. */
 export async function freeLoopbackPorts(count: number): Promise<number[]> {
-  const listen = (): Promise<Server> =>
-    new Promise((resolve, reject) => {
-      const probe = createServer().once('error', reject);
-      probe.listen(0, '127.0.0.1', () => resolve(probe));
-    });
-  const probes = await Promise.all(Array.from({ length: count }, listen));
-  const ports = probes.map((probe) => (probe.address() as AddressInfo).port);
-  await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))));
+  // A random start keeps concurrent launches apart.
+  const start = randomInt(LOCAL_PORTS.count);
+  const ports: number[] = [];
+  for (let offset = 0; ports.length < count; offset++) {
+    if (offset === LOCAL_PORTS.count) throw new Error(`the committee needs ${count} free TCP ports on 127.0.0.1`);
+    const port = LOCAL_PORTS.first + ((start + offset) % LOCAL_PORTS.count);
+    if (await isFree(port, '127.0.0.1')) ports.push(port);
+  }
   return ports;
 }
 

@@ -6,7 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
-import { BUNDLE_PORT, MESH_PORT, portsFinding, portsLine, type RequestedPorts, serveProgram } from '../../../node/app/launch/ports.ts';
+import {
+  BUNDLE_PORT,
+  freeLoopbackPorts,
+  MESH_PORT,
+  portsFinding,
+  portsLine,
+  type RequestedPorts,
+  serveProgram,
+} from '../../../node/app/launch/ports.ts';
 
 let folder: string;
 const servers: BundleServer[] = [];
@@ -44,6 +52,12 @@ it('explicitly requested ports have no fallback', async () => {
   if (typeof first === 'string') throw new Error(first);
   expect(first.mesh).toBe(0);
   expect(await serve({ isRemote: true, meshPort: 4999, bundlePort: first.bundle })).toContain(`port ${first.bundle}: listen EADDRINUSE`);
+});
+
+it("a local committee gets distinct ports below Linux's ephemeral range", async () => {
+  const ports = await freeLoopbackPorts(6);
+  expect(new Set(ports).size).toBe(6);
+  expect(Math.max(...ports)).toBeLessThan(32_768);
 });
 
 it.each([
