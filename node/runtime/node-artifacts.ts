@@ -42,6 +42,8 @@ export interface ArtifactSurveyRequest {
   readonly summary: Summary;
   /** Returns the connected peers. A node that has not finished and stays disconnected for a while is no longer waited for. */
   readonly peers: () => readonly NodeId[];
+  /** Connected peers that have restarted. One that came back after the load had ended still counts as lost, but it uploads. */
+  readonly restarted?: readonly NodeId[];
   /** Whether this node writes the artifact manifest. One node per run does, and the others only read. */
   readonly isAuthor: boolean;
 }
@@ -172,12 +174,13 @@ class ArtifactUploader implements NodeArtifacts {
     );
   }
 
-  async survey({ summary, peers, isAuthor }: ArtifactSurveyRequest): Promise<ArtifactsSummary | null> {
+  async survey({ summary, peers, restarted = [], isAuthor }: ArtifactSurveyRequest): Promise<ArtifactsSummary | null> {
     const { store } = this.#options;
     if (this.#runId === null) return null;
     const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
     const request = { store, runId: this.#runId, roster: [...names.keys()] };
     const lost = new Set(summary.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
+    for (const node of restarted) lost.delete(node);
     await this.#waitForOthers(
       { ...request, roster: request.roster.filter((node) => !lost.has(node)), signal: this.#shutdownAbort.signal },
       peers,

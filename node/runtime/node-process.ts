@@ -588,12 +588,13 @@ class RunningNode {
   /** Only the coordinator and witnesses survey the artifacts. Other load nodes exit once their own artifacts are uploaded. */
   async #surveyArtifacts(): Promise<void> {
     const { config, mesh } = this.#init;
-    const { coordinator, chain } = this.#state;
+    const { coordinator, chain, facts } = this.#state;
     const summary = this.#statistics.report()?.summary;
     const isCoordinator = coordinator?.node === config.self;
     if (summary === undefined || (config.role === 'load' && !isCoordinator)) return;
     const isAuthor = isCoordinator || chain.phase !== 'sealed';
-    const artifacts = await this.#artifacts?.survey({ summary, peers: () => mesh.peers(), isAuthor });
+    const restarted = mesh.peers().filter((node) => (facts.hellos.get(node)?.body.incarnation ?? 1) > 1);
+    const artifacts = await this.#artifacts?.survey({ summary, peers: () => mesh.peers(), restarted, isAuthor });
     if (artifacts !== undefined && artifacts !== null) this.#statistics.amend(artifacts);
   }
 }

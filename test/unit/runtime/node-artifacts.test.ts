@@ -142,6 +142,16 @@ describe('the survey', { timeout: 30_000 }, () => {
     expect(gapsOf(await within(seed.survey({ summary, peers: () => ['lost'], isAuthor: true }), 5_000))).toEqual(['no-list lost-name']);
   });
 
+  it('waits for a lost node that has restarted', async () => {
+    const [seed, back] = [nodeOf('seed'), nodeOf('back')];
+    await within(seed.finish(), 5_000);
+    const summary = summaryWith(['seed', 'finished'], ['back', 'lost']);
+    const surveyed = seed.survey({ summary, peers: () => ['back'], restarted: ['back'], isAuthor: true });
+    await until('the node is awaited', () => seed.waitingFor() === '1 other node is still uploading artifacts');
+    await within(back.finish(), 5_000);
+    expect(gapsOf(await within(surveyed, 60_000))).toEqual([]);
+  });
+
   it('reports when it cannot list the store', async () => {
     const seed = nodeOf('seed');
     await within(seed.finish(), 5_000);
