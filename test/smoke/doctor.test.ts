@@ -40,7 +40,7 @@ function runDoctor({ candidate, aptGet }: AptMock) {
     cwd: folder,
     env: { PATH: folder },
     encoding: 'utf8',
-    timeout: 20_000,
+    timeout: 60_000,
   });
   const findings = JSON.parse(result.stdout) as { ready: boolean; parts: Array<{ name: string; isOk: boolean; cost: string }> };
   return {

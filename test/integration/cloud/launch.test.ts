@@ -67,7 +67,11 @@ async function countRunning(cloud: Cloud): Promise<number> {
   return count;
 }
 
-/** Returns the TCP ports that a process listens on, in hexadecimal (proc(5)). */
+/** A signal takes effect later than it is sent, and until then any thread can close a file descriptor. */
+const isStopped = (pid: number): boolean =>
+  readdirSync(`/proc/${pid}/task`).every((thread) => /^State:\s+T/m.test(readFileSync(`/proc/${pid}/task/${thread}/status`, 'utf8')));
+
+/** Returns the TCP ports that a stopped process listens on, in hexadecimal (proc(5)). */
 function listeningPorts(pid: number): string[] {
   const links = readdirSync(`/proc/${pid}/fd`).map((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`));
   return ['tcp', 'tcp6']
@@ -193,6 +197,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     );
     await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, START_MS_MAX);
     child.kill('SIGSTOP');
+    await expect.poll(() => isStopped(child.pid as number), { message: output() }).toBe(true);
     expect(listeningPorts(child.pid as number), output()).toEqual([]);
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>

@@ -12,6 +12,9 @@ import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium', 'curl');
 
+/** Each instance unpacks the program, so a launch needs over a minute when other files share the cores. */
+const LAUNCH_MS_MAX = 180_000;
+
 let harness: SwarmHarness;
 let browser: Browser;
 const pageErrors: string[] = [];
@@ -22,7 +25,7 @@ async function visit(link: string): Promise<Page> {
     if (message.type() === 'error' && /policy|refused to/i.test(message.text())) pageErrors.push(message.text());
   });
   page.on('pageerror', (error) => pageErrors.push(error.message));
-  page.setDefaultTimeout(SWARM_TIMEOUT_MS);
+  page.setDefaultTimeout(LAUNCH_MS_MAX);
   await page.goto(link);
   return page;
 }
@@ -39,7 +42,7 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
     expect(pageErrors).toEqual([]);
   });
 
-  it('is confirmed, shows progress, runs to its end, and is repeated and stopped', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+  it('is confirmed, shows progress, runs to its end, and is repeated and stopped', { timeout: LAUNCH_MS_MAX * 2 }, async () => {
     harness.scenario('mine', { holdS: 2 });
     const consoleProcess = harness.start('console', '--listen', '0');
     await until('the link is printed', () => consoleProcess.out().includes('\n'), SWARM_TIMEOUT_MS);
@@ -65,6 +68,8 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
     // The chip changes only when the process exits.
     await expect.poll(() => card.locator('.chip').textContent(), { timeout: SWARM_TIMEOUT_MS }).toBe('over');
 
+    // The second launch must last until it is stopped.
+    harness.scenario('mine', { holdS: 240 });
     await page.getByRole('tab', { name: 'Runs' }).click();
     await page.getByRole('button', { name: /^Run .* again$/ }).click();
     await dialog.getByText(command, { exact: true }).waitFor();

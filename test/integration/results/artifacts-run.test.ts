@@ -2,10 +2,13 @@
 // names the gaps left by a node that was killed with SIGKILL. S3 behaves like a folder, an unusable store is reported
 // before anything starts, and the S3 client is loaded only for a bucket.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ArtifactManifest } from '../../../node/results/artifacts/manifest.ts';
 import type { ArtifactStore } from '../../../node/results/artifacts/store.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
@@ -49,6 +52,18 @@ function readStoredText(store: string, node: string, source: string): string {
   const own = (nodes[node]?.segments ?? []).filter((segment) => segment.source === source);
   own.sort((one, other) => one.generation - other.generation || one.fromByte - other.fromByte);
   return own.map(({ key }) => zstdDecompressSync(readFileSync(join(store, runId, node, key))).toString()).join('');
+}
+
+/** Adds a teardown request to a scenario. It gets no response, and so the run cannot end, until the returned function is called. */
+async function holdTeardown(scenario: string): Promise<() => void> {
+  const released = Promise.withResolvers<void>();
+  const server = createServer((_request, response) => void released.promise.then(() => response.end('{}')));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  writeFileSync(scenario, readFileSync(scenario, 'utf8').replace('targets:\n', `targets:\n  held: ${url}\n`));
+  appendFileSync(scenario, `teardown:\n  - { url: '${url}/', timeout: 1m }\n`);
+  return released.resolve;
 }
 
 describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () => {
@@ -119,10 +134,9 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
   });
 
   /** Starts a seed and two nodes as separate processes, and waits until load runs and each has uploaded a file list. */
-  async function startSeparateNodes(name: string, holdS: number, ...extraFlags: string[]) {
+  async function startSeparateNodes(name: string, scenario: string, ...extraFlags: string[]) {
     const store = join(harness.folder, `${name}-store`);
     const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--artifacts', `dir:${store}`, '--artifacts-every', '1s'];
-    const scenario = harness.scenario(name, { holdS });
     const data = (part: string): string => join(harness.folder, `${name}-${part}`);
     const seed = harness.start(
       'seed',
@@ -141,24 +155,35 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     const joinAs = (part: string): StartedCommand =>
       harness.start('join', ticket, '--data', data(part), '--label', `name=${part}`, '--cores', '0.5', ...flags);
     const joined = [joinAs('n1'), joinAs('n2')];
-    const status = await harness.untilStatus(
+    const { nodes } = await harness.untilStatus(
       data('n1'),
       'the load is running',
       ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500,
     );
-    const ids = status.nodes.map(({ node }) => node);
+    const ids = nodes.map(({ node }) => node);
     await until('all nodes have uploaded a file list', () =>
       ids.every((node) => readdirSync(store, { recursive: true }).some((path) => String(path).endsWith(`${node}/files.json`))),
+    );
+    // Starting the load can stall a node for long enough to cause an election.
+    const status = await harness.untilStatus(
+      data('n1'),
+      'all endpoints have started',
+      ({ board, coordinator }) => board.endpointsActive === 12 && coordinator !== null,
     );
     return { seed, joined, store, data, status, joinAs };
   }
 
   it('has no gaps when a killed node restarts with its data folder', async () => {
-    const { seed, joined, store, data, status, joinAs } = await startSeparateNodes('back', 25);
+    const scenario = harness.scenario('back', { holdS: 25 });
+    const releaseTeardown = await holdTeardown(scenario);
+    // The killed node may have been elected coordinator.
+    const { seed, joined, store, data, status, joinAs } = await startSeparateNodes('back', scenario, '--on-coordinator-loss', 'reelect');
     const killedNode = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
     joined[1]?.child.kill('SIGKILL');
     await harness.untilStatus(data('n1'), 'the node is marked as lost', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
     const restarted = joinAs('n2');
+    await harness.untilStatus(data('n2'), 'the node has caught up', ({ runId }) => runId === status.runId);
+    releaseTeardown();
     for (const code of await Promise.all([seed.ended, joined[0]?.ended, restarted.ended])) expectLoadMissing(code, seed.out(), seed.err());
     const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
     expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
@@ -177,7 +202,7 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
   });
 
   it('has a manifest from the reporting node when the coordinator was killed', async () => {
-    const { seed, joined, store, status, data } = await startSeparateNodes('heir', 60);
+    const { seed, joined, store, status, data } = await startSeparateNodes('heir', harness.scenario('heir', { holdS: 60 }));
     const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
     const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
     started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');

@@ -93,7 +93,8 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
   });
 
   it('passes with the lines that its failure printed', async () => {
-    const [rejecting, dropping] = [await startTarget({ sipRejectRate: 1 }), await startTarget({ sipDropAfterMs: 1500 })];
+    // Audio counts as delivered after one measured interval without a stall, so a call lasts for several.
+    const [rejecting, dropping] = [await startTarget({ sipRejectRate: 1 }), await startTarget({ sipDropAfterMs: 4000 })];
     onTestFinished(async () => void (await Promise.all([rejecting.stop(), dropping.stop()])));
     const load = users(4, 7);
     const arrivals = { rate: 20, start: '100%', shape: [{ hold: '3s' }] };
@@ -104,7 +105,7 @@ describe('a run', { timeout: SWARM_TIMEOUT_MS }, () => {
       hanging: { ...http(arrivals, [{ url: '/some-hang' }], { timeout: '2s', repeat: 1 }), stay: '2s' },
       muted: sip(load, harness.target.sipPort, { media: { firstPacketTimeout: '2s' }, do: [{ mute: '1m' }] }),
       busy: sip(load, rejecting.sipPort, { expectRejections: [503] }),
-      dropped: sip(load, dropping.sipPort, {}),
+      dropped: sip(users(4, 9), dropping.sipPort, {}),
     };
     let yaml = yamlOf(groups, ['ep_started: count>0']);
     const { exitCode, declarations = [] } = await run('failing.yaml', yaml);

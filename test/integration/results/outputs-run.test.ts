@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { readExposition } from '../../support/results/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../../support/results/metrics-receiver.ts';
 import { readWriteRequest } from '../../support/results/remote-write-reader.ts';
@@ -71,15 +72,6 @@ function exportedTotal({ received }: MetricsReceiver, name: string): number {
     }
   }
   return [...last.values()].reduce((sum, value) => sum + value, 0);
-}
-
-/** Returns a port on which nothing listens. */
-async function closedPort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 describe('a run with outputs', () => {
@@ -181,7 +173,7 @@ describe('a run with outputs', () => {
   }, async () => {
     const statuses = [403, 503, 0];
     const failingUrls = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
-    const urls = [...failingUrls, `http://127.0.0.1:${await closedPort()}`];
+    const urls = [...failingUrls, `http://127.0.0.1:${await freePort()}`];
     const outputFlags = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
     const scenario = harness.scenario('harmless', { holdS: 6 });
     const { code, out } = await harness.run('run', scenario, '--nodes', '1', '--json', ...outputFlags, '--out', 'csv=/dev/full');

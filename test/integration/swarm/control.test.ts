@@ -116,7 +116,11 @@ describe('a run in progress', () => {
     await harness.untilStatus(
       seedFolder(folder),
       'the remaining node runs the whole load',
-      ({ board, shards, shardsOwned }) => shardsOwned === shards && board.nodesLive === 2 && board.endpointsActive === 12,
+      ({ board, nodes, shards, shardsOwned }) => {
+        // For five seconds, the total can include the last reading of the node that left.
+        const activeOnLiveNodes = nodes.filter(({ state }) => state === 'live').reduce((sum, { health }) => sum + (health?.active ?? 0), 0);
+        return shardsOwned === shards && board.nodesLive === 2 && board.endpointsActive === 12 && activeOnLiveNodes === 12;
+      },
       true,
     );
   });

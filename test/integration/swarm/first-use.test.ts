@@ -1,14 +1,17 @@
 // Tests the first minutes of a user who has not read the documentation. A URL is enough to get a result, common
 // mistakes get a suggestion, and Ctrl-C before the run starts leaves nothing behind.
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync } from 'node:fs';
-import { type AddressInfo, createServer, type Server } from 'node:net';
+import { closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
 
 let harness: SwarmHarness;
 beforeAll(async () => {
@@ -42,10 +45,7 @@ it('the embedded target accepts clients that know only its addresses', { timeout
 });
 
 it.each(['http', 'whep'])('reports an unreachable %s service before the load starts', { timeout: SWARM_TIMEOUT_MS }, async (scheme) => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
+  const port = await freePort();
   const { code, err } = await harness.run(`${scheme}://127.0.0.1:${port}/`, '--for', '30s');
   expect(err()).toContain(`nothing is listening at 127.0.0.1:${port}: connection refused`);
   expect(code).toBe(104);
@@ -69,8 +69,8 @@ it.concurrent.each<[string[], string]>([
 
 it('a node that exits before it joins ends the run with its output', { timeout: SWARM_TIMEOUT_MS }, async () => {
   // The seed serves its metrics on the given port, and the first node on the next one, which is taken here.
-  const { taken, freePort } = await takenPortAfterFreeOne();
-  const { code, out, err } = await harness.run('run', 'mine.yaml', '--json', '--nodes', '1', '--metrics-listen', String(freePort));
+  const { taken, seedPort } = await takenPortAfterFreeOne();
+  const { code, out, err } = await harness.run('run', 'mine.yaml', '--json', '--nodes', '1', '--metrics-listen', String(seedPort));
   taken.close();
   expect(err()).toMatch(/node-1: .*EADDRINUSE/);
   // The seed has a summary only if it had read the scenario by then.
@@ -79,28 +79,30 @@ it('a node that exits before it joins ends the run with its output', { timeout: 
   expect(code).toBe(113);
 });
 
-async function takenPortAfterFreeOne(): Promise<{ taken: Server; freePort: number }> {
-  const free = createServer().listen(0, '127.0.0.1');
-  await once(free, 'listening');
-  const { port: freePort } = free.address() as AddressInfo;
-  const taken = createServer().listen(freePort + 1, '127.0.0.1');
+async function takenPortAfterFreeOne(): Promise<{ taken: Server; seedPort: number }> {
+  const seedPort = await freePort();
+  const taken = createServer().listen(seedPort + 1, '127.0.0.1');
   const isListening = await once(taken, 'listening').then(Boolean, () => false);
-  await once(free.close(), 'close');
-  return isListening ? { taken, freePort } : takenPortAfterFreeOne();
+  return isListening ? { taken, seedPort } : takenPortAfterFreeOne();
 }
 
 const listFolder = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
 
 it.each<[string, string[], string]>([
-  ['a seed', ['seed'], '.quilt'],
+  ['a seed', ['seed', '--out', 'json=rows.fifo'], '.quilt'],
   ['a launch', ['launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '--run-folder', 'launched'], 'launched'],
 ])('%s is interrupted before its swarm has formed', { timeout: SWARM_TIMEOUT_MS }, async (_what, args, folder) => {
   const directory = join(harness.folder, folder);
   harness.environment.QUILT_LOCAL_MACHINES = join(harness.folder, 'machines');
+  // After it has created its folder, the seed blocks until its output has a reader, and the launch packs the program.
+  const fifo = join(harness.folder, 'rows.fifo');
+  execFileSync('mkfifo', [fifo]);
+  onTestFinished(() => rmSync(fifo));
   const command = harness.start(...args);
-  // The seed is up about 200 ms after its folder appears, and `until` polls too slowly for that.
-  while (listFolder(directory).length === 0) await new Promise((resolve) => setTimeout(resolve, 2));
+  await until('the folder exists', () => listFolder(directory).length > 0, SWARM_TIMEOUT_MS);
   command.child.kill('SIGINT');
+  const reader = openSync(fifo, 'r+');
+  onTestFinished(() => closeSync(reader));
   expect(await command.ended, command.err()).toBe(105);
   expect(command.err()).toContain('stopped by a signal before it started');
   expect(listFolder(directory).filter((name) => name !== 'launches')).toEqual([]);

@@ -85,7 +85,7 @@ describe('kill -9', () => {
       nodes.some(({ state }) => state === 'lost'),
     );
     expect(after.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
-    expect(after.shardsOwned).toBe(after.shards);
+    await harness.untilStatus(seedFolder(folder), 'all shards have an owner', ({ shards, shardsOwned }) => shardsOwned === shards);
     await harness.untilStatus(seedFolder(folder), 'all endpoints are back', ({ board }) => board.endpointsActive === 12, true);
     expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
@@ -131,14 +131,12 @@ describe('kill -9', () => {
     await until('all processes are gone', () => harness.processes().length === 0, 30_000);
   });
 
-  /** Kills the current coordinator and returns the survivors. */
-  async function killCoordinator({
-    seed,
-    joined,
-    folders,
-  }: Awaited<ReturnType<typeof startSeparateProcesses>>): Promise<{ ran: StartedCommand; folder: string }[]> {
-    const status = await harness.status(folders[0]!);
-    const coordinator = status?.nodes.find(({ node }) => node === status.coordinator)?.name;
+  /** Kills the coordinator that the status names, and returns the survivors. */
+  function killCoordinator(
+    { seed, joined, folders }: Awaited<ReturnType<typeof startSeparateProcesses>>,
+    status: StatusView,
+  ): { ran: StartedCommand; folder: string }[] {
+    const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name;
     const index = coordinator === 'seed' ? -1 : Number(coordinator?.slice(1));
     process.kill(index < 0 ? seed.pid : joined[index]!.pid, 'SIGKILL');
     return joined.map((ran, at) => ({ ran, folder: folders[at]! })).filter((_, at) => at !== index);
@@ -169,15 +167,15 @@ describe('kill -9', () => {
 
   it('of the coordinator is survived under `reelect`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     const swarm = await startSeparateProcesses('reelect');
-    const before = await harness.status(swarm.folders[0]!);
-    const survivors = await killCoordinator(swarm);
+    const before = await harness.untilStatus(swarm.folders[0]!, 'there is a coordinator', ({ coordinator }) => coordinator !== null);
+    const survivors = killCoordinator(swarm, before);
     const survivorFolder = survivors[0]!.folder;
     const after = await harness.untilStatus(
       survivorFolder,
       'a new coordinator is elected',
-      ({ coordinator }) => coordinator !== null && coordinator !== before?.coordinator,
+      ({ coordinator }) => coordinator !== null && coordinator !== before.coordinator,
     );
-    expect(after.term).toBeGreaterThan(before?.term ?? 0);
+    expect(after.term).toBeGreaterThan(before.term);
     await Promise.all(survivors.map(({ ran }) => ran.ended));
     // Only the seed or the last coordinator has the report.
     const summary =
@@ -189,7 +187,7 @@ describe('kill -9', () => {
   it('of a majority of the voters leaves the delivered windows in the report of the last voter', {
     timeout: SWARM_TIMEOUT_MS * 2,
   }, async () => {
-    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'majority');
+    const { seed, joined, folders } = await startSeparateProcesses('terminate', 'majority', UNTIL_STOPPED_S);
     const [survivor, killedNode] = joined as [StartedCommand, StartedCommand];
     // The survivor's own view, built from the coordinator's batches.
     await harness.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);

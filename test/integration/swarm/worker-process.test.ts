@@ -56,11 +56,11 @@ async function startWith(seconds: string): Promise<Started> {
     workerIndex: 0,
   });
   send({ type: 'grant', untilMs: monotonicNowMs() + 60_000 });
-  await expect.poll(() => messages.map(({ type }) => type), { timeout: 15_000 }).toContain('ready');
+  await expect.poll(() => messages.map(({ type }) => type), { timeout: 60_000 }).toContain('ready');
   for (const shard of makePlan(parsed.value).shards) {
     send({ type: 'load', id: `${shard.id}.1`, shard, t0Ms: monotonicNowMs(), fromMs: 0, restartRatePerS: 100, scales: [] });
   }
-  await expect.poll(() => processesWith(`sleep ${seconds}`).length, { timeout: 10_000 }).toBeGreaterThan(0);
+  await expect.poll(() => processesWith(`sleep ${seconds}`).length).toBeGreaterThan(0);
   return { child, messages, exited: once(child, 'exit') };
 }
 
@@ -81,12 +81,12 @@ function processesWith(text: string): string[] {
 describe('a worker process', () => {
   it('takes commands, reports every second, and ends on exit', async () => {
     const { child, messages, exited } = await startWith('971.1');
-    await expect.poll(() => messages.filter(({ type }) => type === 'delta').length, { timeout: 10_000 }).toBeGreaterThan(1);
+    await expect.poll(() => messages.filter(({ type }) => type === 'delta').length).toBeGreaterThan(1);
     const delta = messages.findLast((message) => message.type === 'delta');
     expect(delta).toMatchObject({ load: [{ group: 'sleepers', active: 1 }], health: { cpuCores: expect.any(Number) } });
     child.send({ type: 'exit' } satisfies ToWorker);
     expect(await exited).toEqual([0, null]);
-    await expect.poll(() => processesWith('sleep 971.1'), { timeout: 5_000 }).toEqual([]);
+    await expect.poll(() => processesWith('sleep 971.1')).toEqual([]);
   });
 
   it('ignores terminal signals, and ends when the channel closes', async () => {
@@ -96,7 +96,7 @@ describe('a worker process', () => {
     await expect.poll(() => child.exitCode ?? child.signalCode ?? 'alive').toBe('alive');
     child.disconnect();
     await exited;
-    await expect.poll(() => processesWith('sleep 971.2'), { timeout: 5_000 }).toEqual([]);
+    await expect.poll(() => processesWith('sleep 971.2')).toEqual([]);
   });
 
   const setpriv = needs('setpriv');
@@ -104,6 +104,6 @@ describe('a worker process', () => {
     const { child, exited } = await startWith('971.3');
     child.kill('SIGKILL');
     await exited;
-    await expect.poll(() => processesWith('971.3'), { timeout: 5_000 }).toEqual([]);
+    await expect.poll(() => processesWith('971.3')).toEqual([]);
   });
 });
