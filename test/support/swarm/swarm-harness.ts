@@ -90,6 +90,22 @@ deadline: ${holdS < 120 ? 2 : 5}m
 `;
 }
 
+/** CI keeps only the first 600 characters of a failure's message. */
+function summarizeStatus({ node: author, phase, sinceT0Ms, term, board, nodes }: StatusView): string {
+  const boardFacts = [
+    `from ${nodes.find(({ node }) => node === author)?.name ?? author}: ${phase}`,
+    sinceT0Ms === null ? 'no T0' : `${sinceT0Ms} ms after T0`,
+    `coordinator ${board.coordinator ?? 'unknown'} in term ${term}`,
+    `${board.nodesLive}/${board.nodesExpected} nodes`,
+    `${board.endpointsActive}/${board.endpointsPlanned} endpoints`,
+  ];
+  const nodeFacts = nodes.map(({ name, state, voter, shards, health }) => {
+    const load = health === null ? '' : `, ${health.active} active, ${Math.round(health.behindMs / 1000)} s behind`;
+    return `${name} ${state}${voter ? ' voter' : ''}, ${shards} shards${load}`;
+  });
+  return [boardFacts.join(', '), ...nodeFacts].join('; ');
+}
+
 /** Environment variable set for every started process, so that it can be found regardless of its name. */
 const HARNESS_VARIABLE = 'QUILT_TEST_KIT';
 
@@ -170,7 +186,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
         },
         SWARM_TIMEOUT_MS,
       ).catch((error) => {
-        throw new Error(`${error.message}; the last status was ${JSON.stringify(last)}`);
+        throw new Error(`${error.message}; the last status was ${last === null ? 'missing' : summarizeStatus(last)}`);
       });
       return last as unknown as StatusView;
     },
