@@ -153,6 +153,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     sweepGossip();
     monitor.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
     void seeds.ensureConnected();
+    if (init.relayed === true) context.relays.retryReservations();
   }, limits.sweepMs);
   sweeper.unref();
 

@@ -16,7 +16,8 @@
 
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
-import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
+import type { Identify } from '@libp2p/identify';
+import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger, TopologyFilter } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
@@ -37,7 +38,7 @@ interface Transports {
   dial(address: Multiaddr, options: { signal: AbortSignal; onProgress: (event: { type: string }) => void }): Promise<Connection>;
 }
 
-export type Libp2pHost = Libp2p<{ gossip: GossipService; transports: Transports }>;
+export type Libp2pHost = Libp2p<{ gossip: GossipService; identify: Identify; transports: Transports }>;
 
 /** Returns a host that is not yet started, so that handlers can be registered before the first connection. */
 export async function createHost(
@@ -68,7 +69,11 @@ export async function createHost(
         inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
         outboundSocketInactivityTimeout: limits.silenceMsMax * 2,
       }),
-      circuitRelayTransport({ maxInboundStopStreams: limits.connectionsMax, maxOutboundStopStreams: limits.connectionsMax }),
+      circuitRelayTransport({
+        maxInboundStopStreams: limits.connectionsMax,
+        maxOutboundStopStreams: limits.connectionsMax,
+        discoveryFilter: NO_DISCOVERY_FILTER,
+      }),
     ],
     connectionProtector: swarmKeyProtector(init.swarmKey),
     connectionEncrypters: [(components) => limitHandshakes(noiseEncrypter(components))],
@@ -86,7 +91,13 @@ export async function createHost(
  * Relay reservations per node. Every seed is a relay, including seeds that join later. A second relay keeps the node
  * reachable if the first seed fails; a third adds nothing.
  */
-const RELAYS = 2;
+export const RELAYS = 2;
+
+/**
+ * By default, a node asks a relay for a reservation only when it first identifies it. If that connection is itself
+ * relayed, the attempt fails, and the direct connection that follows would not lead to another.
+ */
+const NO_DISCOVERY_FILTER: TopologyFilter = { has: () => false, add: () => {}, remove: () => {} };
 
 const listenAddresses = ({ listen, relayed }: MeshInit): string[] => [
   ...listen,

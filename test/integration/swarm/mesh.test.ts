@@ -1,8 +1,12 @@
 // Tests pairs of mesh nodes over real sockets: message ordering, requests, rejections, relays and error codes.
 
-import { describe, expect, it } from 'vitest';
+import { randomBytes } from 'node:crypto';
+import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createHost } from '../../../node/adapters/mesh/host.ts';
+import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { createMesh } from '../../../node/adapters/mesh.ts';
-import { fromText, SWARM_KEY, startMesh, stopMesh, text } from '../../support/swarm/mesh-helpers.ts';
+import { fromText, SWARM_ID, SWARM_KEY, startMesh, stopMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
@@ -211,6 +215,41 @@ describe('an outbound-only node', () => {
     other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
     await until('the other node is connected to its seed', () => other.mesh.seedState().connected);
     expect(codeOf(await other.mesh.dial(natted.mesh.self, announced))).toBe('ok');
+  });
+
+  it('is reachable through a second relay that first reached it through the failed one', async () => {
+    const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
+    const natted = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
+    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    const announced = natted.mesh.addresses();
+    await second.mesh.dial(natted.mesh.self, announced);
+    await until('it has a second reservation', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    await stopMesh(first);
+    const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
+    other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
+    await until('the other node is connected to its seed', () => other.mesh.seedState().connected);
+    expect(codeOf(await other.mesh.dial(natted.mesh.self, announced))).toBe('ok');
+  });
+
+  it('asks a relay again after a request for a reservation failed', async () => {
+    const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: ['/ip4/127.0.0.1/tcp/0'], seeds: [] };
+    const relay = await createHost({ ...init, relay: true, handlers: undefined as never }, DEFAULT_MESH_LIMITS, [], {});
+    onTestFinished(() => relay.stop());
+    await relay.start();
+    let requests = 0;
+    relay.use(RELAY_V2_HOP_CODEC, (stream, connection, next) => {
+      requests += 1;
+      relay.unuse(RELAY_V2_HOP_CODEC);
+      stream.abort(new Error('the relay is busy'));
+      next(stream, connection);
+    });
+    const natted = await startMesh({ listen: [], relayed: true, limits: { sweepMs: 500 } });
+    const addresses = relay.getMultiaddrs().map(String);
+    await natted.mesh.dial(relay.peerId.toString(), addresses);
+    await until('the first request has failed', () => requests === 1);
+    natted.mesh.learn(relay.peerId.toString(), addresses, true);
+    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    expect(natted.downs).toEqual([]);
   });
 
   it('dials back a relayed peer, and stays connected when the relay goes down', async () => {
