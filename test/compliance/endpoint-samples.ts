@@ -29,9 +29,9 @@ afterAll(() => rmSync(scenarioFolder, { recursive: true }));
 
 export const samples: Readonly<Record<string, EndpointSample>> = {
   http: {
-    behavior: (port) => ({
+    behavior: (port, timeout = '800ms') => ({
       baseUrl: `http://127.0.0.1:${port}`,
-      timeout: '800ms',
+      timeout,
       think: '20ms',
       retryDelay: '20ms',
       onFailure: 'continue',
@@ -43,28 +43,28 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
     expectedMetric: 'http_req_duration',
   },
   script: {
-    behavior: (port) => ({ file: './journey.js', baseUrl: `http://127.0.0.1:${port}`, timeout: '800ms', retryDelay: '20ms' }),
+    behavior: (port, timeout = '800ms') => ({ file: './journey.js', baseUrl: `http://127.0.0.1:${port}`, timeout, retryDelay: '20ms' }),
     expectedMetric: 'http_req_duration',
   },
   websocket: {
-    behavior: (port) => ({
+    behavior: (port, timeout) => ({
       url: `ws://127.0.0.1:${port}/`,
       send: { rate: 50, json: { id: '${message.id}', at: '${message.sentAtMs}' } },
-      roundTrip: { when: { json: '$.id' }, id: '$.id', timeout: '800ms' },
+      roundTrip: { when: { json: '$.id' }, id: '$.id', timeout: timeout ?? '800ms' },
       delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at' },
-      ping: '50ms',
+      ping: timeout ?? '50ms',
       reconnect: { attempts: 5, wait: '20ms', factor: 1 },
-      after: [{ name: 'bye', url: `http://127.0.0.1:${port}/`, timeout: '200ms' }],
+      after: [{ name: 'bye', url: `http://127.0.0.1:${port}/`, timeout: timeout ?? '200ms' }],
     }),
     expectedMetric: 'ws_rtt',
   },
   hls: {
-    behavior: (port) => ({ url: `http://127.0.0.1:${port}/live.m3u8`, timeout: '800ms', restart: '50ms' }),
+    behavior: (port, timeout = '800ms') => ({ url: `http://127.0.0.1:${port}/live.m3u8`, timeout, restart: '50ms' }),
     expectedMetric: 'hls_first_frame',
   },
   viewer: {
-    behavior: (port) => ({
-      stream: { url: `http://127.0.0.1:${port}/live.m3u8`, timeout: '800ms', restart: '50ms' },
+    behavior: (port, timeout = '800ms') => ({
+      stream: { url: `http://127.0.0.1:${port}/live.m3u8`, timeout, restart: '50ms' },
       socket: { url: `ws://127.0.0.1:${port}/`, onOpen: [{ text: 'here' }], reconnect: { attempts: 5, wait: '20ms', factor: 1 } },
     }),
     expectedMetric: 'hls_first_frame',
@@ -89,15 +89,17 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
     expectedMetric: 'echo_rtt',
     // A plain echo client may mistake garbage for its echo.
     unnoticedModes: ['garbage', 'half'],
+    // This is still shorter than the program's own socket timeout.
+    graceMs: 4000,
     needs: ['python3'],
   },
   sip: {
-    behavior: (port) => ({
+    behavior: (port, timeout = '800ms') => ({
       server: `sip:127.0.0.1:${port};transport=tcp`,
       call: `sip:meeting@127.0.0.1:${port}`,
       joinedWhen: 'media',
       redial: { attempts: 5, wait: '20ms', factor: 1 },
-      media: { firstPacketTimeout: '800ms' },
+      media: { firstPacketTimeout: timeout },
     }),
     expectedMetric: 'sip_call_setup',
   },
@@ -111,21 +113,21 @@ export const samples: Readonly<Record<string, EndpointSample>> = {
     expectedMetric: 'h323_call_setup',
   },
   rtp: {
-    behavior: (port) => ({
+    behavior: (port, timeout = '800ms') => ({
       streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }],
       joinedWhen: 'media',
-      firstPacketTimeout: '800ms',
+      firstPacketTimeout: timeout,
     }),
     expectedMetric: 'rtp_first_packet',
     isDatagram: true,
   },
   sipp: {
-    behavior: (port) => ({
+    behavior: (port, timeout = '800ms') => ({
       server: `127.0.0.1:${port}`,
       transport: 't1',
       localIp: '127.0.0.1',
       calls: { length: '50ms', rate: 5 },
-      timeouts: { receive: '800ms' },
+      timeouts: { receive: timeout },
     }),
     expectedMetric: 'sipp_response_time',
     needs: ['sipp'],

@@ -11,8 +11,8 @@ import { countOpenHandles, eventually, noMoreHandlesThan, settled, sleep } from 
 export interface EndpointSubject {
   readonly type: EndpointType<unknown>;
   readonly startServer: () => Promise<MisbehavingServer>;
-  /** `port` is the server's, on 127.0.0.1. */
-  readonly behavior: (port: number) => object;
+  /** `port` is the server's, on 127.0.0.1. A case in which no timeout may expire passes a long `timeout`. */
+  readonly behavior: (port: number, timeout?: string) => object;
   /** A metric that must be recorded against a healthy target. */
   readonly expectedMetric: string;
   /** The modes of the server that the type cannot tell from a healthy target. */
@@ -22,6 +22,8 @@ export interface EndpointSubject {
   /** Targets in addition to the server's port. */
   readonly targets?: readonly string[];
   readonly scenarioFolder?: string;
+  /** A longer grace period, for a type whose program must finish starting before it can leave. */
+  readonly graceMs?: number;
 }
 
 export interface Fixture {
@@ -34,13 +36,16 @@ export interface Fixture {
 const GRACE_MS = 1000;
 /** A busy machine may notice the end of a grace period slightly late. */
 const SLACK_MS = 700;
+/** The timeouts and the grace period against a healthy target, which a busy machine must not exceed. */
+const HEALTHY_LIMIT_MS = 5000;
 
 export function stop(running: RunningEndpoint, reason: Parameters<RunningEndpoint['abort']>[0]): Promise<number | null> {
   running.abort(reason);
   return settled(running.ended, 'run()');
 }
 
-const startThree = (harness: EndpointHarness): RunningEndpoint[] => Array.from({ length: 3 }, () => harness.run(GRACE_MS));
+const startThree = (harness: EndpointHarness, graceMs = GRACE_MS): RunningEndpoint[] =>
+  Array.from({ length: 3 }, () => harness.run(graceMs));
 const stateOf = ({ recorded, joined, failures, broken }: EndpointHarness): string =>
   JSON.stringify({ recorded: [...recorded.keys()], joined: joined(), failures: failures.slice(0, 3), generatorErrors: broken.slice(0, 3) });
 
@@ -56,7 +61,7 @@ async function describesItself({ subject: { type, behavior }, server: { port } }
 
 async function worksWhenHealthy({ subject: { type, expectedMetric }, start }: Fixture): Promise<void> {
   const harness = await start();
-  const running = startThree(harness);
+  const running = startThree(harness, HEALTHY_LIMIT_MS);
   await eventually(
     () => harness.recorded.has(expectedMetric) && harness.joined() === 3,
     () => `3 endpoints must join and record ${expectedMetric}: ${stateOf(harness)}`,
@@ -80,23 +85,24 @@ async function respectsAllowlist({ server, start }: Fixture): Promise<void> {
   assert.equal(server.accepted(), 0);
 }
 
-async function leavesInTime({ server, start }: Fixture, mode: ServerMode, reason: 'leave' | 'drain' | 'now'): Promise<void> {
+async function leavesInTime({ subject, server, start }: Fixture, mode: ServerMode, reason: 'leave' | 'drain' | 'now'): Promise<void> {
+  const { graceMs = GRACE_MS } = subject;
   server.mode = mode;
   const harness = await start();
   const shutdownTimes = [0, 15, 60, 250].map(async (afterMs) => {
-    const running = harness.run(GRACE_MS);
+    const running = harness.run(graceMs);
     await sleep(afterMs);
     return stop(running, reason);
   });
-  const limitMs = (reason === 'now' ? 100 : GRACE_MS) + SLACK_MS;
+  const limitMs = (reason === 'now' ? 100 : graceMs) + SLACK_MS;
   for (const elapsedMs of await Promise.all(shutdownTimes)) assert.ok((elapsedMs ?? 0) < limitMs, `an endpoint left after ${elapsedMs} ms`);
   assert.deepEqual([...harness.broken, ...harness.violations], []);
 }
 
 /** `expected` matches the failures, or is null if there need not be any. */
-async function blamesTarget({ start }: Fixture, expected: RegExp | null): Promise<void> {
+async function blamesTarget({ subject, start }: Fixture, expected: RegExp | null): Promise<void> {
   const harness = await start();
-  const running = harness.run(GRACE_MS);
+  const running = harness.run(subject.graceMs ?? GRACE_MS);
   await eventually(
     () => expected?.test(harness.failures.join()) ?? true,
     () => `the endpoint must call fail() with a cause that matches ${expected}: ${stateOf(harness)}`,
@@ -137,9 +143,13 @@ export async function withFixture(subject: EndpointSubject, check: (fixture: Fix
 
 export function endpointCases(subject: EndpointSubject): ComplianceCase[] {
   const caseOf = (name: string, check: (fixture: Fixture) => Promise<void>) => ({ name, run: () => withFixture(subject, check) });
+  const withLongTimeouts: EndpointSubject = { ...subject, behavior: (port) => subject.behavior(port, `${HEALTHY_LIMIT_MS}ms`) };
   return [
     caseOf('describes itself: strict options, targets, a cost, documented metrics', describesItself),
-    caseOf('works against a healthy target, and records only declared metrics', worksWhenHealthy),
+    {
+      name: 'works against a healthy target, and records only declared metrics',
+      run: () => withFixture(withLongTimeouts, worksWhenHealthy),
+    },
     caseOf('sends nothing to a target that is not listed', respectsAllowlist),
     ...SERVER_MODES.flatMap((mode) =>
       (['leave', 'drain', 'now'] as const).map((reason) =>

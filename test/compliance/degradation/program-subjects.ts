@@ -40,7 +40,10 @@ export const programSubjects: Readonly<Record<string, DegradationSubject>> = {
     async start(degradation) {
       const echo = (line: string, failure: Failure | null) =>
         failure === 'frozen' ? line.slice(0, 3) : failure === 'plausible but wrong' ? 'hello from the cache\n' : line;
-      return { users: { behavior: { ...samples.exec!.behavior(await startResponder(degradation, echo)), endpointsPerProcess: 5 } } };
+      const port = await startResponder(degradation, echo);
+      // At the sample's rate, the cells together overload a busy machine, and the healthy one falls furthest behind.
+      const settings = { host: '127.0.0.1', port, intervalMs: 250 };
+      return { users: { behavior: { ...samples.exec!.behavior(port), settings, endpointsPerProcess: 5 } } };
     },
     impossible: { 'one stream of several': 'the example program has one connection with one kind of message' },
     tolerable: ['half speed'],
