@@ -55,7 +55,7 @@ function mergeSeries(entries: readonly Series[]): Series[] {
   });
 }
 
-function mergeErrors(entries: readonly ErrorCount[]): ErrorCount[] {
+export function mergeErrors(entries: readonly ErrorCount[]): ErrorCount[] {
   const byKey = new Map<string, ErrorCount>();
   for (const error of entries) {
     const key = `${error.side}\u001f${error.group}\u001f${error.cause}`;

@@ -12,7 +12,15 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { startProgram } from '../../node/base/programs/program.ts';
 import { needs } from '../support/prerequisites.ts';
-import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasJoined,
+  rateOf,
+  startWorkerHarness,
+  trendOf,
+  type WorkerCondition,
+  type WorkerHarness,
+} from '../support/swarm/worker-harness.ts';
 
 const examples = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -37,11 +45,12 @@ interface Run {
   readonly forMs?: string;
   readonly gracefulStop?: string;
   readonly variables?: object;
+  readonly isDone?: WorkerCondition;
 }
 
 async function start(
   behavior: object,
-  { endpoints = 1, forMs = '2s', gracefulStop = '1s', variables = {} }: Run = {},
+  { endpoints = 1, forMs = '50s', gracefulStop = '10s', variables = {} }: Run = {},
 ): Promise<WorkerHarness> {
   const group = {
     type: 'exec',
@@ -59,9 +68,9 @@ async function start(
   return harness;
 }
 
-async function run(behavior: object, timing?: Run): Promise<WorkerHarness> {
+async function run(behavior: object, { isDone, ...timing }: Run = {}): Promise<WorkerHarness> {
   const harness = await start(behavior, timing);
-  await harness.runAll();
+  await (isDone === undefined ? harness.runAll() : harness.runUntil(isDone));
   return harness;
 }
 
@@ -90,7 +99,7 @@ describe('examples', () => {
         endpointsPerProcess: 10,
         metrics: { echo_rtt: { kind: 'trend', unit: 'ms' }, echo_lines: { kind: 'counter' } },
       },
-      { endpoints: 5, forMs: '1500ms' },
+      { endpoints: 5, isDone: (worker) => hasJoined(5)(worker) && counterOf(worker.metric('echo_lines')) > 25 },
     );
     expect(counterOf(harness.metric('echo_lines'))).toBeGreaterThan(25);
     expect(trendOf(harness.metric('echo_rtt', { group: 'programs' })).count).toBe(counterOf(harness.metric('echo_lines')));
@@ -109,7 +118,10 @@ describe('examples', () => {
     const port = await listen(createHttpServer((_request, response) => response.end('ok')));
     const url = `http://127.0.0.1:${port}/`;
     const metrics = { probe_ms: { kind: 'trend', unit: 'ms' }, probe_ok: { kind: 'rate', unit: 'percent' } };
-    const harness = await run({ command: ['sh', './probe.sh', url], targets: [url], metrics }, { endpoints: 2, forMs: '1500ms' });
+    const harness = await run(
+      { command: ['sh', './probe.sh', url], targets: [url], metrics },
+      { endpoints: 2, isDone: ({ metric }) => rateOf(metric('probe_ok')).pass >= 2 },
+    );
     expect(rateOf(harness.metric('probe_ok')).pass).toBeGreaterThanOrEqual(2);
     expect(trendOf(harness.metric('probe_ms')).count).toBe(rateOf(harness.metric('probe_ok')).pass);
     expect(causesOf(harness)).toEqual([]);
@@ -127,7 +139,7 @@ describe('examples', () => {
       sip_response_time: { kind: 'trend', unit: 'ms' },
     };
     const settings = { target: '127.0.0.1:15072', localIp: '127.0.0.1', rate: 50 };
-    const timing = { forMs: '3s', gracefulStop: '3s' };
+    const timing: Run = { isDone: ({ metric }) => counterOf(metric('sip_calls')) > 50 };
     const harness = await run({ command: ['python3', './sipp_supervisor.py'], targets: ['127.0.0.1:15072'], settings, metrics }, timing);
     const calls = counterOf(harness.metric('sip_calls'));
     expect(calls).toBeGreaterThan(50);
@@ -228,6 +240,6 @@ it('withholds only the marked secrets of the environment from a program, unless 
   cleanups.push(vi.unstubAllEnvs);
   const variables = { shop: { default: 'MARKER-SHOP_TOKEN', secret: true }, otherToken: 'MARKER-OTHER_TOKEN' };
   const script = 'echo "has $(env | grep MARKER- | cut -d= -f1 | sort | xargs)"; read line';
-  const harness = await run({ command: ['sh', '-c', script], environment: { GIVEN_TOKEN: '${vars.shop}' } }, { forMs: '100ms', variables });
+  const harness = await run({ command: ['sh', '-c', script], environment: { GIVEN_TOKEN: '${vars.shop}' } }, { variables });
   expect(harness.errors()[0]?.example).toBe('not JSON: has GIVEN_TOKEN OTHER_TOKEN');
 });

@@ -38,7 +38,7 @@ function writeEndpoint(name: string, members: string): string {
 
 const IDLE = 'prepare: async () => ({ close() {}, create: (context) => ({ run: async () => context.expect("a").close() }) })';
 
-describe.concurrent('a plug-in that fails', () => {
+describe.concurrent('a plug-in that fails', { timeout: 120_000 }, () => {
   it('in targets() is reported by validate with its position', async () => {
     writeEndpoint('targets', "targets() { throw new Error('no targets'); }");
     expect(await quilt('validate', 'targets.yaml')).toEqual({ code: 104, text: expect.stringMatching(/targets\.ts:3:\d+ .*no targets/) });

@@ -16,7 +16,7 @@ test('a room that is muted from the start sends full packets of silence in place
   };
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const scenario = JSON.stringify({ name: 'muted', groups: { rooms: { type: 'h323', load, behavior } } });
-  const run = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'], typeNames: ['h323'] });
+  const run = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'] });
   onTestFinished(() => run.close());
   run.grant(60_000);
   run.load(run.shards[0]!);

@@ -6,7 +6,15 @@ import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { dropDatagrams } from '../../../tools/lab/nft-loss.ts';
 import { needsRoot } from '../../support/prerequisites.ts';
-import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasErrors,
+  rateOf,
+  startWorkerHarness,
+  trendOf,
+  type WorkerCondition,
+  type WorkerHarness,
+} from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -22,19 +30,24 @@ async function startEcho(): Promise<number> {
   return socket.address().port;
 }
 
-async function stream(port: number, behavior: object, count = 10, ms = 2500): Promise<WorkerHarness> {
-  const load = { endpoints: count, shape: [{ step: count, for: `${ms}ms` }] };
+const hasSent =
+  (packets: number): WorkerCondition =>
+  ({ metric }) =>
+    counterOf(metric('rtp_packets_sent')) >= packets;
+
+async function stream(port: number, behavior: object, count: number, isDone: WorkerCondition): Promise<WorkerHarness> {
+  const load = { endpoints: count, shape: [{ step: count, for: '50s' }] };
   const fullBehavior = { streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }], joinedWhen: 'media', ...behavior };
   const scenario = JSON.stringify({ name: 'streams', groups: { streams: { type: 'rtp', load, behavior: fullBehavior } } });
   const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   cleanups.push(() => harness.close());
-  await harness.runAll();
+  await harness.runUntil(isDone);
   return harness;
 }
 
 describe('streams to an echo', () => {
   it.each(['shared', 'own'])('are distinguished on %s ports, without loss', async (ports) => {
-    const harness = await stream(await startEcho(), { ports });
+    const harness = await stream(await startEcho(), { ports }, 10, hasSent(10 * 110));
     expect(harness.errors()).toEqual([]);
     expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
     expect(trendOf(harness.metric('rtp_first_packet')).count).toBe(10);
@@ -48,7 +61,7 @@ describe('streams to an echo', () => {
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');
     cleanups.push(() => socket.close());
-    const harness = await stream(socket.address().port, { firstPacketTimeout: '300ms' }, 3, 1000);
+    const harness = await stream(socket.address().port, { firstPacketTimeout: '300ms' }, 3, hasErrors(3));
     expect(harness.errors().map(({ side, cause, count }) => [side, cause, count])).toEqual([['target', 'media-silent', 3]]);
   });
 });
@@ -59,7 +72,7 @@ describe.skipIf(nft.isMissing)(nft.title('packet loss from the kernel'), () => {
     const port = await startEcho();
     const loss = dropDatagrams(port, 10);
     cleanups.push(loss.stop);
-    const harness = await stream(port, {}, 20, 3500);
+    const harness = await stream(port, {}, 20, hasSent(20 * 165));
     const dropped = loss.dropped();
     const { pass, total } = rateOf(harness.metric('rtp_lost'));
     expect(total).toBeGreaterThan(20 * 150);

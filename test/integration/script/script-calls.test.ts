@@ -42,7 +42,7 @@ async function prepare({ onTestFinished }: TestContext, body: string, behavior: 
   return {
     ...harness,
     start,
-    ended: () => until('the user has ended', hasEnded),
+    ended: () => harness.waitUntil(hasEnded),
     async run() {
       start();
       await this.ended();
@@ -194,7 +194,7 @@ describe.concurrent('sessions', () => {
     const { target } = await serve(context);
     const player = { type: 'hls', url: `${target.url}/vod-token/\${params.accessToken}/master.m3u8` };
     const body = `saw(user, await codeOf(user.hls('player', { accessToken: 'Zq8wXk31' }).playing()));`;
-    const run = await (await prepare(context, body, { timeout: '100ms', clients: { player } })).run();
+    const run = await (await prepare(context, body, { timeout: '2s', clients: { player } })).run();
     expect([run.saw(), run.counts().failed]).toEqual([[run.errors()[0]?.cause], 1]);
     expect(run.errors()[0]).toMatchObject({ side: 'target', example: expect.stringContaining('/vod-token/.../master.m3u8') });
   });

@@ -5,7 +5,15 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasErrors,
+  hasJoined,
+  rateOf,
+  startWorkerHarness,
+  trendOf,
+  type WorkerHarness,
+} from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -17,17 +25,14 @@ const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.error
 interface CallSetup {
   readonly settings?: Partial<TargetOptions>;
   readonly behavior?: object;
-  readonly load?: object;
+  readonly endpoints?: number;
+  readonly stay?: string;
+  readonly isDone?: (harness: WorkerHarness, target: Awaited<ReturnType<typeof startTarget>>) => boolean;
   readonly transport?: string;
 }
 
-/** Runs callers (by default six, in two meetings) until all have left. */
-async function runCalls({
-  settings = {},
-  behavior = {},
-  load = { endpoints: 6, shape: [{ step: 6, for: '1500ms' }] },
-  transport = 'udp',
-}: CallSetup) {
+/** Runs callers (by default six, in two meetings) until the condition holds or all have left. */
+async function runCalls({ settings = {}, behavior = {}, endpoints = 6, stay = '50s', isDone, transport = 'udp' }: CallSetup) {
   const target = await startTarget({ serviceTimeMs: 1, serviceTimeJitterMs: 0, sipAnswerDelayMs: 5, ...settings });
   cleanups.push(() => target.stop());
   const meetings = {
@@ -42,8 +47,8 @@ async function runCalls({
   const group = {
     type: 'sip',
     meetings: 'round-robin',
-    load,
-    gracefulStop: '2s',
+    load: { endpoints, shape: [{ step: endpoints, for: stay }] },
+    gracefulStop: '10s',
     behavior: {
       server: `sip:127.0.0.1:${target.sipPort};transport=${transport}`,
       call: '${meeting.uri}',
@@ -60,15 +65,14 @@ async function runCalls({
     const { facts } = await harness.waitForMessage('provisioned');
     harness.host.handle({ type: 'meetings', facts });
   }
-  await harness.runAll();
+  await (isDone === undefined ? harness.runAll() : harness.runUntil(() => isDone(harness, target)));
   return { lab: harness, target };
 }
 
 describe('calls into meetings', () => {
   it('carry and measure audio and video in both directions, and end gracefully', async () => {
     // Long enough for a quality sample, even if a busy machine takes seconds to set up the calls.
-    const load = { endpoints: 6, shape: [{ step: 6, for: '4s' }] };
-    const { lab: harness, target } = await runCalls({ load, behavior: { media: { video: 'video-150k' } } });
+    const { lab: harness, target } = await runCalls({ stay: '4s', behavior: { media: { video: 'video-150k' } } });
     expect(harness.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
     expect(causesOf(harness)).toEqual([]);
     expect(trendOf(harness.metric('sip_call_setup')).count).toBe(6);
@@ -81,7 +85,11 @@ describe('calls into meetings', () => {
 
   it.each(['tcp', 'udp'])('talk, mute, hold, send DTMF and OPTIONS, and rejoin over %s', async (transport) => {
     const steps = [{ talk: '100ms' }, { mute: '50ms' }, { hold: '50ms' }, { dtmf: '1#' }, { options: true }, { rejoin: '20ms' }];
-    const { lab: harness, target } = await runCalls({ transport, behavior: { do: steps, repeat: true } });
+    const { lab: harness, target } = await runCalls({
+      transport,
+      behavior: { do: steps, repeat: true },
+      isDone: (_, server) => server.stats().sip.calls.answered >= 12,
+    });
     expect(causesOf(harness)).toEqual([]);
     const { calls, digits, requests } = target.stats().sip;
     expect(calls.total).toBeGreaterThan(6);
@@ -95,6 +103,7 @@ describe('calls into meetings', () => {
     const { lab: harness, target } = await runCalls({
       settings: { sipAuth },
       behavior: { auth: { user: '${endpoint.id}', password: 'secret' }, register: { expires: '2m' } },
+      isDone: hasJoined(6),
     });
     expect(causesOf(harness)).toEqual([]);
     expect(trendOf(harness.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(6);
@@ -106,7 +115,8 @@ describe('calls into meetings', () => {
     const { lab: harness, target } = await runCalls({
       settings: { sipPin: 'required' },
       behavior: { pin: { digits: '${meeting.passcode}#', after: '50ms' } },
-      load: { endpoints: 2, shape: [{ step: 2, for: '3s' }] },
+      endpoints: 2,
+      isDone: (worker, server) => hasJoined(2)(worker) && server.stats().sip.digits.event >= 14,
     });
     expect(causesOf(harness)).toEqual([]);
     expect(target.stats().sip.digits.event).toBe(14);
@@ -114,7 +124,10 @@ describe('calls into meetings', () => {
   });
 
   it('use a dedicated port pair each when configured', async () => {
-    const { lab: harness } = await runCalls({ behavior: { localPort: 'own', media: { ports: 'own', rtcpMux: false } } });
+    const { lab: harness } = await runCalls({
+      behavior: { localPort: 'own', media: { ports: 'own', rtcpMux: false } },
+      isDone: hasJoined(6),
+    });
     expect(causesOf(harness)).toEqual([]);
     expect(harness.counts().finished).toBe(6);
     expect(trendOf(harness.metric('sip_rtp_first_packet')).count).toBe(6);
@@ -122,12 +135,13 @@ describe('calls into meetings', () => {
 });
 
 describe('target failures', () => {
-  const shortLoad = { endpoints: 3, shape: [{ step: 3, for: '1200ms' }] };
+  const untilThreeFail = { endpoints: 3, isDone: hasErrors(3) };
 
   it('reports a 503 and honors Retry-After', async () => {
     const { lab: harness } = await runCalls({
       settings: { sipRejectRate: 1 },
-      load: shortLoad,
+      endpoints: 3,
+      stay: '1800ms',
       behavior: { redial: { attempts: 5, wait: '1ms', factor: 1 } },
     });
     expect(causesOf(harness)).toEqual(['target status-503']);
@@ -141,7 +155,7 @@ describe('target failures', () => {
   it('reports no response as a timeout after 64*T1', async () => {
     const { lab: harness } = await runCalls({
       settings: { sipSilentRate: 1 },
-      load: { endpoints: 3, shape: [{ step: 3, for: '3s' }] },
+      ...untilThreeFail,
       behavior: { t1: '20ms' },
     });
     expect(causesOf(harness)).toEqual(['target timeout']);
@@ -151,7 +165,7 @@ describe('target failures', () => {
   it('gives up on an endless challenge loop', async () => {
     const { lab: harness, target } = await runCalls({
       settings: { sipAuth: 'md5', sipAuthLoop: 'on' },
-      load: shortLoad,
+      ...untilThreeFail,
       behavior: { auth: { user: 'x', password: 'secret' } },
     });
     expect(causesOf(harness)).toEqual(['target auth-rejected']);
@@ -159,14 +173,14 @@ describe('target failures', () => {
   });
 
   it('reports a dropped call', async () => {
-    const { lab: harness } = await runCalls({ settings: { sipDropAfterMs: 200 }, load: shortLoad });
+    const { lab: harness } = await runCalls({ settings: { sipDropAfterMs: 200 }, ...untilThreeFail });
     expect(causesOf(harness)).toEqual(['target dropped']);
   });
 
   it('detects a bridge that answers but sends no media', async () => {
     const { lab: harness } = await runCalls({
       settings: { sipMedia: 'none' },
-      load: shortLoad,
+      ...untilThreeFail,
       behavior: { joinedWhen: 'answered', media: { firstPacketTimeout: '300ms' } },
     });
     expect(causesOf(harness)).toEqual(['target media-silent']);
@@ -175,7 +189,7 @@ describe('target failures', () => {
   it('counts lost packets and lowers the MOS', async () => {
     const { lab: harness } = await runCalls({
       settings: { rtpLossRate: 0.1, seed: 7 },
-      load: { endpoints: 6, shape: [{ step: 6, for: '2500ms' }] },
+      isDone: ({ metric }) => counterOf(metric('sip_rtp_packets_sent')) >= 6 * 125,
     });
     const { pass, total } = rateOf(harness.metric('sip_rtp_lost'));
     expect(pass / total).toBeGreaterThan(0.05);
@@ -190,12 +204,12 @@ describe('target failures', () => {
     const behavior = { server: `sip:127.0.0.1:${target.sipPort}`, call: 'sip:100000000@127.0.0.1' };
     const scenario = JSON.stringify({
       name: 'x',
-      groups: { people: { type: 'sip', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, behavior } },
+      groups: { people: { type: 'sip', load: { endpoints: 1, shape: [{ step: 1, for: '50s' }] }, behavior } },
     });
     await fetch(`${target.url}/api/meetings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"title":"m"}' });
     const harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${target.sipPort}`] });
     cleanups.push(() => harness.close());
-    await harness.runAll();
+    await harness.runUntil(hasErrors(1));
     expect(causesOf(harness)).toEqual(['target sdp-media-target-refused']);
     expect(target.stats().sip.rtp.in).toBe(0);
   });

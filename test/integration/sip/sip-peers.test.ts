@@ -10,7 +10,15 @@ import { type LossyProxyFaults, startLossyProxy } from '../../support/peers/loss
 import { runSippUac, startSippUas } from '../../support/peers/sipp.ts';
 import { startCapture } from '../../support/peers/tshark.ts';
 import { needs, needsRoot } from '../../support/prerequisites.ts';
-import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasErrors,
+  hasJoined,
+  rateOf,
+  startWorkerHarness,
+  trendOf,
+  type WorkerHarness,
+} from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -19,15 +27,19 @@ afterEach(async () => {
 
 const xml = (name: string): string => readFileSync(fileURLToPath(new URL(`../../support/sip/sipp/${name}`, import.meta.url)), 'utf8');
 const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
-const constantLoad = (count: number, ms: number) => ({ endpoints: count, shape: [{ step: count, for: `${ms}ms` }] });
+const countOf = (harness: WorkerHarness, trend: string): number => trendOf(harness.metric(trend)).count;
+const constantLoad = (count: number, ms = 50_000) => ({ endpoints: count, shape: [{ step: count, for: `${ms}ms` }] });
 
 async function startHarness(groups: object, host = '127.0.0.1'): Promise<WorkerHarness> {
-  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'peers', groups }), targets: [`${host}:*`] });
+  const harness = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'peers', groups }),
+    targets: [`${host}:*`],
+  });
   cleanups.push(() => harness.close());
   return harness;
 }
 
-const callerGroups = (port: number, behavior: object = {}, load: object = constantLoad(10, 1500)) => ({
+const callerGroups = (port: number, behavior: object = {}, load: object = constantLoad(10)) => ({
   people: {
     type: 'sip',
     load,
@@ -42,7 +54,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     const uas = await startSippUas();
     cleanups.push(uas.stop);
     const harness = await startHarness(callerGroups(uas.port, { joinedWhen: 'media' }));
-    await harness.runAll();
+    await harness.runUntil(() => hasJoined(10)(harness) && counterOf(harness.metric('sip_rtp_packets_received')) >= 10 * 60);
     expect(causesOf(harness)).toEqual([]);
     expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
     expect(trendOf(harness.metric('sip_call_setup')).count).toBe(10);
@@ -53,7 +65,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
   it('sends a ringing response after answering, and modifies the session in the call', async () => {
     const uas = await startSippUas(xml('uas-late-ringing.xml'), { calls: 3 });
     cleanups.push(uas.stop);
-    const harness = await startHarness(callerGroups(uas.port, {}, constantLoad(3, 1200)));
+    const harness = await startHarness(callerGroups(uas.port, {}, constantLoad(3, 2500)));
     await harness.runAll();
     expect(causesOf(harness)).toEqual([]);
     const code = await uas.ended;
@@ -63,8 +75,8 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
   it('sends early media', async () => {
     const uas = await startSippUas(xml('uas-early.xml'), { calls: 1 });
     cleanups.push(uas.stop);
-    const harness = await startHarness(callerGroups(uas.port, { joinedWhen: 'media' }, constantLoad(1, 2500)));
-    await harness.runAll();
+    const harness = await startHarness(callerGroups(uas.port, { joinedWhen: 'media' }, constantLoad(1)));
+    await harness.runUntil(() => hasJoined(1)(harness) && countOf(harness, 'sip_call_setup') === 1);
     expect(causesOf(harness)).toEqual([]);
     const [early, setup] = [trendOf(harness.metric('sip_early_media')), trendOf(harness.metric('sip_call_setup'))];
     expect([early.count, setup.count]).toEqual([1, 1]);
@@ -84,9 +96,9 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     // Media would bypass the proxy, so SIPp is expected to send none.
     const noMediaExpected = { media: { firstPacketTimeout: '60s' } };
     const harness = await startHarness(
-      callerGroups(proxy.port, { ...noMediaExpected, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, constantLoad(20, 4000)),
+      callerGroups(proxy.port, { ...noMediaExpected, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, constantLoad(20)),
     );
-    await harness.runAll();
+    await harness.runUntil(() => hasJoined(20)(harness) && counterOf(harness.metric('sip_rtp_packets_sent')) >= 20 * 50);
     expect(harness.counts().failed).toBe(0);
     expect(trendOf(harness.metric('sip_call_setup')).count).toBe(20);
     expect(proxy.counts.lost + proxy.counts.repeated + proxy.counts.swapped).toBeGreaterThan(0);
@@ -96,10 +108,10 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
 
 const kamailioAndSipp = needs('kamailio', 'sipp');
 describe.skipIf(kamailioAndSipp.isMissing)(kamailioAndSipp.title('Kamailio'), () => {
-  const calleeGroup = (port: number, count: number, ms: number, srtp = 'off') => ({
+  const calleeGroup = (port: number, count: number, srtp = 'off') => ({
     type: 'sip',
-    load: constantLoad(count, ms),
-    gracefulStop: '2s',
+    load: constantLoad(count),
+    gracefulStop: '10s',
     behavior: {
       server: `sip:127.0.0.1:${port}`,
       from: 'sip:a${endpoint.index}@sut.test',
@@ -113,17 +125,11 @@ describe.skipIf(kamailioAndSipp.isMissing)(kamailioAndSipp.title('Kamailio'), ()
     const kamailio = await startKamailio({ isDigest: true });
     cleanups.push(kamailio.stop);
     const harness = await startHarness({
-      called: calleeGroup(kamailio.port, 5, 4000, srtp),
+      called: calleeGroup(kamailio.port, 5, srtp),
       calling: {
         type: 'sip',
-        load: {
-          endpoints: 5,
-          shape: [
-            { step: '0%', for: '700ms' },
-            { step: '100%', for: '2s' },
-          ],
-        },
-        gracefulStop: '2s',
+        load: constantLoad(5),
+        gracefulStop: '10s',
         behavior: {
           server: `sip:127.0.0.1:${kamailio.port}`,
           from: 'sip:c${endpoint.index}@sut.test',
@@ -135,7 +141,11 @@ describe.skipIf(kamailioAndSipp.isMissing)(kamailioAndSipp.title('Kamailio'), ()
         },
       },
     });
-    await harness.runAll();
+    const stopCallees = await harness.startUntil(() => countOf(harness, 'sip_register_duration') >= 5, 'called');
+    const hasTalkedAfterHold = (): boolean =>
+      countOf(harness, 'sip_reinvite_duration') >= 10 && counterOf(harness.metric('sip_rtp_packets_received')) >= 10 * 60;
+    await harness.runUntil(hasTalkedAfterHold, 'calling');
+    await stopCallees();
     expect(causesOf(harness)).toEqual([]);
     expect(harness.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
     expect(trendOf(harness.metric('sip_register_duration')).count).toBeGreaterThanOrEqual(5);
@@ -149,22 +159,21 @@ describe.skipIf(kamailioAndSipp.isMissing)(kamailioAndSipp.title('Kamailio'), ()
     cleanups.push(kamailio.stop);
     const behavior = { server: `sip:127.0.0.1:${kamailio.port}`, from: 'sip:c@sut.test', call: 'sip:nobody@sut.test' };
     const harness = await startHarness({
-      lost: { type: 'sip', load: constantLoad(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'pw' } } },
-      wrong: { type: 'sip', load: constantLoad(1, 500), behavior: { ...behavior, auth: { user: 'c', password: 'no' } } },
+      lost: { type: 'sip', load: constantLoad(1), behavior: { ...behavior, auth: { user: 'c', password: 'pw' } } },
+      wrong: { type: 'sip', load: constantLoad(1), behavior: { ...behavior, auth: { user: 'c', password: 'no' } } },
     });
-    await harness.runAll();
+    await harness.runUntil(hasErrors(2));
     expect(causesOf(harness)).toEqual(['target auth-rejected', 'target status-404']);
   });
 
   it('routes calls from a third-party phone to our endpoints', async () => {
     const kamailio = await startKamailio();
     cleanups.push(kamailio.stop);
-    const harness = await startHarness({ called: calleeGroup(kamailio.port, 1, 4000) });
-    const running = harness.runAll();
-    await expect.poll(() => trendOf(harness.metric('sip_register_duration')).count, { timeout: 5000 }).toBe(1);
+    const harness = await startHarness({ called: calleeGroup(kamailio.port, 1) });
+    const stop = await harness.startUntil(() => countOf(harness, 'sip_register_duration') === 1);
     const { code, output } = await runSippUac(xml('uac-call.xml'), { port: kamailio.port, user: 'a0' });
     expect([code, code === 0 ? '' : output]).toEqual([0, '']);
-    await running;
+    await stop();
     expect(causesOf(harness)).toEqual([]);
   });
 });
@@ -187,8 +196,8 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
       media: { audio: { codec: 'PCMU' }, video: { codec: 'H264', bitrate: '300k' } },
       do: [{ talk: '300ms' }, { dtmf: '42#' }, { hold: '200ms' }, { talk: '300ms' }],
     };
-    const harness = await startHarness({ one: { type: 'sip', load: constantLoad(1, 2500), gracefulStop: '2s', behavior } }, host);
-    await harness.runAll();
+    const harness = await startHarness({ one: { type: 'sip', load: constantLoad(1), gracefulStop: '10s', behavior } }, host);
+    await harness.runUntil(() => countOf(harness, 'sip_reinvite_duration') >= 2 && counterOf(harness.metric('sip_rtp_packets_sent')) > 150);
     expect(causesOf(harness)).toEqual([]);
     await capture.stop();
     const asSip = [`udp.port==${target.sipPort},sip`];

@@ -26,10 +26,13 @@ async function stopAfterTest<T extends { stop: () => Promise<void> }>({ onTestFi
   return peer;
 }
 
-async function startHarness({ onTestFinished }: Test, behavior: object, ms: number): Promise<WorkerHarness> {
+async function startHarness({ onTestFinished }: Test, behavior: object, ms = 50_000): Promise<WorkerHarness> {
   const load = { endpoints: 1, shape: [{ step: 1, for: `${ms}ms` }] };
-  const groups = { people: { type: 'sip', load, gracefulStop: '2s', behavior } };
-  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'phones', groups }), targets: ['127.0.0.1:*'] });
+  const groups = { people: { type: 'sip', load, gracefulStop: '10s', behavior } };
+  const harness = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'phones', groups }),
+    targets: ['127.0.0.1:*'],
+  });
   onTestFinished(() => harness.close());
   return harness;
 }
@@ -62,10 +65,10 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
       // At a re-INVITE, baresip loses the digits that it has not yet processed, so audio separates them from the hold.
       // Its first RTCP report, which gives the round-trip time, comes five seconds after the last re-INVITE.
       const steps = [{ talk: '1s' }, { dtmf: '42#' }, { talk: '1s' }, { hold: '500ms' }, { talk: '1m' }];
-      const harness = await startHarness(test, callTo(phone, { do: steps }), 10_000);
-      await harness.runAll();
+      const harness = await startHarness(test, callTo(phone, { do: steps }));
+      await harness.runUntil(({ metric }) => packetsOf(harness, 'received') > 350 && trendOf(metric('sip_rtp_rtt')).count > 0);
       expect(harness.errors()).toEqual([]);
-      await until('the phone reports the digits', () => phone.digits().length >= 3, 5000);
+      await until('the phone reports the digits', () => phone.digits().length >= 3);
       expect(phone.digits()).toBe('42#');
       expect(trendOf(harness.metric('sip_reinvite_duration')).count).toBe(2);
       expect(rateOf(harness.metric('sip_rtp_lost')).pass).toBe(0);
@@ -76,15 +79,18 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     it('places a call, holds, resumes and hangs up', async (test) => {
       const kamailio = await stopAfterTest(test, startKamailio());
       const phone = await stopAfterTest(test, start());
-      const harness = await startHarness(test, reachableAt(kamailio.port), 6000);
-      const running = harness.runAll();
-      await until('we are registered', () => registrationsOf(harness) === 1, 5000);
+      const harness = await startHarness(test, reachableAt(kamailio.port));
+      const stop = await harness.startUntil(() => registrationsOf(harness) === 1);
       phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
-      for (const action of [phone.hold, phone.resume, phone.hangUp]) {
-        await sleep(1000);
-        action();
-      }
-      await running;
+      await harness.waitUntil(() => packetsOf(harness, 'received') > 25);
+      phone.hold();
+      await sleep(1000);
+      const packetsBeforeResume = packetsOf(harness, 'received');
+      phone.resume();
+      await harness.waitUntil(() => packetsOf(harness, 'received') > packetsBeforeResume + 25);
+      phone.hangUp();
+      await harness.waitUntil(({ metric }) => trendOf(metric('sip_call_duration')).count > 0);
+      await stop();
       expect(harness.errors()).toEqual([]);
       expect(rateOf(harness.metric('sip_call_failed'))).toMatchObject({ pass: 0, total: 1 });
       expect(packetsOf(harness, 'received')).toBeGreaterThan(50);
@@ -98,12 +104,8 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     writeFileSync(file, key + cert);
     const phone = await stopAfterTest(test, startBaresip({ account: ['mediaenc=srtp'], config: [`sip_certificate ${file}`] }));
     const server = `sip:127.0.0.1:${phone.port + 1};transport=tls`;
-    const harness = await startHarness(
-      test,
-      callTo(phone, { server, insecureTls: true, media: { video: 'video-150k', srtp: 'sdes' } }),
-      3000,
-    );
-    await harness.runAll();
+    const harness = await startHarness(test, callTo(phone, { server, insecureTls: true, media: { video: 'video-150k', srtp: 'sdes' } }));
+    await harness.runUntil(() => packetsOf(harness, 'received', 'audio') > 50 && packetsOf(harness, 'received', 'video') > 20);
     expect(harness.errors()).toEqual([]);
     expect(packetsOf(harness, 'received', 'audio')).toBeGreaterThan(50);
     expect(packetsOf(harness, 'received', 'video')).toBeGreaterThan(20);
@@ -131,7 +133,7 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     await harness.runAll();
     await capture.stop();
     expect(harness.errors()).toEqual([]);
-    const capturedStream = capture.streamFrom((port) => port >= first && port <= first + 11);
+    const capturedStream = await capture.streamFrom((port) => port >= first && port <= first + 11);
     const { pass: lost, total } = rateOf(harness.metric('sip_rtp_lost'));
     expect(lost).toBeGreaterThan(5);
     // The last packets may have arrived after we hung up.
@@ -148,16 +150,15 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     const harness = await startHarness(
       test,
       reachableAt(kamailio.port, { register: { registrar: 'sip:sut.test', expires: '5s' }, t1: '20ms' }),
-      50_000,
     );
     void harness.runAll();
-    await until('we are registered', () => registrationsOf(harness) === 1, 5000);
+    await until('we are registered', () => registrationsOf(harness) === 1);
     await kamailio.stop();
     await until('the refresh has failed', () => harness.errors().length === 1, 10_000);
     await stopAfterTest(test, startKamailio({ port: kamailio.port }));
     await until('we are registered again', () => trendOf(harness.metric('sip_register_recovery')).count === 1, 35_000);
     const phone = await stopAfterTest(test, startBaresip());
     phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
-    await until('the call arrives', () => counterOf(harness.metric('sip_calls', { direction: 'in' })) === 1, 5000);
+    await until('the call arrives', () => counterOf(harness.metric('sip_calls', { direction: 'in' })) === 1);
   });
 });

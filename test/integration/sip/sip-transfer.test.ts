@@ -29,7 +29,7 @@ async function startPhones({ onTestFinished }: TestContext, behaviors: Record<st
     { type: 'file' in behavior ? 'script' : 'sip', load, behavior, streams },
   ]);
   const scenario = JSON.stringify({ name: 'transfers', groups: Object.fromEntries(groups) });
-  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'], typeNames: ['sip', 'script'] });
+  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'] });
   onTestFinished(() => harness.close());
   const rate = (name: string, tags?: Record<string, string>): string => {
     const { pass, total } = rateOf(harness.metric(name, tags));

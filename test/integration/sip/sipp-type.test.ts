@@ -12,7 +12,15 @@ import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { findFreePort } from '../../../node/base/programs/free-port.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasErrors,
+  hasJoined,
+  startWorkerHarness,
+  trendOf,
+  type WorkerCondition,
+  type WorkerHarness,
+} from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -42,16 +50,17 @@ interface Run {
   readonly shape?: readonly object[];
   readonly gracefulStop?: string;
   readonly folder?: string;
+  readonly isDone?: WorkerCondition;
 }
 
 async function start(
   port: number,
   behavior: object,
-  { endpoints = 1, shape, gracefulStop = '2s', folder }: Run = {},
+  { endpoints = 1, shape, gracefulStop = '5s', folder }: Run = {},
 ): Promise<WorkerHarness> {
   const calls = {
     type: 'sipp',
-    load: { endpoints, shape: shape ?? [{ step: endpoints, for: '2500ms' }] },
+    load: { endpoints, shape: shape ?? [{ step: endpoints, for: '50s' }] },
     gracefulStop,
     behavior: { server: `127.0.0.1:${port}`, localIp: '127.0.0.1', calls: { length: '200ms' }, ...behavior },
   };
@@ -65,9 +74,9 @@ async function start(
   return harness;
 }
 
-async function run(port: number, behavior: object, runOptions?: Run): Promise<WorkerHarness> {
+async function run(port: number, behavior: object, { isDone, ...runOptions }: Run = {}): Promise<WorkerHarness> {
   const harness = await start(port, behavior, runOptions);
-  await harness.runAll();
+  await (isDone === undefined ? harness.runAll() : harness.runUntil(isDone));
   return harness;
 }
 
@@ -174,7 +183,11 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
     const folder = createFolderWith({ 'ask.xml': uacXml, 'answer.xml': UAS_XML, 'users.csv': 'SEQUENTIAL\nann;\nbob;\n' });
     const port = await startCallee('-sf', join(folder, 'answer.xml'));
     const behavior = { scenario: './ask.xml', inject: ['./users.csv'], keys: { room: 'blue-${endpoint.id}' }, calls: { rate: 10 } };
-    const harness = await run(port, behavior, { endpoints: 2, folder });
+    const harness = await run(port, behavior, {
+      endpoints: 2,
+      folder,
+      isDone: (worker) => hasJoined(2)(worker) && sumOf(worker, 'sipp_calls_succeeded') > 10,
+    });
     // Without a response timer in the XML, an endpoint counts as joined after a completed call.
     expect(sumOf(harness, 'sipp_calls_succeeded')).toBeGreaterThan(10);
     expect(trendOf(harness.metric('ep_join_duration')).count).toBe(2);
@@ -224,7 +237,11 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
   it("that fail are attributed to the target, with SIPp's reason", async () => {
     const port = await startCallee();
     const folder = createFolderWith({ 'ask.xml': uac('<recv response="486"/>').replaceAll('[field0]', 'x') });
-    const harness = await run(port, { scenario: './ask.xml', keys: { room: 'blue' }, timeouts: { receive: '300ms' } }, { folder });
+    const harness = await run(
+      port,
+      { scenario: './ask.xml', keys: { room: 'blue' }, timeouts: { receive: '300ms' } },
+      { folder, isDone: (worker) => sumOf(worker, 'sipp_calls_failed') > 2 },
+    );
     expect(counterOf(harness.metric('sipp_calls_failed', { cause: 'receive-timeout' }))).toBeGreaterThan(2);
     expect(causesOf(harness)).toEqual(['target receive-timeout']);
     expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
@@ -236,7 +253,11 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
     const folder = createFolderWith({
       'busy.xml': `<?xml version="1.0" encoding="UTF-8"?><scenario name="busy"><recv request="INVITE"/>${send}<recv request="ACK"/></scenario>`,
     });
-    const harness = await run(await startCallee('-sf', join(folder, 'busy.xml')), { auth: { user: 'ann', password: 'MARKER-PASSWORD' } });
+    const harness = await run(
+      await startCallee('-sf', join(folder, 'busy.xml')),
+      { auth: { user: 'ann', password: 'MARKER-PASSWORD' } },
+      { isDone: hasErrors(1) },
+    );
     expect(causesOf(harness)).toEqual(['target unexpected-message']);
     expect(examplesOf(harness)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
     const logs = globSync(`${harness.workFolder}/*/*`).map((path) => readFileSync(path, 'utf8'));
@@ -246,7 +267,11 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
 
   it('that outlast the graceful stop are cut', async () => {
     const port = await startCallee();
-    const harness = await run(port, { calls: { length: '60s' } }, { endpoints: 3, gracefulStop: '1s' });
+    const harness = await run(
+      port,
+      { calls: { length: '60s' } },
+      { endpoints: 3, gracefulStop: '1s', isDone: (worker) => activeCallsOf(worker).max >= 3 },
+    );
     expect(sumOf(harness, 'sipp_calls_cut')).toBe(3);
     expect(activeCallsOf(harness)).toEqual({ last: 0, max: 3 });
     expect(causesOf(harness)).toEqual([]);

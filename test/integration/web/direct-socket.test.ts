@@ -36,7 +36,7 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('a direct socket'), () 
     const { direct, peer, received, onPeerEnd } = await open();
     const sent = Buffer.alloc(1_000_000, 'abcdefg');
     peer.end(sent);
-    await vi.waitFor(() => expect(onPeerEnd).toHaveBeenCalledOnce());
+    await vi.waitFor(() => expect(onPeerEnd).toHaveBeenCalledOnce(), 10_000);
     expect([received().equals(sent), direct.bytesRead]).toEqual([true, sent.length]);
   });
 
@@ -44,7 +44,7 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('a direct socket'), () 
     const bodyEnd = 600_000;
     const { direct, peer, received, onPeerEnd } = await open((offset) => (offset === 0 ? 0 : Math.max(0, bodyEnd - offset)));
     peer.end(`${'head'.padEnd(100_000)}secret`.padEnd(bodyEnd).concat('next'));
-    await vi.waitFor(() => expect(onPeerEnd).toHaveBeenCalled());
+    await vi.waitFor(() => expect(onPeerEnd).toHaveBeenCalled(), 10_000);
     const text = received().toString('latin1');
     expect([text.slice(0, 4), text.includes('secret'), text.slice(bodyEnd)]).toEqual(['head', false, 'next']);
     expect(direct.bytesRead).toBe(bodyEnd + 4);

@@ -7,7 +7,7 @@ import { type LiveServer, startLiveServer } from '../../support/web/hls/nginx.ts
 import { watchHls } from '../../support/web/hls/own-viewer.ts';
 
 const need = needs('nginx', 'ffmpeg');
-const SECONDS = 2.5;
+const SECONDS_MAX = 20;
 
 describe.skipIf(need.isMissing)(need.title('viewers of a stream served by nginx'), () => {
   let server: LiveServer;
@@ -26,10 +26,14 @@ describe.skipIf(need.isMissing)(need.title('viewers of a stream served by nginx'
     const query = `${protocol.at(-1)}${isSecure}`;
     const url = `${isSecure ? server.secure.url : server.url}/${container}/master.m3u8?${query}`;
     const options = { url, keepQuery: true, verify: true, insecureTls: true, http2: protocol === 'HTTP/2.0' };
-    const { firstFrameMs, stallsMs, failures, latencyMs } = await watchHls(options, SECONDS);
+    const { firstFrameMs, stallsMs, failures, latencyMs } = await watchHls(
+      options,
+      SECONDS_MAX,
+      (seen) => seen.latencyMs !== null && seen.rates.length >= 5,
+    );
     expect(failures).toEqual([]);
     expect(stallsMs).toEqual([]);
-    expect(firstFrameMs).toBeLessThan(SECONDS * 1000);
+    expect(firstFrameMs).toBeLessThan(2500);
     // Three one-second segments, plus up to one second for the playlist.
     expect(latencyMs).toBeGreaterThan(2000);
     expect(latencyMs).toBeLessThan(4500);

@@ -6,8 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { startTarget } from '../../../node/target/target.ts';
-import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
-import { until } from '../../support/until.ts';
+import { counterOf, hasErrors, hasJoined, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 vi.mock(import('../../../node/protocols/dns/system-lookup.ts'), async (importOriginal) => {
   const original = await importOriginal();
@@ -21,12 +20,11 @@ vi.mock(import('../../../node/protocols/dns/system-lookup.ts'), async (importOri
 
 const ENDPOINTS = 6;
 
-async function start(group: { readonly type: string }, target = 'pool.test:*'): Promise<WorkerHarness> {
+async function prepare(group: { readonly type: string }, target = 'pool.test:*'): Promise<WorkerHarness> {
   const load = { endpoints: ENDPOINTS, shape: [{ step: '100%', for: '50s' }] };
   const scenario = JSON.stringify({ name: 'names', groups: { users: { ...group, load } } });
-  const harness = await startWorkerHarness({ scenario, targets: [target], typeNames: [group.type] });
+  const harness = await startWorkerHarness({ scenario, targets: [target] });
   onTestFinished(harness.close);
-  void harness.runAll();
   return harness;
 }
 
@@ -63,8 +61,9 @@ describe.each([
     ['fails over from addresses that refuse', ['127.0.0.2']],
   ])('%s', async (_, hosts) => {
     const { port, served } = await listen(hosts);
-    const harness = await start(groupFor(`pool.test:${port}`));
-    await until('all endpoints are served', () => served.length === ENDPOINTS, 15_000);
+    const harness = await prepare(groupFor(`pool.test:${port}`));
+    await harness.runUntil(() => served.length === ENDPOINTS);
+    expect(served).toHaveLength(ENDPOINTS);
     expect([[...new Set(served)].sort(), harness.errors()]).toEqual([hosts, []]);
   });
 
@@ -72,8 +71,8 @@ describe.each([
     ['missing.test', 'no such name'],
     ['hangs.test', 'the name server is not responding'],
   ])('reports why %s does not resolve', async (name, reason) => {
-    const harness = await start(groupFor(name, '300ms'), '*.test:*');
-    await until('an error is reported', () => harness.errors().length > 0, 15_000);
+    const harness = await prepare(groupFor(name, '300ms'), '*.test:*');
+    await harness.runUntil(hasErrors(1));
     expect(harness.errors()[0]?.cause).toBe('dns');
     expect(JSON.stringify(harness.errors()[0])).toContain(`cannot resolve ${name}: ${reason}`);
   });
@@ -100,9 +99,8 @@ it.each<[string, string, (target: Target) => object]>([
     const target = await startTarget({ sipPort: 0, h323Port: 0, gatekeeperPort: 0, sipAnswerDelayMs: 0 });
     onTestFinished(async () => void (await target.stop()));
     const group = { type, behavior: { call: type === 'sip' ? 'sip:echo@pool.test' : 'echo', ...behaviorFor(target) } };
-    const harness = await start(group);
-    const joined = (): number => (harness.metric('ep_join_duration') === undefined ? 0 : trendOf(harness.metric('ep_join_duration')).count);
-    await until('all calls are answered', () => joined() === ENDPOINTS || harness.errors().length > 0, 20_000);
+    const harness = await prepare(group);
+    await harness.startUntil(hasJoined(ENDPOINTS));
     expect(harness.errors()).toEqual([]);
     expect(counterOf(harness.metric('dns_failovers'))).toBeGreaterThan(0);
   },

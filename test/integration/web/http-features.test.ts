@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { needs } from '../../support/prerequisites.ts';
-import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { counterOf, rateOf, startWorkerHarness, type WorkerCondition, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const need = needs('openssl');
 const cleanups: (() => unknown)[] = [];
@@ -38,8 +38,8 @@ async function serve(handler: Handler, tls?: object): Promise<number> {
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-http-'));
 
-async function run(behavior: object, ports: readonly number[], endpoints = 1, forMs = '20s'): Promise<WorkerHarness> {
-  const load = { endpoints, shape: [{ step: endpoints, for: forMs }] };
+async function run(behavior: object, ports: readonly number[], isDone?: WorkerCondition): Promise<WorkerHarness> {
+  const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const groups = { users: { type: 'http', load, gracefulStop: '1s', behavior: { repeat: 1, ...behavior } } };
   const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'lab', seed: 7, groups }),
@@ -47,7 +47,7 @@ async function run(behavior: object, ports: readonly number[], endpoints = 1, fo
     scenarioFolder: folder,
   });
   cleanups.push(() => harness.close());
-  await harness.runAll();
+  await (isDone === undefined ? harness.runAll() : harness.runUntil(isDone));
   return harness;
 }
 
@@ -272,7 +272,11 @@ it('honors Retry-After when retries are enabled', async () => {
 
 it('fails a request that only ever receives Retry-After', async () => {
   const port = await serve((_, response) => void response.writeHead(429, { 'retry-after': '3600' }).end());
-  const harness = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, retries: 5 }] }, [port], 1, '300ms');
+  const harness = await run(
+    { requests: [{ url: `http://127.0.0.1:${port}/`, retries: 5 }] },
+    [port],
+    ({ metric }) => counterOf(metric('http_reqs')) > 0,
+  );
   expect(rateOf(harness.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
   expect(harness.errors().map(({ cause }) => cause)).toEqual(['status-429']);
 });

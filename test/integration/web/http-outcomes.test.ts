@@ -2,6 +2,7 @@
 
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 import { startRecordingServer } from '../../support/web/script-harness.ts';
 
@@ -9,7 +10,11 @@ async function run(behavior: object, answer: Parameters<typeof startRecordingSer
   const server = await startRecordingServer(answer);
   const load = { endpoints: 1, shape: [{ step: 1, for: stay }] };
   const users = { type: 'http', load, behavior: { baseUrl: server.url, repeat: 1, ...behavior } };
-  const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups: { users } }), targets: [server.address] });
+  const worker = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'lab', groups: { users } }),
+    targets: [server.address],
+    nowMs: stallFreeNowMs,
+  });
   onTestFinished(() => worker.close());
   await worker.runAll();
   return { server, metric: worker.metric, errors: worker.errors(), causes: worker.errors().map(({ side, cause }) => `${side} ${cause}`) };
@@ -118,7 +123,11 @@ it.each([
   const { url, address } = await startRecordingServer(() => {});
   const behavior = { url: `${scheme}://${address}/`, before: [{ url, timeout: '1s' }] };
   const users = { type, load: { endpoints: 1, shape: [{ step: 1, for: '900ms' }] }, behavior };
-  const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups: { users } }), targets: [address] });
+  const worker = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'lab', groups: { users } }),
+    targets: [address],
+    nowMs: stallFreeNowMs,
+  });
   onTestFinished(() => worker.close());
   await worker.runAll();
   expect(worker.errors()).toMatchObject([{ side: 'target', cause: 'timeout', count: 1 }]);

@@ -4,7 +4,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { diagnoseError } from '../../../node/results/summary/diagnosis.ts';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 let server: Server;
@@ -64,7 +66,7 @@ afterAll(() => {
   server.close();
 });
 
-async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Promise<WorkerHarness> {
+async function run(behavior: object, { endpoints = 1, forMs = '10s', nowMs = stallFreeNowMs } = {}): Promise<WorkerHarness> {
   const group = {
     type: 'http',
     load: { endpoints, shape: [{ step: endpoints, for: forMs }] },
@@ -72,7 +74,7 @@ async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Pro
     behavior: { baseUrl: `http://127.0.0.1:${port}`, ...behavior },
   };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: group } });
-  harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  harness = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`], nowMs });
   await harness.runAll();
   return harness;
 }
@@ -146,7 +148,12 @@ it.each([
   ['/garbage', 'garbage', '0'],
   ['/hang', 'timeout', '0'],
 ])('counts a misbehaving target: %s', async (url, cause, status) => {
-  const worker = await run({ repeat: 2, timeout: '200ms', retryDelay: '10ms', requests: [{ name: 'bad', url }] });
+  const worker = await run({
+    repeat: 2,
+    timeout: cause === 'timeout' ? '200ms' : '5s',
+    retryDelay: '10ms',
+    requests: [{ name: 'bad', url }],
+  });
   expect(counterOf(worker.metric('http_reqs', { name: 'bad', status }))).toBe(2);
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 2 });
   expect(worker.errors().map((error) => `${error.side} ${error.cause} ${error.count}`)).toEqual([`target ${cause} 2`]);
@@ -238,7 +245,9 @@ it.each([
 });
 
 it('gives a redirect chain one outcome and its whole duration, and counts its requests as the server does', async () => {
-  const worker = await run({ repeat: 3, requests: [{ name: 'buy', method: 'POST', url: '/buy', checks: [{ durationBelow: '190ms' }] }] });
+  const requests = [{ name: 'buy', method: 'POST', url: '/buy', checks: [{ durationBelow: '190ms' }] }];
+  // The server's delays are on the real clock.
+  const worker = await run({ repeat: 3, requests }, { nowMs: monotonicNowMs });
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 3, total: 3 });
   expect(rateOf(worker.metric('checks'))).toMatchObject({ pass: 0, total: 3 });
   expect(trendOf(worker.metric('http_req_duration')).count).toBe(3);

@@ -189,7 +189,7 @@ const okResponse = '00000101050000000188';
 it('abandons a connection that the server keeps open after GOAWAY', async () => {
   const goaway = '0000080700000000000000000100000000';
   const { port, asked: requests } = await startScriptedServer([settings + okResponse + goaway]);
-  const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '1s' };
+  const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '5s' };
   const harness = await run({ http2: 'prior-knowledge', requests: [request] }, port);
   expect([harness.errors(), counterOf(harness.metric('http_reqs')), requests()]).toEqual([[], 3, 3]);
 });

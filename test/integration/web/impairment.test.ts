@@ -38,8 +38,7 @@ async function start(groups: Record<string, { type: string; behavior: object; im
   const load = { endpoints: 1, shape: [{ step: 1, for: '2m' }] };
   const loaded = Object.fromEntries(Object.entries(groups).map(([name, group]) => [name, { load, ...group }]));
   const scenario = JSON.stringify({ name: 'far', groups: loaded, faults });
-  const typeNames = [...new Set(Object.values(groups).map(({ type }) => type))];
-  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'], typeNames });
+  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: ['127.0.0.1:*'] });
   onTestFinished(harness.close);
   harness.grant(120_000);
   for (const shard of harness.shards) harness.load(shard);

@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -30,7 +31,7 @@ async function serve(onUpgraded: (socket: Socket, path: string) => void): Promis
 const OVERSIZED_FRAME = Buffer.from([0x82, 127, 0, 0, 0, 0, 4, 0, 0, 0, 1, 2, 3]);
 const violations: Readonly<Record<string, (socket: Socket) => unknown>> = {
   '/mid-frame': (socket) => socket.end(Buffer.from([0x81, 100, 65, 66])),
-  '/reset': (socket) => setTimeout(() => socket.resetAndDestroy(), 50),
+  '/reset': (socket) => socket.once('data', () => socket.resetAndDestroy()),
   '/64-megabytes': (socket) => socket.write(OVERSIZED_FRAME),
   '/rubbish': (socket) => socket.write('what are you talking about?'),
   '/no-text': (socket) => socket.write(Buffer.from([0x81, 2, 0xff, 0xfe])),
@@ -46,16 +47,17 @@ it('reports each violation with the same cause for both clients', async () => {
       const behavior = { url: `ws://${host}${path}`, ping: '200ms', compression: client === 'ws' };
       return [
         `${client}${path.slice(1)}`,
-        { type: 'websocket', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, gracefulStop: '100ms', behavior },
+        { type: 'websocket', load: { endpoints: 1, shape: [{ step: 1, for: '50s' }] }, gracefulStop: '100ms', behavior },
       ];
     }),
   );
   const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'hostile', groups: Object.fromEntries(groups) }),
     targets: [host],
+    nowMs: stallFreeNowMs,
   });
   cleanups.push(() => harness.close());
-  await harness.runAll();
+  await harness.runUntil(({ errors }) => new Set(errors().map(({ group }) => group)).size === groups.length);
   const causesByPath = (client: string): Record<string, string[]> =>
     Object.fromEntries(
       Object.keys(violations).map((path) => {

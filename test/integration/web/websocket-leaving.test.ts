@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const SCRIPT = `export default async (user) => {
@@ -56,15 +57,14 @@ describe.each([
       gracefulStop: outcome === 'interrupted' ? '50ms' : '30s',
     };
     const scenario = JSON.stringify({ name: 'leaving', groups: { users } });
-    const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: [host], typeNames: [users.type] });
+    const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: [host], nowMs: stallFreeNowMs });
     onTestFinished(async () => {
       await harness.close();
       server.close();
       rmSync(scenarioFolder, { recursive: true });
     });
     const t0Ms = harness.nowMs();
-    void harness.runAll();
-    await harness.waitForMessage('delta', ({ load }) => load.some(({ finished, failed }) => finished + failed > 0));
+    await harness.runUntil(({ counts }) => counts().finished + counts().failed > 0);
     const { pass, total } = rateOf(harness.metric(metric));
     const failed = metric === 'ws_rtt_answered' ? total - pass : pass;
     const counts = { succeeded: total - failed, failed, interrupted: counterOf(harness.metric('ws_interrupted')) };

@@ -1,6 +1,5 @@
 // Tests the websocket endpoint type against third-party servers: Socket.IO and graphql-ws, which drop clients that
-// deviate from their protocol, and plain `ws`, which records what is sent. Their timeouts are set to a fraction of a
-// second, so a run of two seconds covers several keep-alive cycles.
+// deviate from their protocol, and plain `ws`, which records what is sent.
 
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -11,10 +10,17 @@ import { afterEach, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { optionsSchema } from '../../../node/endpoints/websocket/options.ts';
 import { retryAfterMs } from '../../../node/protocols/http/retry-after.ts';
-import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import {
+  counterOf,
+  hasErrors,
+  rateOf,
+  startWorkerHarness,
+  type WorkerCondition,
+  type WorkerHarness,
+} from '../../support/swarm/worker-harness.ts';
 
 /** A client that has not responded to a ping by the next one is dropped. */
-const KEEP_ALIVE_MS = 300;
+const KEEP_ALIVE_MS = 2000;
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
@@ -30,34 +36,42 @@ async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-async function run(host: string, behavior: object, forMs = '2s'): Promise<WorkerHarness> {
-  const load = { endpoints: 2, shape: [{ step: 2, for: forMs }] };
-  const scenario = JSON.stringify({ name: 'lab', groups: { people: { type: 'websocket', load, gracefulStop: '1s', behavior } } });
+/** Without a condition, the run lasts until the server has ended both sessions. */
+async function run(host: string, behavior: object, isDone?: WorkerCondition): Promise<WorkerHarness> {
+  const load = { endpoints: 2, shape: [{ step: 2, for: '50s' }] };
+  const scenario = JSON.stringify({ name: 'lab', groups: { people: { type: 'websocket', load, gracefulStop: '10s', behavior } } });
   const harness = await startWorkerHarness({ scenario, targets: [host] });
   cleanups.push(() => harness.close());
-  await harness.runAll();
+  await (isDone === undefined ? harness.runAll() : harness.runUntil(isDone));
   return harness;
 }
 
 it('stays connected to Socket.IO, and measures its events', async () => {
   const server = createServer();
-  const io = new SocketIo(server, { pingInterval: 300, pingTimeout: 200 });
+  const io = new SocketIo(server, { pingInterval: 50 });
+  let pongs = 0;
   const closeReasons: string[] = [];
   const rooms: string[] = [];
   io.on('connection', (socket) => {
+    socket.conn.on('heartbeat', () => pongs++);
     socket.on('join', (room: string) => rooms.push(room));
     socket.on('chat', (message: object) => io.emit('chat', message));
     socket.on('disconnect', (reason) => closeReasons.push(reason));
   });
   const host = await listen(server);
-  const harness = await run(host, {
-    url: `ws://${host}`,
-    protocol: 'socket.io',
-    onOpen: [{ json: ['join', 'lobby'] }],
-    send: { rate: 5, json: ['chat', { id: '${message.id}' }] },
-    roundTrip: { when: { contains: 'chat' }, id: '$[1].id' },
-    onClose: [{ text: '41' }],
-  });
+  const harness = await run(
+    host,
+    {
+      url: `ws://${host}`,
+      protocol: 'socket.io',
+      onOpen: [{ json: ['join', 'lobby'] }],
+      send: { rate: 20, json: ['chat', { id: '${message.id}' }] },
+      roundTrip: { when: { contains: 'chat' }, id: '$[1].id' },
+      onClose: [{ text: '41' }],
+    },
+    ({ metric }) => pongs >= 12 && rateOf(metric('ws_rtt_answered')).total > 10,
+  );
+  expect(pongs).toBeGreaterThanOrEqual(12);
   await io.close();
   expect(harness.errors()).toEqual([]);
   expect(closeReasons).toEqual(['client namespace disconnect', 'client namespace disconnect']);
@@ -74,12 +88,16 @@ it('measures Socket.IO acknowledgments, without a message id', async () => {
     socket.on('chat', (_message: object, acknowledge: (response: object) => void) => acknowledge({ ok: true })),
   );
   const host = await listen(server);
-  const harness = await run(host, {
-    url: `ws://${host}`,
-    protocol: 'socket.io',
-    send: { rate: 5, text: '42${message.seq}["chat",{}]' },
-    roundTrip: { when: { json: '$[0].ok' } },
-  });
+  const harness = await run(
+    host,
+    {
+      url: `ws://${host}`,
+      protocol: 'socket.io',
+      send: { rate: 20, text: '42${message.seq}["chat",{}]' },
+      roundTrip: { when: { json: '$[0].ok' } },
+    },
+    ({ metric }) => rateOf(metric('ws_rtt_answered')).pass > 10,
+  );
   await io.close();
   expect(harness.errors()).toEqual([]);
   const answered = rateOf(harness.metric('ws_rtt_answered'));
@@ -97,7 +115,8 @@ it('stays connected to graphql-ws, and receives its subscription', async () => {
   const server = createServer();
   const sockets = new WebSocketServer({ server, path: '/graphql' });
   const closeReasons: number[] = [];
-  sockets.on('connection', (socket) => socket.on('close', (code) => closeReasons.push(code)));
+  const alive = new Set<WebSocket>();
+  sockets.on('connection', (socket) => socket.on('pong', () => alive.add(socket)).on('close', (code) => closeReasons.push(code)));
   // Only the library's protocol code matters here, so no schema is used.
   const document = { kind: 'Document', definitions: [{ kind: 'OperationDefinition', operation: 'subscription' }] };
   const options = { onSubscribe: () => ({ document }), subscribe: ticks };
@@ -105,14 +124,18 @@ it('stays connected to graphql-ws, and receives its subscription', async () => {
   cleanups.push(() => served.dispose());
   const host = await listen(server);
   const subscribe = { id: '1', type: 'subscribe', payload: { query: 'subscription { tick }' } };
-  const harness = await run(host, {
-    url: `ws://${host}/graphql`,
-    protocol: 'graphql-ws',
-    replies: [{ when: { json: '$.type', equals: 'connection_ack' }, json: subscribe }],
-  });
+  const harness = await run(
+    host,
+    {
+      url: `ws://${host}/graphql`,
+      protocol: 'graphql-ws',
+      replies: [{ when: { json: '$.type', equals: 'connection_ack' }, json: subscribe }],
+    },
+    ({ metric }) => alive.size === 2 && counterOf(metric('ws_msgs_received')) > 20,
+  );
   expect(harness.errors()).toEqual([]);
   expect(counterOf(harness.metric('ws_msgs_received'))).toBeGreaterThan(20);
-  expect(closeReasons).toEqual([1000, 1000]);
+  await expect.poll(() => closeReasons).toEqual([1000, 1000]);
 });
 
 interface Received {
@@ -148,7 +171,7 @@ it('replies to messages, captures values from them, and sends binary data', asyn
       ],
       onOpen: [{ base64: 'AP8=' }],
     },
-    '500ms',
+    () => received.flatMap(({ messages }) => messages).length >= 4,
   );
   expect(harness.errors()).toEqual([]);
   expect(received.map(({ messages }) => messages)).toEqual([
@@ -175,7 +198,7 @@ it('replies to others but not to itself, after a delay, and detects error messag
       ],
       failWhen: { json: '$.type', equals: 'error' },
     },
-    '500ms',
+    () => received.flatMap(({ messages }) => messages).length >= 3,
   );
   expect(received.map(({ messages }) => messages).sort()).toEqual([['hi ann'], ['hi people-0', 'hi ann']]);
   expect(counterOf(harness.metric('ws_msgs_sent'))).toBe(3);
@@ -184,7 +207,7 @@ it('replies to others but not to itself, after a delay, and detects error messag
 
 it('reports an endpoint that is disconnected before it has joined', async () => {
   const { host } = await startPlainServer((socket) => socket.close(1008, 'no such room'));
-  const harness = await run(host, { url: `ws://${host}/`, joinedWhen: { contains: 'welcome' } }, '300ms');
+  const harness = await run(host, { url: `ws://${host}/`, joinedWhen: { contains: 'welcome' } });
   expect(harness.errors()[0]).toMatchObject({ side: 'target', cause: 'closed-1008', example: expect.stringContaining('no such room') });
   expect(harness.counts()).toMatchObject({ failed: 2 });
 });
@@ -194,13 +217,13 @@ it.each([
   [{}, ['target closed-1000']],
 ])('the end of a meeting: %j', async (overrides, causes) => {
   const { host } = await startPlainServer((socket) => setTimeout(() => socket.close(1000, 'over'), 50));
-  const harness = await run(host, { url: `ws://${host}/`, ...overrides }, '500ms');
+  const harness = await run(host, { url: `ws://${host}/`, ...overrides });
   expect([...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))]).toEqual(causes);
 });
 
 it('names the limit that a large message exceeded', async () => {
   const { host } = await startPlainServer((socket) => socket.send('x'.repeat(2000)));
-  const harness = await run(host, { url: `ws://${host}/`, messageBytesMax: 1000 }, '300ms');
+  const harness = await run(host, { url: `ws://${host}/`, messageBytesMax: 1000 });
   expect(harness.errors()[0]).toMatchObject({ cause: 'closed-1009', example: expect.stringContaining('messageBytesMax') });
 });
 
@@ -212,7 +235,12 @@ it('honors the Retry-After of a busy target', async () => {
     socket.end('HTTP/1.1 503 Service Unavailable\r\nretry-after: 30\r\ncontent-length: 0\r\n\r\n');
   });
   const host = await listen(server);
-  await run(host, { url: `ws://${host}/`, reconnect: { wait: '10ms', attempts: 50 } }, '500ms');
+  // Both endpoints are rejected, and then have the time for many further attempts.
+  let rejectedMs = Number.POSITIVE_INFINITY;
+  await run(host, { url: `ws://${host}/`, reconnect: { wait: '10ms', attempts: 50 } }, (harness) => {
+    if (hasErrors(2)(harness)) rejectedMs = Math.min(rejectedMs, harness.nowMs());
+    return harness.nowMs() > rejectedMs + 400;
+  });
   expect(upgrades).toBe(2);
   expect(retryAfterMs({ 'retry-after': '2' })).toBe(2000);
   const dateHeaders = { 'retry-after': 'Fri, 18 Dec 2026 10:00:05 GMT', date: 'Fri, 18 Dec 2026 10:00:00 GMT' };

@@ -19,7 +19,10 @@ async function run(server: Server, behavior: object, path = ''): Promise<WorkerH
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const load = { endpoints: 1, shape: [{ step: 1, for: '50s' }] };
   const groups = { people: { type: 'websocket', load, behavior: { url: `ws://${host}${path}`, peerClose: 'ok', ...behavior } } };
-  const harness = await startWorkerHarness({ scenario: JSON.stringify({ name: 'lab', groups }), targets: [host] });
+  const harness = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'lab', groups }),
+    targets: [host],
+  });
   cleanups.push(harness.close);
   await harness.runAll();
   return harness;

@@ -40,7 +40,7 @@ it.each<[string, string, (host: string) => object]>([
     behavior: { ...behaviorFor(host), insecureTls: true, tls: { cert: '${data.cert}', key: '${data.key}', maxVersion: 'TLSv1.2' } },
   };
   const scenario = JSON.stringify({ name: 'devices', data: { devices: { file: './devices.csv' } }, groups: { users } });
-  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: [host], typeNames: [type] });
+  const harness = await startWorkerHarness({ scenario, scenarioFolder, targets: [host] });
   onTestFinished(harness.close);
   await harness.runAll();
   expect([seen.sort(), harness.errors()]).toEqual([['device-1 TLSv1.2', 'device-2 TLSv1.2'], []]);

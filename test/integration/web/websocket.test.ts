@@ -8,6 +8,7 @@ import { createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { startTarget } from '../../../node/target/target.ts';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -58,7 +59,7 @@ async function startRooms(overrides: object = {}, load: object = { endpoints: 6,
     behavior: { ...roomBehavior(target.url, target.wsUrl), ...overrides },
   };
   const scenario = JSON.stringify({ name: 'rooms', meetings, groups: { people: group } });
-  const harness = await startWorkerHarness({ scenario, targets: [hostOf(target.url)] });
+  const harness = await startWorkerHarness({ scenario, targets: [hostOf(target.url)], nowMs: stallFreeNowMs });
   cleanups.push(() => harness.close());
   return { target, lab: harness };
 }
@@ -133,6 +134,7 @@ async function runPlain(behavior: object, url: string, forMs: string): Promise<W
   const harness = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'plain', groups: { people: group } }),
     targets: [hostOf(url)],
+    nowMs: stallFreeNowMs,
   });
   cleanups.push(() => harness.close());
   await harness.runAll();
@@ -168,7 +170,7 @@ describe('a misbehaving target', () => {
     ['does not respond', (server: Server) => server.on('connection', (socket) => socket.on('error', () => {})), 'target connect-timeout'],
   ])('%s', async (_name, configure, cause) => {
     const url = await rawServer(configure);
-    const harness = await runPlain({ url, connectTimeout: '200ms' }, url, '2s');
+    const harness = await runPlain({ url, connectTimeout: cause === 'target connect-timeout' ? '200ms' : '20s' }, url, '50s');
     expect(causesOf(harness)).toEqual([cause]);
     expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
@@ -179,7 +181,8 @@ describe('a misbehaving target', () => {
     server.on('connection', (socket: WebSocket) => socket.terminate());
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
     const examples = [silentUrl, url].map(
-      async (each) => (await runPlain({ url: each, connectTimeout: '200ms' }, each, '2s')).errors()[0]?.example,
+      async (each) =>
+        (await runPlain({ url: each, connectTimeout: each === silentUrl ? '200ms' : '20s' }, each, '50s')).errors()[0]?.example,
     );
     expect(await Promise.all(examples)).toEqual([
       `at ${hostOf(silentUrl)}: no response to the handshake within 200 ms`,
@@ -212,7 +215,7 @@ describe('a misbehaving target', () => {
     const harness = await runPlain(
       { url, send: { rate: 100, text: '${message.id}' }, reconnect: { attempts: 2, wait: '20ms', factor: 1 } },
       url,
-      '3s',
+      '50s',
     );
     expect(ids).toEqual(['people-0.0.0.0', 'people-0.0.1.0', 'people-0.0.2.0']);
     expect(counterOf(harness.metric('ws_sessions'))).toBe(3);
@@ -230,7 +233,7 @@ describe('a misbehaving target', () => {
     expect([pass, total > sent - 5, total <= sent]).toEqual([0, true, true]);
     expect(trendOf(harness.metric('ws_rtt')).min).toBeGreaterThanOrEqual(50);
     expect(causesOf(harness)).toContain('target no-answer');
-    const unjoined = await runPlain({ url, joinedWhen: { contains: 'welcome' }, joinTimeout: '100ms' }, url, '3s');
+    const unjoined = await runPlain({ url, joinedWhen: { contains: 'welcome' }, joinTimeout: '100ms' }, url, '50s');
     expect(causesOf(unjoined)).toEqual(['target join-timeout']);
     expect(unjoined.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });

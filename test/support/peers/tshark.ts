@@ -1,18 +1,19 @@
 // Uses tshark to validate the packets we send. It captures loopback ports to a file, then decodes the file with the
 // given ports as SIP. Malformed packets and expert info at warning or error level count as findings.
 
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 
 export interface Capture {
   readonly stop: () => Promise<void>;
   /** Returns the fields of each packet that matches a display filter: one line per packet, with tab-separated fields. */
   readonly decode: (filter: string, fields: readonly string[], decodeAs: readonly string[]) => string[];
-  /** Returns tshark's statistics for the RTP stream from a port. */
-  readonly streamFrom: (isPort: (port: number) => boolean) => CapturedQuality | undefined;
+  /** Returns tshark's statistics for the RTP stream from a port, without blocking the calls of concurrent tests. */
+  readonly streamFrom: (isPort: (port: number) => boolean) => Promise<CapturedQuality | undefined>;
 }
 
 export interface CapturedQuality {
@@ -29,8 +30,9 @@ export async function startCapture(filter: string): Promise<Capture> {
   await whenReady(daemon, () => daemon.output().includes('Capturing on'));
   // tshark prints this message shortly before its socket is open.
   await new Promise((resolve) => setTimeout(resolve, 700));
+  const readFlags = ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE'];
   const read = (...flags: string[]): string[] => {
-    const result = spawnSync('tshark', ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE', ...flags], { encoding: 'utf8' });
+    const result = spawnSync('tshark', [...readFlags, ...flags], { encoding: 'utf8' });
     if (result.status !== 0) throw new Error(`tshark: ${result.stderr}`);
     return result.stdout.split('\n').filter((line) => line !== '');
   };
@@ -43,10 +45,11 @@ export async function startCapture(filter: string): Promise<Capture> {
       const queryFlags = ['-Y', displayFilter, '-T', 'fields', ...fields.flatMap((field) => ['-e', field])];
       return read(...queryFlags, ...decodeAs.flatMap((rule) => ['-d', rule]));
     },
-    streamFrom(isPort) {
+    async streamFrom(isPort) {
+      const { stdout } = await promisify(execFile)('tshark', [...readFlags, '-q', '-z', 'rtp,streams']);
       // Columns: start, end, source, port, destination, port, SSRC, codec, packets, lost (ratio), three packet deltas,
       // three jitter values.
-      const rows = read('-q', '-z', 'rtp,streams').map((line) => line.trim().split(/\s+/));
+      const rows = stdout.split('\n').map((line) => line.trim().split(/\s+/));
       const row = rows.find(([, , , port]) => isPort(Number(port)));
       return row && { packets: Number(row[8]), lost: Number(row[9]), jitterMs: [Number(row[14]), Number(row[16])] };
     },

@@ -3,7 +3,6 @@
 
 import { createSocket } from 'node:dgram';
 import { connect, type Socket } from 'node:net';
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';
 import { createSipStack } from '../../../node/protocols/sip/stack.ts';
@@ -18,6 +17,7 @@ import type {
   SipStackInit,
 } from '../../../node/protocols/sip/types.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
+import { stallFreeNowMs } from '../stall-free-clock.ts';
 import { until } from '../until.ts';
 import { describeEvent } from './sipstack-calls.ts';
 import { SDP } from './sipstack-wire.ts';
@@ -62,9 +62,9 @@ export async function startEndpoint({
   const counts = new Map<string, number>();
   const events: string[] = [];
   const incoming: SipIncomingCall[] = [];
-  const network = createUdpNetwork({ nowMs: monotonicNowMs });
+  const network = createUdpNetwork({ nowMs: stallFreeNowMs });
   const timers = createTimers({
-    nowMs: monotonicNowMs,
+    nowMs: stallFreeNowMs,
     onFired() {},
     onError(error) {
       throw error;

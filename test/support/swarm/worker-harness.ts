@@ -9,14 +9,25 @@ import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { readWholeFile } from '../../../node/adapters/whole-file.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
-import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
-import { loadEndpointTypes, loadNamedEndpointTypes, loadWorkerTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { usedTypeNames, type ValidScenario } from '../../../node/plan/scenario-types.ts';
+import {
+  type EndpointRegistry,
+  loadEndpointTypes,
+  loadNamedEndpointTypes,
+  loadWorkerTypes,
+  typesMentionedIn,
+} from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
+import { UNKNOWN_TYPE } from '../../../node/scenario/validate/groups.ts';
 import { mergeData, seriesKey } from '../../../node/stats/series.ts';
 import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-types.ts';
+import { mergeErrors } from '../../../node/stats/worker-deltas.ts';
 import { derivedFilesIn } from '../../../tools/bench/shared/derived-files.ts';
+import { until } from '../until.ts';
+
+export type WorkerCondition = (harness: WorkerHarness) => boolean;
 
 export interface WorkerHarness {
   readonly host: WorkerHost;
@@ -28,11 +39,21 @@ export interface WorkerHarness {
     type: T,
     predicate?: (message: Extract<FromWorker, { type: T }>) => boolean,
   ) => Promise<Extract<FromWorker, { type: T }>>;
+  /** Waits until the condition holds. It sees current values, without waiting for the next second's delta. */
+  readonly waitUntil: (condition: WorkerCondition) => Promise<void>;
   /** Loads every endpoint shard with T0 = now and waits until all have stopped. */
   readonly runAll: (options?: { fromMs?: number; restartRatePerS?: number }) => Promise<void>;
+  /**
+   * Runs one group, or all, until the condition holds or its endpoints have ended, and then stops it gracefully. Plan a
+   * long stay, so that a slow machine only delays the result.
+   */
+  readonly runUntil: (condition: WorkerCondition, group?: string) => Promise<void>;
+  /** Like `runUntil`, but the load continues until the returned function stops it. */
+  readonly startUntil: (condition: WorkerCondition, group?: string) => Promise<() => Promise<void>>;
   readonly load: (shard: Shard, options?: { fromMs?: number; restartRatePerS?: number; t0Ms?: number }) => void;
   readonly grant: (ms: number) => void;
   readonly metric: (name: string, tags?: Record<string, string>) => SeriesData | undefined;
+  /** Returns one entry per side, group and cause, however many deltas reported it. */
   readonly errors: () => ErrorCount[];
   readonly counts: () => { started: number; finished: number; failed: number };
   readonly nowMs: () => number;
@@ -45,8 +66,7 @@ export interface WorkerHarnessInit {
   readonly targets: readonly string[];
   readonly scenarioFolder?: string;
   readonly variables?: Record<string, string>;
-  /** Loading only the types that the scenario uses saves seconds. */
-  readonly typeNames?: readonly string[];
+  readonly nowMs?: () => number;
 }
 
 export async function startWorkerHarness({
@@ -54,20 +74,24 @@ export async function startWorkerHarness({
   targets,
   scenarioFolder = tmpdir(),
   variables = {},
-  typeNames,
+  nowMs = monotonicNowMs,
 }: WorkerHarnessInit): Promise<WorkerHarness> {
-  const types = await (typeNames === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(typeNames));
   const files = {
     read: (path: string) => readWholeFile(join(scenarioFolder, path), path, Number.POSITIVE_INFINITY),
     fileExists: () => true,
     commandExists: () => true,
   };
-  const parsed = parseScenario(scenario, 'lab.yaml', {
-    variables,
-    endpointTypes: [...types.values()],
-    files,
-    derived: derivedFilesIn(scenarioFolder),
-  });
+  const parseWith = (types: EndpointRegistry) =>
+    parseScenario(scenario, 'lab.yaml', {
+      variables,
+      endpointTypes: [...types.values()],
+      files,
+      derived: derivedFilesIn(scenarioFolder),
+    });
+  // Loading every type takes seconds of the first test's time limit, but a plug-in can use a type that the text lacks.
+  const attempt = parseWith(await loadNamedEndpointTypes(typesMentionedIn(scenario)));
+  const lacksType = !attempt.ok && attempt.problems.some(({ code }) => code === UNKNOWN_TYPE);
+  const parsed = lacksType ? parseWith(await loadEndpointTypes()) : attempt;
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems, null, 1));
   const { shards } = makePlan(parsed.value);
   const sent: FromWorker[] = [];
@@ -75,7 +99,7 @@ export async function startWorkerHarness({
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-lab-'));
   const host = createWorkerHost({
     wallNowMs,
-    nowMs: monotonicNowMs,
+    nowMs,
     send(message) {
       sent.push(structuredClone(message));
       for (const listener of listeners) listener();
@@ -95,14 +119,53 @@ export async function startWorkerHarness({
       check();
     });
   const send = (message: ToWorker): void => host.handle(structuredClone(message));
-  const grant = (ms: number): void => send({ type: 'grant', untilMs: monotonicNowMs() + ms });
-  const load: WorkerHarness['load'] = (shard, { fromMs = 0, restartRatePerS = 1000, t0Ms = monotonicNowMs() - fromMs } = {}) =>
+  const grant = (ms: number): void => send({ type: 'grant', untilMs: nowMs() + ms });
+  const load: WorkerHarness['load'] = (shard, { fromMs = 0, restartRatePerS = 1000, t0Ms = nowMs() - fromMs } = {}) =>
     send({ type: 'load', id: `${shard.id}.1`, shard, t0Ms, fromMs, restartRatePerS, scales: [] });
   const deltas = () => sent.filter((message) => message.type === 'delta');
+  const endpointShards = shards.filter(({ kind }) => kind === 'endpoints');
+  const runShards = async (own: readonly Shard[], options?: Parameters<typeof load>[1]): Promise<void> => {
+    grant(60_000);
+    for (const shard of own) load(shard, options);
+    await Promise.all(own.map(({ id }) => waitForMessage('stopped', ({ ids }) => ids.includes(`${id}.1`))));
+  };
+  const waitUntil: WorkerHarness['waitUntil'] = (condition) =>
+    until('the condition holds', () => {
+      send({ type: 'flush' });
+      return condition(harness);
+    }).catch((cause) => {
+      throw new Error(`${cause.message}; the worker reported ${JSON.stringify({ ...harness.counts(), errors: harness.errors() })}`, {
+        cause,
+      });
+    });
+  const groupOf = ({ groupIndex }: Shard) => parsed.value.groups[groupIndex]!;
+  const startUntil: WorkerHarness['startUntil'] = async (condition, group) => {
+    const own = endpointShards.filter((shard) => group === undefined || groupOf(shard).name === group);
+    let hasEnded = false;
+    const ended = runShards(own).then(() => {
+      hasEnded = true;
+    });
+    await waitUntil(() => hasEnded || condition(harness));
+    return () => {
+      if (hasEnded) return ended;
+      for (const shard of own) send({ type: 'stop', ids: [`${shard.id}.1`], graceMs: groupOf(shard).gracefulStopMs, reason: 'drain' });
+      return ended;
+    };
+  };
 
-  send({ type: 'setup', scenarioText: scenario, scenarioFile: 'lab.yaml', scenarioFolder, variables, targets, workFolder, workerIndex: 0 });
+  send({
+    type: 'setup',
+    scenarioText: scenario,
+    scenarioFile: 'lab.yaml',
+    scenarioFolder,
+    variables,
+    targets,
+    workFolder,
+    workerIndex: 0,
+    types: usedTypeNames(parsed.value),
+  });
   await Promise.race([waitForMessage('ready'), waitForMessage('setup-failed').then(({ message }) => Promise.reject(new Error(message)))]);
-  return {
+  const harness: WorkerHarness = {
     host,
     scenario: parsed.value,
     sent,
@@ -111,20 +174,18 @@ export async function startWorkerHarness({
     load,
     grant,
     workFolder,
-    nowMs: monotonicNowMs,
-    async runAll(options) {
-      grant(60_000);
-      const own = shards.filter(({ kind }) => kind === 'endpoints');
-      for (const shard of own) load(shard, options);
-      await Promise.all(own.map(({ id }) => waitForMessage('stopped', ({ ids }) => ids.includes(`${id}.1`))));
-    },
+    nowMs,
+    runAll: (options) => runShards(endpointShards, options),
+    waitUntil,
+    startUntil,
+    runUntil: (condition, group) => startUntil(condition, group).then((stop) => stop()),
     metric: (name, tags = {}) =>
       sumOf(
         deltas().flatMap(({ series }) => series),
         name,
         tags,
       ),
-    errors: () => deltas().flatMap(({ errors }) => errors),
+    errors: () => mergeErrors(deltas().flatMap(({ errors }) => errors)),
     counts: () =>
       deltas()
         .flatMap((delta) => delta.load)
@@ -138,6 +199,7 @@ export async function startWorkerHarness({
         ),
     close: () => host.close(),
   };
+  return harness;
 }
 
 /** Merges all series of a metric that have the given tags. */
@@ -149,6 +211,15 @@ function sumOf(all: readonly Series[], name: string, tags: Record<string, string
     .map(({ data }) => data)
     .reduce<SeriesData | undefined>((sum, data) => (sum === undefined ? data : (mergeData(sum, data) ?? sum)), undefined);
 }
+
+export const hasJoined =
+  (endpoints: number): WorkerCondition =>
+  ({ metric }) =>
+    trendOf(metric('ep_join_duration')).count >= endpoints;
+export const hasErrors =
+  (total: number): WorkerCondition =>
+  ({ errors }) =>
+    errors().reduce((sum, { count }) => sum + count, 0) >= total;
 
 export const labelsOf = (series: readonly Series[]): string[] => series.map(({ metric, tags }) => seriesKey(metric, tags));
 export const counterOf = (data: SeriesData | undefined): number => (data?.kind === 'counter' ? data.sum : 0);
