@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { bootId } from '../node/base/programs/boot-id.ts';
 import { isProcessAlive, startTicksOf } from '../node/base/programs/process-status.ts';
 
 /** The scope within which a PID is meaningful. */
@@ -44,7 +45,7 @@ export function currentHostIdentity(): HostIdentity {
   return {
     host,
     machine: id === '' ? '' : createHash('sha256').update(`quilt-swarm ${id} ${host}`).digest('hex').slice(0, 32),
-    boot: readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')) || host,
+    boot: bootId() || host,
     processSpace: readOrEmpty(() => readlinkSync('/proc/self/ns/pid')),
   };
 }
