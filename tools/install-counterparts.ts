@@ -20,6 +20,7 @@ const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 
 
 const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['redis-server', 'redis-cli'], debianPackage: 'redis-server' },
+  { programs: ['haproxy'], debianPackage: 'haproxy' },
   { programs: ['pg_ctlcluster'], debianPackage: 'postgresql' },
   { programs: ['podman', 'runc', 'busybox'], debianPackage: 'podman runc busybox-static' },
   { programs: ['atop', 'prometheus-node-exporter'], debianPackage: 'atop prometheus-node-exporter' },
