@@ -15,6 +15,7 @@ import {
 } from './meetings.ts';
 import { dismissParticipant, endMeeting, meetingUri, type TargetService } from './service.ts';
 import { addShopRoutes } from './shop.ts';
+import { addSockJsRoutes } from './sockjs/routes.ts';
 import { gateHook } from './traffic.ts';
 import { viewerToken } from './webcast/tokens.ts';
 import { webrtcRoutes } from './webrtc/routes.ts';
@@ -211,5 +212,6 @@ export async function loadRoutes(scope: FastifyInstance, { service }: { service:
   addShopRoutes(scope);
   addWebcastRoutes(scope, service);
   addStreamRoute(scope, service);
+  addSockJsRoutes(scope, service);
   scope.register(webrtcRoutes, { service });
 }

@@ -133,6 +133,24 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
     ],
   },
   {
+    title: 'SockJS channels',
+    description:
+      '`http://HOST/sockjs/CHANNEL` is a SockJS service that needs no token, and any name is a channel. All clients of a channel, ' +
+      'including the sender, receive each message unchanged. `messageDropRate` and `roomDelayMs` apply as in a room.',
+    tables: [
+      {
+        columns: ['Route', 'Purpose'],
+        rows: [
+          ['`GET /sockjs/:channel`', 'The greeting of a SockJS service.'],
+          ['`GET /sockjs/:channel/info`', 'Tells the client that WebSocket is available.'],
+          ['`POST /sockjs/:channel/:server/:session/xhr_streaming`', 'Receives frames until they exceed 128 KiB.'],
+          ['`POST /sockjs/:channel/:server/:session/xhr`', 'Receives one frame. A session ends after 5 s without a receiving request.'],
+          ['`POST /sockjs/:channel/:server/:session/xhr_send`', 'Sends messages. The status is 404 for an unknown session.'],
+        ],
+      },
+    ],
+  },
+  {
     title: 'Socket.IO board',
     description: '`ws://HOST/socket.io/` is a card board that needs no token. It supports the WebSocket transport and the main namespace.',
     tables: [

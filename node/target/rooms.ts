@@ -56,16 +56,18 @@ function announce(service: TargetService, meetingId: string, type: 'joined' | 'l
   }
 }
 
-function deliver(service: TargetService, from: Member, message: ServerMessage): void {
+/** Counts a client's message, and applies the injected loss and delay to its fan-out. */
+export function relayMessage(service: TargetService, fanOut: () => void): void {
   service.counters.messages.in += 1;
   const isDropped =
     drawAt(service.options.seed, RANDOM_STREAMS.messageDrop, service.counters.messages.in) < service.settings.messageDropRate;
-  if (isDropped) {
-    service.counters.injected.messageDrop += 1;
-    return;
-  }
-  const bytes = encode(message);
-  service.clock.after(service.settings.roomDelayMs, () => {
+  if (isDropped) service.counters.injected.messageDrop += 1;
+  else service.clock.after(service.settings.roomDelayMs, fanOut);
+}
+
+function deliver(service: TargetService, from: Member, message: ServerMessage): void {
+  relayMessage(service, () => {
+    const bytes = encode(message);
     for (const member of service.rooms.get(from.meetingId)?.values() ?? []) {
       if (send(service, member, bytes)) service.counters.messages.out += 1;
     }

@@ -17,6 +17,7 @@ import {
 import { AudioMixer } from './mixer/mixer.ts';
 import { type TargetOptions, type TargetSettings, targetSettingsOf } from './options.ts';
 import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
+import type { SockJsChannels } from './sockjs/channels.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
 import type { WebrtcServer } from './webrtc/server.ts';
 
@@ -27,6 +28,7 @@ export interface TargetService {
   readonly gate: RequestGate;
   readonly meetings: MeetingStore;
   readonly rooms: Rooms;
+  readonly sockJs: SockJsChannels;
   readonly mixer: AudioMixer;
   readonly startedAtMs: number;
   settings: TargetSettings;
@@ -53,6 +55,7 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
     gate: createGate(),
     meetings: createMeetingStore(),
     rooms: createRooms(),
+    sockJs: { members: new Map(), sessionsById: new Map() },
     mixer: new AudioMixer(clock, options.seed, () => service.settings.mixFault),
     startedAtMs: clock.nowMs(),
     settings: targetSettingsOf(options),

@@ -15,6 +15,7 @@ import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
 import { createTargetService, type TargetService } from './service.ts';
+import { closeChannels } from './sockjs/channels.ts';
 import { holdStoreSession } from './store.ts';
 import { attachUpgradeHandler, type UpgradeHandler } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
@@ -72,6 +73,7 @@ async function stopAll({ service, http, server, upgrades, streams, dialIn }: Tar
   const mediaStopped = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
   streams.stop();
   service.webcasts?.stop();
+  closeChannels(service, CLOSE_CODES.goingAway, 'server is stopping');
   upgrades.goAway(CLOSE_CODES.goingAway, 'server is stopping');
   const closed = http.close();
   // Keep-alive connections that were busy when the server closed become idle later, and would keep it open.

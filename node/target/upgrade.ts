@@ -1,8 +1,8 @@
 // Handles WebSocket upgrades (RFC 6455, section 4.2). ws://HOST/rooms/MEETING?token=TOKEN joins a room, or is rejected
 // with 404 (unknown meeting), 401 (missing or wrong token) or 400 (invalid handshake). ws://HOST/ is an open echo
-// service, ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM is for WebRTC (webrtc/), and
-// ws://HOST/socket.io/ is a card board (board.ts). An upgrade counts as load like any request, so it passes the same
-// gate and gets the same injected faults.
+// service, ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM is for WebRTC (webrtc/),
+// ws://HOST/socket.io/ is a card board (board.ts), and ws://HOST/sockjs/ has channels (sockjs/). An upgrade counts as
+// load like any request, so it passes the same gate and gets the same injected faults.
 
 import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -13,6 +13,7 @@ import { endRequest } from './counters.ts';
 import { findMeeting, participantOfToken } from './meetings.ts';
 import { joinRoom } from './rooms.ts';
 import type { TargetService } from './service.ts';
+import { joinOverWebSocket } from './sockjs/channels.ts';
 import { decideRequest, GARBAGE, gateRejectionOf } from './traffic.ts';
 import { webrtcOf } from './webrtc/routes.ts';
 
@@ -20,8 +21,15 @@ const ROOMS = 'GET /rooms/:meetingId';
 const WEBCASTS = 'GET /webcasts/:webcastId';
 const BOARD = 'GET /socket.io/';
 const SFU = 'GET /sfu/:room';
-const routeOf = ({ url = '' }: IncomingMessage): string =>
-  url.startsWith('/webcasts/') ? WEBCASTS : url.startsWith('/sfu/') ? SFU : url.startsWith('/socket.io/') ? BOARD : ROOMS;
+const SOCKJS = 'GET /sockjs/:channel/:server/:session/websocket';
+const SOCKJS_PATH = /^\/sockjs\/([^/?]+)\/[^/?]+\/[^/?]+\/websocket(\?|$)/;
+
+function routeOf({ url = '' }: IncomingMessage): string {
+  if (url.startsWith('/webcasts/')) return WEBCASTS;
+  if (url.startsWith('/sfu/')) return SFU;
+  if (url.startsWith('/socket.io/')) return BOARD;
+  return SOCKJS_PATH.test(url) ? SOCKJS : ROOMS;
+}
 
 /** A longer frame closes the connection immediately (close code 1009). Up to this size, a message over the limit gets an error reply. */
 const FRAME_BYTES_MAX = 2 * 1_048_576;
@@ -124,6 +132,12 @@ function upgrade(sockets: WebSocketServer, pending: PendingUpgrade): void {
     return sockets.handleUpgrade(request, socket, head, (webSocket) => {
       endRequest(service.counters, BOARD, '101');
       pending.board.enter(webSocket);
+    });
+  const channel = SOCKJS_PATH.exec(request.url ?? '')?.[1];
+  if (!socket.destroyed && channel !== undefined)
+    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      endRequest(service.counters, SOCKJS, '101');
+      joinOverWebSocket(service, decodeOrKeep(channel), webSocket);
     });
   if (routeOf(request) === SFU) return void upgradeSfu(sockets, pending);
   const admission = admissionOf(service, request.url ?? '/');
