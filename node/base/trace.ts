@@ -1,7 +1,20 @@
 // Defines the events that clients and endpoints report for `run --once`. A load run has no trace function, so a call site
 // writes `trace?.({ ... })` and builds nothing. Events carry raw data: the receiver masks, shortens and escapes it.
 
-export type TraceProtocol = 'http' | 'websocket' | 'sip' | 'q931' | 'h245' | 'ras' | 'webrtc' | 'exec' | 'k6' | 'script' | 'browser';
+export type TraceProtocol =
+  | 'http'
+  | 'websocket'
+  | 'sockjs'
+  | 'webdriver'
+  | 'sip'
+  | 'q931'
+  | 'h245'
+  | 'ras'
+  | 'webrtc'
+  | 'exec'
+  | 'k6'
+  | 'script'
+  | 'browser';
 export type TraceDirection = 'sent' | 'received';
 export type TraceHeader = readonly [name: string, value: string];
 

@@ -6,7 +6,14 @@ import type { Style } from '../../results/render/terminal/style.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 
 /** The start lines of the other protocols are self-explanatory. */
-const PREFIXES: Partial<Record<TraceProtocol, string>> = { websocket: 'WebSocket ', q931: 'Q.931 ', h245: 'H.245 ', ras: 'RAS ' };
+const PREFIXES: Partial<Record<TraceProtocol, string>> = {
+  websocket: 'WebSocket ',
+  sockjs: 'SockJS ',
+  webdriver: 'WebDriver ',
+  q931: 'Q.931 ',
+  h245: 'H.245 ',
+  ras: 'RAS ',
+};
 const INDENT = ' '.repeat(10);
 /** A value of a decoded message stays on one line up to this length. */
 const INLINE_CHARACTERS_MAX = 110;

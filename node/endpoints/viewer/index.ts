@@ -14,10 +14,9 @@ import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
-import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
-import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
+import { sendingBps, sendingMillicores, socketConnections, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { optionsSchema, type ViewerOptions } from './options.ts';
@@ -50,7 +49,7 @@ function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
 
 function connections({ stream, socket }: ViewerOptions): HeldConnectionsByUrl {
   const places = [{ url: stream.proxy ?? stream.url, each: 2, areSpread: false }];
-  if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, each: 1, areSpread: clientKindFor(socket) === 'thin' });
+  if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, ...socketConnections(socket) });
   return { each: places.reduce((sum, { each }) => sum + each, 0), areSpread: false, places };
 }
 
@@ -88,10 +87,9 @@ async function prepare({
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
-  const shared = { recorder, clock, admitTarget, trace };
+  const shared = { recorder, clock, wallNowMs, admitTarget, trace };
   const hlsGroup = new HlsViewerGroup({
     ...shared,
-    wallNowMs,
     options: stream,
     series: createHlsSeries(recorder),
     link: loadConnectionSettings(stream, readFile),
@@ -109,7 +107,9 @@ async function prepare({
       hlsGroup.recordMetrics();
       if (group.socketGroup !== null) flushSocketGroup(group.socketGroup);
     },
-    close: hlsGroup.transport.close,
+    async close() {
+      await Promise.all([hlsGroup.transport.close(), group.socketGroup?.close?.()]);
+    },
   };
 }
 

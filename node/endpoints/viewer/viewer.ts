@@ -107,8 +107,9 @@ export class ViewerEndpoint implements Endpoint {
   #socketContext(connection: Expectation): WebSocketSessionContext {
     const context = this.#context;
     const leaving = (): LeaveReason | null => context.leaving ?? (this.#hasStreamEnded ? 'leave' : null);
-    const { values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError, tcpLink } = context;
+    const { endpointIndex, values, rng, runStartMs, stopAtMs, partition, fail, reportGeneratorError, tcpLink } = context;
     return {
+      endpointIndex,
       values,
       rng,
       runStartMs,

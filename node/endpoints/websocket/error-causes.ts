@@ -7,6 +7,13 @@ export const ERROR_CAUSES: ErrorCauses = {
   'join-timeout': 'The endpoint had not joined within `joinTimeout`.',
   message: 'A message matched `failWhen`.',
   silent: 'No message or pong arrived within `idleTimeout`.',
+  'not-sockjs': 'The server has no SockJS service at `url`: `/info` is missing, or a session did not start with the open frame.',
+  'no-transport': 'The SockJS server has disabled WebSocket, and `transports` allows nothing else.',
+  'transport-timeout': 'The last SockJS transport did not open in the time that sockjs-client allows. See `transportTimeout`.',
+  'heartbeat-timeout': 'Neither a heartbeat nor a message arrived in time. See `heartbeatTimeout`.',
+  'session-lost':
+    'A request of an HTTP transport reached a server that does not know the session. Either the load balancer has no sticky ' +
+    'sessions, or the server has restarted or expired the session.',
   'no-pong': 'A ping had no pong when the next one was due.',
   'no-answer': 'A message got no response within `roundTrip.timeout`, or was overdue while later messages got responses.',
   unanswered: 'A response was overdue when the endpoint left.',

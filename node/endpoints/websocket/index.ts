@@ -14,11 +14,10 @@ import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
-import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
 import { listSocketSteps } from '../../protocols/websocket/options.ts';
-import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
+import { sendingBps, sendingMillicores, socketConnections, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup, flushSocketGroup } from '../../protocols/websocket/socket-group.ts';
 import { optionsSchema, type WebsocketOptions } from './options.ts';
 import { WebSocketEndpoint, type WebSocketEndpointGroup } from './participant.ts';
@@ -49,6 +48,7 @@ async function prepare({
   options,
   recorder,
   clock,
+  wallNowMs,
   admitTarget,
   scenarioFolder,
   trace,
@@ -68,7 +68,7 @@ async function prepare({
     metrics: null,
     trace,
   });
-  const socketGroup = createSocketGroup(options, { recorder, clock, link, admitTarget, trace, plan });
+  const socketGroup = createSocketGroup(options, { recorder, clock, wallNowMs, link, admitTarget, trace, plan });
   const group: WebSocketEndpointGroup = {
     socketGroup,
     transport,
@@ -78,7 +78,9 @@ async function prepare({
   return {
     create: (context) => new WebSocketEndpoint(group, context),
     flush: () => flushSocketGroup(socketGroup),
-    close: transport.close,
+    async close() {
+      await Promise.all([transport.close(), socketGroup.close?.()]);
+    },
   };
 }
 
@@ -103,8 +105,8 @@ export const endpointType: EndpointType<WebsocketOptions> = {
   costMillicores: (options) => MILLICORES_IDLE + sendingMillicores(options),
   uplinkBps: sendingBps,
   connections(options) {
-    const isThin = clientKindFor(options) === 'thin';
-    return { each: 1, areSpread: isThin, ...(isThin ? { millicoresOfMany: MILLICORES_LIGHTWEIGHT } : {}) };
+    const held = socketConnections(options);
+    return held.areSpread ? { ...held, millicoresOfMany: MILLICORES_LIGHTWEIGHT } : held;
   },
   once: (options, stayMs) =>
     sessionOnce({ ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after) }, stayMs),

@@ -9,7 +9,7 @@ import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
 import { traceRequest, traceResponse } from './trace.ts';
-import { type CertificateOwner, settingsFor } from './transport/connection-settings.ts';
+import { type CertificateOwner, type ConnectionSettings, settingsFor } from './transport/connection-settings.ts';
 import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
 import type { ReadThrottle } from './transport/read-throttle.ts';
 import type { HttpTransport } from './transport/transport.ts';
@@ -24,6 +24,8 @@ export interface HttpClientInit {
   readonly tcpLink?: ImpairedLink | undefined;
   /** Selects the client certificate, if each user has its own. */
   readonly user?: CertificateOwner;
+  /** The settings with that certificate, if the caller has already selected it. */
+  readonly userLink?: ConnectionSettings | undefined;
 }
 
 export class HttpClient implements ExchangeOwner {
@@ -42,7 +44,7 @@ export class HttpClient implements ExchangeOwner {
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
     const { transport, user } = init;
-    const userLink = user && transport.link.userContextOf && settingsFor(transport.link, user);
+    const userLink = init.userLink ?? (user && transport.link.userContextOf && settingsFor(transport.link, user));
     this.#connections =
       sibling === undefined ? emptyEndpointConnections(init.throttle ?? null, init.tcpLink, userLink) : sibling.#connections;
     this.#exchange = new HttpExchange(transport.clock, this);

@@ -3,16 +3,17 @@
 // lightweight connections of one mode in a worker share an event loop and a buffer.
 
 import type { Clock } from '../../base/clock.ts';
+import { withCookies } from '../http/cookies.ts';
 import { linuxCalls } from '../media/udp/linux-calls.ts';
 import type { ReassemblyBudget } from './codec/websocket.ts';
-import type { WebSocketConnectionGroup, WebSocketConnector } from './connection.ts';
+import { cookieUrlOf, type WebSocketConnectionGroup, type WebSocketConnectionInit, type WebSocketConnector } from './connection.ts';
 import { LinuxDialer } from './dial-linux.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import type { ByteStreamFactory } from './stream.ts';
 import { LinuxStreams } from './stream-linux.ts';
 import { NodeStreams } from './stream-node.ts';
 import { ThinConnection } from './thin-connection.ts';
-import { tracedConnect } from './trace.ts';
+import { traceHandshake, traceMessages } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
 
 /** Memory limit for the incomplete messages of a whole worker: four times the largest message that a scenario can allow. */
@@ -58,9 +59,24 @@ function sharedStateFor(clock: Clock): SharedState {
   return found;
 }
 
+export const reassemblyBudgetOf = (clock: Clock): ReassemblyBudget => sharedStateFor(clock).room;
+
 export function connectorFor(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
-  const connect = clientOf(kind, group);
-  return group.trace === undefined ? connect : tracedConnect(connect, group.trace, group.subprotocols);
+  const connect = handshakeConnectorFor(kind, group);
+  return group.trace === undefined ? connect : traceMessages(connect, group.trace, 'websocket');
+}
+
+/** Like `connectorFor`, but only the handshake is traced. */
+export function handshakeConnectorFor(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
+  const { clock, trace, subprotocols } = group;
+  const client = clientOf(kind, group);
+  const connect = trace === undefined ? client : traceHandshake(client, trace, subprotocols);
+  return (init, listener) => connect(withJarCookies(init, clock), listener);
+}
+
+export function withJarCookies(init: WebSocketConnectionInit, clock: Clock): WebSocketConnectionInit {
+  const { url, headers, cookies } = init;
+  return cookies ? { ...init, headers: withCookies(headers, cookieUrlOf(url), cookies, clock.nowMs()) } : init;
 }
 
 function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {

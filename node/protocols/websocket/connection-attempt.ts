@@ -5,13 +5,12 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
-import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
+import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
-import type { SplitUrl } from '../http/types.ts';
-import { splitUrl } from '../http/url.ts';
 import {
   type ConnectFailure,
+  cookieUrlOf,
   handshakeLookupMs,
   unansweredFailure,
   type WebSocketClose,
@@ -19,13 +18,17 @@ import {
   type WebSocketConnector,
   type WebSocketListener,
 } from './connection.ts';
+import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
+import { type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
   readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
   readonly link: ConnectionSettings;
   readonly connect: WebSocketConnector;
+  /** Null for a plain WebSocket. */
+  readonly selection: TransportSelection | null;
   /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
 }
@@ -49,9 +52,6 @@ export interface ConnectionAttemptOwner {
 const DRAIN_GRACE_FRACTION = 0.4;
 /** Fraction of the grace period at which the closing handshake ends. The rest is for the endpoint's later work. */
 export const CLOSE_GRACE_FRACTION = 0.5;
-
-/** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
-export const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
 export class ConnectionAttempt implements WebSocketListener {
@@ -85,6 +85,10 @@ export class ConnectionAttempt implements WebSocketListener {
     const { clock } = this.#group;
     this.#connection = this.#dial();
     if (this.#connection === null) clock.at(clock.nowMs(), () => this.#end('refused'));
+  }
+
+  get #series(): WebsocketSeries {
+    return this.#group.series.over(this.#connection?.transport);
   }
 
   get hasOpened(): boolean {
@@ -133,20 +137,21 @@ export class ConnectionAttempt implements WebSocketListener {
   #abandonHandshake({ pending }: WebSocketConnection): void {
     const failure = unansweredFailure(this.#group, pending, this.#init.dueMs);
     if (failure !== null) return this.onRefused(failure);
-    this.#group.series.interrupted('handshake').add(1);
+    this.#series.interrupted('handshake').add(1);
     this.#end('refused');
   }
 
-  onRefused({ cause, example, fields, side, response, retryAfterMs = 0 }: ConnectFailure): void {
-    this.isRejected = response !== undefined && response.status < 500 && response.status !== 429;
+  onRefused({ cause, example, fields, side, response, isRejection, retryAfterMs = 0 }: ConnectFailure): void {
+    this.isRejected = isRejection ?? (response !== undefined && response.status < 500 && response.status !== 429);
     this.retryAfterMs = retryAfterMs;
-    this.#group.series.connectFailed.add(true);
+    this.#series.connectFailed.add(true);
     this.#fail(cause, example, fields, side);
     this.#end('refused');
   }
 
   onOpen(atMs: number, response: CookieFields): void {
-    const { series, compiled, options, clock } = this.#group;
+    const { compiled, options, clock } = this.#group;
+    const series = this.#series;
     const { dueMs, listener } = this.#init;
     const connection = this.#connection as WebSocketConnection;
     series.connectFailed.add(false);
@@ -192,7 +197,7 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#silence = { receivedMs: lastReceivedMs, timer };
   }
 
-  onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
+  onClosed({ code, example, fields, side, cause = `closed-${code}` }: WebSocketClose): void {
     const { options, compiled } = this.#group;
     const { context } = this.#init;
     const isClean = code === 1000 || code === 1001;
@@ -202,8 +207,8 @@ export class ConnectionAttempt implements WebSocketListener {
     if (isJoined && isClean && mayEnd) return this.#end('over');
     // 1008 is a policy violation, and the codes from 3000 belong to applications (RFC 6455, 7.4).
     this.isRejected = !isJoined || code === 1008 || code >= 3000;
-    if (isOutOfMemory) this.#fail('memory-exhausted', example, fields, 'generator');
-    if (!this.#hasFailed) this.#fail(`closed-${code}`, isJoined ? example : `before joining: ${example}`, fields);
+    if (side === 'generator') this.#fail(cause, example, fields, side);
+    if (!this.#hasFailed) this.#fail(cause, isJoined ? example : `before joining: ${example}`, fields);
     this.#end('lost');
   }
 
@@ -241,8 +246,8 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   #dial(): WebSocketConnection | null {
-    const { compiled, admitTarget, connect } = this.#group;
-    const { context, captured, cookies } = this.#init;
+    const { compiled, admitTarget, connect, selection } = this.#group;
+    const { context, captured } = this.#init;
     const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
     const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
     if (url === undefined || fields === undefined) {
@@ -255,8 +260,13 @@ export class ConnectionAttempt implements WebSocketListener {
     try {
       admitTarget(url);
       this.#url = url;
-      const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, this.#group.clock.nowMs());
-      return connect({ url, headers, link: settingsFor(this.#group.link, context), tcpLink: context.tcpLink }, this);
+      const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
+      // The requests of a transport store their cookies themselves, so they need the jar from the start.
+      const cookies = selection === null ? this.#init.cookies : this.#owner.cookieJar();
+      return connect(
+        { url, headers: fields, cookies, transports, link: settingsFor(this.#group.link, context), tcpLink: context.tcpLink },
+        this,
+      );
     } catch (error) {
       context.reportGeneratorError(
         (error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request',
@@ -268,7 +278,7 @@ export class ConnectionAttempt implements WebSocketListener {
 
   #fail(cause: string, example: string, fields?: ErrorFields, side: 'target' | 'generator' = 'target'): void {
     this.#hasFailed = true;
-    this.#group.series.error(cause);
+    this.#series.error(cause);
     if (side === 'target') this.#init.context.fail(cause, example, fields);
     else this.#init.context.reportGeneratorError(cause, example);
   }

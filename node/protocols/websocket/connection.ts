@@ -11,17 +11,22 @@ import { networkCause, networkDetail, networkFields } from '../../base/network-c
 import type { Trace } from '../../base/trace.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { resolverOf } from '../dns/resolver.ts';
-import type { CookieFields } from '../http/cookies.ts';
+import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { lookupWaitMs, pendingLookupError } from '../http/transport/dial.ts';
-import { withUrlCredentials } from '../http/url.ts';
+import type { SplitUrl } from '../http/types.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
+import type { TransportName } from './transports/selection.ts';
 
 /** Settings shared by all connections of a group. */
 export interface WebSocketConnectionGroup {
-  readonly options: Pick<WebSocketConnectionOptions, 'connectTimeout' | 'messageBytesMax' | 'compression'>;
+  readonly options: Pick<
+    WebSocketConnectionOptions,
+    'connectTimeout' | 'messageBytesMax' | 'compression' | 'transportTimeout' | 'heartbeatTimeout'
+  >;
   readonly link: ConnectionSettings;
   readonly subprotocols: readonly string[];
   readonly clock: Clock;
@@ -29,14 +34,21 @@ export interface WebSocketConnectionGroup {
 }
 
 export interface WebSocketConnectionInit {
-  /** A ws:// or wss:// URL that the caller has checked against the target allowlist. */
+  /** A URL that the caller has checked against the target allowlist. */
   readonly url: string;
   /** Headers of the upgrade request, as alternating names and values. */
   readonly headers: readonly string[];
   /** Replaces the group's settings, for a user with its own certificate. */
   readonly link?: ConnectionSettings;
   readonly tcpLink?: ImpairedLink | undefined;
+  /** Its cookies are added to the headers. */
+  readonly cookies?: CookieJar | null;
+  /** For a protocol with several transports: those that this user tries. */
+  readonly transports?: readonly TransportName[] | undefined;
 }
+
+/** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
+export const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
 /**
  * Receives the events of a connection: either onOpen and later one onClosed, or only onRefused. No event is delivered
@@ -48,6 +60,8 @@ export interface WebSocketListener {
   readonly onRefused: (failure: ConnectFailure) => void;
   /** `data` is valid only during the call. */
   readonly onMessage: (data: Buffer, atMs: number) => void;
+  /** The connection responds to the ping by itself. */
+  readonly onPing?: (atMs: number) => void;
   readonly onPong: (data: Buffer, atMs: number) => void;
   readonly onClosed: (closed: WebSocketClose) => void;
 }
@@ -61,20 +75,26 @@ export interface ConnectFailure {
   readonly retryAfterMs?: number;
   /** The HTTP response, if the target rejected the upgrade. */
   readonly response?: RejectedHandshake;
+  /** Set if the target rejected the endpoint without an HTTP status. */
+  readonly isRejection?: true;
 }
 
 export interface WebSocketClose {
   readonly code: number;
   readonly example: string;
   readonly fields?: ErrorFields;
-  /** Set if the generator closed the connection because it reached its memory limit. The target is not at fault. */
-  readonly isOutOfMemory?: true;
+  /** The default is `closed-CODE`. */
+  readonly cause?: string;
+  /** The side at fault. The default is the target. */
+  readonly side?: ConnectFailure['side'];
 }
 
 /** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
 export const BUFFERED_BYTES_MAX = 1024 * 1024;
 
 export interface WebSocketConnection {
+  /** The transport that is in use or being tried, if the protocol has several. */
+  readonly transport?: TransportName | undefined;
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;

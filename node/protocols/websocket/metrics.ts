@@ -3,10 +3,11 @@
 // and the slot in the send schedule for a message.
 
 import { UNSORTED_TAGS } from '../../stats/overflow.ts';
-import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import type { MetricDeclaration, Recorder, Tags } from '../../stats/stats-types.ts';
 import { RecentMaxLatency } from '../http/recent-max-latency.ts';
+import { TRANSPORT_NAMES, type TransportName } from './transports/selection.ts';
 
-export const websocketMetrics = [
+const declarations = [
   {
     name: 'ws_connecting',
     kind: 'trend',
@@ -16,6 +17,7 @@ export const websocketMetrics = [
   },
   { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
+  { name: 'ws_fallbacks', kind: 'counter', unit: 'count', help: 'times that a connection gave up this transport for the next one' },
   { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
   {
     name: 'ws_msgs_sent',
@@ -105,6 +107,15 @@ export const websocketMetrics = [
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
 ] as const satisfies readonly MetricDeclaration[];
 
+/** Whether a metric describes single connections, and so has the tag `transport` if their protocol has several. */
+const isByTransport = (metric: string): boolean => /^ws_(?!audience|silence|http_)/.test(metric);
+
+export const websocketMetrics: readonly MetricDeclaration[] = declarations.map((metric: MetricDeclaration) =>
+  isByTransport(metric.name)
+    ? { ...metric, tags: [...(metric.tags ?? []), 'transport'], tagValues: { ...metric.tagValues, transport: TRANSPORT_NAMES } }
+    : metric,
+);
+
 type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
 type Rate = ReturnType<Recorder['rate']>;
@@ -122,6 +133,9 @@ export interface StepSeries {
 const STEP_NAMES_MAX = 500;
 
 export interface WebsocketSeries {
+  /** Returns the same series with the tag `transport`, or these for a plain WebSocket. */
+  readonly over: (transport: TransportName | undefined) => WebsocketSeries;
+  readonly countFallback: (from: TransportName) => void;
   readonly step: (name: string) => StepSeries;
   readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
   readonly dropped: Counter;
@@ -146,11 +160,29 @@ export interface WebsocketSeries {
   readonly error: (cause: string) => void;
 }
 
-export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
+type SeriesRecorder = Omit<Recorder, 'gauge'>;
+
+function withTransportTag(recorder: SeriesRecorder, transport: TransportName): SeriesRecorder {
+  const tagsOf = (metric: string, tags?: Tags): Tags | undefined => (isByTransport(metric) ? { ...tags, transport } : tags);
+  return {
+    trend: (metric, tags) => recorder.trend(metric, tagsOf(metric, tags)),
+    counter: (metric, tags) => recorder.counter(metric, tagsOf(metric, tags)),
+    rate: (metric, tags) => recorder.rate(metric, tagsOf(metric, tags)),
+  };
+}
+
+export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries {
   const errors = new Map<string, Counter>();
   const sentBy: Record<string, Counter> = {};
   const steps = new Map<string | null, StepSeries>();
-  return {
+  const byTransport: Partial<Record<TransportName, WebsocketSeries>> = {};
+  const series: WebsocketSeries = {
+    over(transport) {
+      if (transport === undefined) return series;
+      byTransport[transport] ??= createWebsocketSeries(withTransportTag(recorder, transport));
+      return byTransport[transport];
+    },
+    countFallback: (transport) => recorder.counter('ws_fallbacks', { transport }).add(1),
     step(name) {
       const key = steps.has(name) || steps.size < STEP_NAMES_MAX ? name : null;
       let step = steps.get(key);
@@ -195,4 +227,5 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
       counter.add(1);
     },
   };
+  return series;
 }

@@ -17,6 +17,7 @@ import {
 } from '../../plan/option-schemas.ts';
 import { messageConditionSchema } from '../../plan/stream-schema.ts';
 import { isCloseCode } from './codec/websocket.ts';
+import { TRANSPORT_NAMES } from './transports/selection.ts';
 
 const payloadFields = {
   json: jsonSchema.optional().describe('JSON message. Use only one of `json`, `text` and `base64`.'),
@@ -126,18 +127,41 @@ const stepSchema = z
 export const listSocketSteps = (steps: readonly SocketStepOptions[] = [], key = 'steps'): { step: SocketStepOptions; key: string }[] =>
   steps.flatMap((step, index) => [{ step, key: `${key}[${index}]` }, ...listSocketSteps(step.steps, `${key}[${index}].steps`)]);
 
+export const transportsSchema = z.union([
+  z.array(z.enum(TRANSPORT_NAMES)).min(1).max(TRANSPORT_NAMES.length),
+  z.partialRecord(z.enum(TRANSPORT_NAMES), z.int().min(0).max(1000)),
+]);
+
 export const connectionFields = {
-  url: z.string().min(1).describe('A `ws://` or `wss://` URL.'),
+  url: z.string().min(1).describe('A `ws://` or `wss://` URL. For SockJS, the `http://` or `https://` base address of the service.'),
   headers: headersSchema
     .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
       message: 'list subprotocols under subprotocols, not as a header',
     })
     .default({})
-    .describe('Headers of the upgrade request.'),
+    .describe('Headers of the upgrade request, and of every request of an HTTP transport.'),
   protocol: z
-    .enum(['socket.io', 'graphql-ws'])
+    .enum(['socket.io', 'graphql-ws', 'sockjs'])
     .optional()
     .describe('Performs the handshake and keep-alive of this protocol. Options that you set explicitly take precedence.'),
+  transports: transportsSchema
+    .optional()
+    .describe(
+      'The transports to try, in order. SockJS has `websocket`, `xhr-streaming` and `xhr-polling`, and tries all three by default. ' +
+        'Weights, as in `{ websocket: 9, xhr-polling: 1 }`, start a share of the users on each transport. ' +
+        'A SockJS user can then fall back to the later ones that are named.',
+    ),
+  transportTimeout: durationSchema
+    .optional()
+    .describe(
+      'Minimum time that each SockJS transport has to open, like the option `timeout` of sockjs-client. ' +
+        'The time is otherwise derived from the duration of `/info`, and is at least 600 ms.',
+    ),
+  heartbeatTimeout: durationSchema
+    .optional()
+    .describe(
+      'A SockJS session is lost after this time without a heartbeat or a message. The default is 60 s, and `0s` turns the check off.',
+    ),
   compression: z
     .boolean()
     .optional()

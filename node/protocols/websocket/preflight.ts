@@ -2,7 +2,11 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
+import { clientKindFor } from './connect.ts';
 import { listSocketSteps, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
+import { httpShareOf, selectTransports, transportsProblem } from './transports/selection.ts';
+
+type SocketOptions = WebSocketConnectionOptions & WebSocketSessionOptions;
 
 /** Millicores per message per second, sent or received. Measured on one core of an AMD EPYC. */
 const MILLICORES_PER_MESSAGE = 0.03;
@@ -28,17 +32,44 @@ export const sendingMillicores = ({ send, steps, delivery }: WebSocketSessionOpt
 export const sendingBps = ({ send, steps }: WebSocketSessionOptions): number =>
   ((send?.rate ?? 0) + stepRate(steps)) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8;
 
-export function socketProblems({
-  url,
-  send,
-  protocol,
-  steps,
-  replies = [],
-}: WebSocketConnectionOptions & WebSocketSessionOptions): Problem[] {
+/** Over HTTP, a user has one connection for each direction. Only the lightweight client uses several source addresses. */
+export function socketConnections(options: SocketOptions): { each: number; areSpread: boolean } {
+  return httpShareOf(options) > 0 ? { each: 2, areSpread: false } : { each: 1, areSpread: clientKindFor(options) === 'thin' };
+}
+
+function urlProblems({ url, protocol }: SocketOptions): Problem[] {
+  const problem = { code: 'QUILT_WEBSOCKET_URL', key: 'url' } as const;
+  if (url.includes('${')) return [];
+  if (protocol !== 'sockjs') return /^wss?:\/\//.test(url) ? [] : [{ ...problem, message: `not a ws:// or wss:// URL: ${url}` }];
+  const hint = 'use the address that the page passes to new SockJS(...), such as https://example.com/events';
+  return /^https?:\/\//.test(url) ? [] : [{ ...problem, message: `SockJS needs an http:// or https:// URL: ${url}`, hint }];
+}
+
+function transportProblems(options: SocketOptions): Problem[] {
+  const { protocol, ping, subprotocols, send, steps } = options;
   const problems: Problem[] = [];
-  if (!url.includes('${') && !/^wss?:\/\//.test(url)) {
-    problems.push({ code: 'QUILT_WEBSOCKET_URL', message: `not a ws:// or wss:// URL: ${url}`, key: 'url' });
+  const refuse = (key: string, message: string): void => void problems.push({ code: 'QUILT_WEBSOCKET_TRANSPORT', message, key });
+  const listProblem = transportsProblem(options);
+  if (listProblem !== null) refuse('transports', listProblem);
+  const mayUseHttp = selectTransports(options)?.cycle.some((names) => names.some((name) => name !== 'websocket'));
+  if (ping !== undefined && mayUseHttp) refuse('ping', 'HTTP transports have no pings; remove ping, or set transports: [websocket]');
+  if (protocol !== 'sockjs') {
+    for (const key of ['transportTimeout', 'heartbeatTimeout'] as const)
+      if (options[key] !== undefined) refuse(key, `${key} needs protocol: sockjs`);
+    return problems;
   }
+  if (subprotocols.length > 0) refuse('subprotocols', 'SockJS clients offer no subprotocols; remove them');
+  const listed = (['onOpen', 'replies', 'onClose'] as const).flatMap((list) =>
+    (options[list] ?? []).map((step, index) => ({ step, key: `${list}[${index}]` })),
+  );
+  for (const { step, key } of [...listed, ...listSocketSteps(steps), { step: send, key: 'send' }])
+    if (step?.base64 !== undefined) refuse(`${key}.base64`, 'SockJS has no binary messages; use text or json');
+  return problems;
+}
+
+export function socketProblems(options: SocketOptions): Problem[] {
+  const { send, protocol, steps, replies = [] } = options;
+  const problems = [...urlProblems(options), ...transportProblems(options)];
   if (send?.size !== undefined && !JSON.stringify(send.json ?? send.text ?? '').includes('${message.padding}')) {
     const hint = 'add ${message.padding} to the message, or remove size';
     problems.push({ code: 'QUILT_WEBSOCKET_SIZE', message: 'size needs a padding placeholder in the message', hint, key: 'send.size' });

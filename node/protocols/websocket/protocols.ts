@@ -39,7 +39,7 @@ function socketIo({ onOpen }: Options): ProtocolPreset {
   };
 }
 
-const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Options) => ProtocolPreset>> = {
+const protocols: Readonly<Record<Exclude<Options['protocol'], 'sockjs' | undefined>, (options: Options) => ProtocolPreset>> = {
   'socket.io': socketIo,
   'graphql-ws': () => ({
     subprotocols: ['graphql-transport-ws'],
@@ -57,9 +57,9 @@ export type WithProtocol<T> = T & {
   readonly disconnectMessage: string | null;
 };
 
-/** Returns the options merged with the protocol's preset. */
+/** Returns the options merged with the protocol's preset. SockJS has none, because its connection hides all of its frames. */
 export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
-  if (options.protocol === undefined) return { ...options, onJoin: [], disconnectMessage: null };
+  if (options.protocol === undefined || options.protocol === 'sockjs') return { ...options, onJoin: [], disconnectMessage: null };
   const preset = protocols[options.protocol](options);
   const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonPrefix, disconnectMessage = null } = preset;
   const customOpenings = options.onOpen.filter(isOpening);

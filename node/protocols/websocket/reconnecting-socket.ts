@@ -23,6 +23,8 @@ const NO_VALUES = {};
 export interface SocketGroup extends ConnectionAttemptGroup, SocketAccountGroup {
   /** Undefined if endpoints do not reconnect. */
   readonly reconnect: ReconnectOptions | undefined;
+  /** Closes the connections of the HTTP transports, if the group has any. */
+  readonly close?: () => Promise<unknown>;
 }
 
 export interface ReconnectingSocketInit {

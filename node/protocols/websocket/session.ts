@@ -40,6 +40,7 @@ export interface WebSocketSessionGroup {
 /** The part of an endpoint's context that a WebSocket session needs. */
 export type WebSocketSessionContext = Pick<
   EndpointContext,
+  | 'endpointIndex'
   | 'values'
   | 'rng'
   | 'signal'
@@ -121,7 +122,15 @@ export class WebSocketSession {
     this.#connection = connection;
     this.#captured = init.captured;
     this.#openMs = openMs;
-    this.#steps = stepAccount === null ? null : new SocketSteps(group, init.context, this, stepAccount);
+    this.#steps =
+      stepAccount === null
+        ? null
+        : new SocketSteps(this.series === group.series ? group : { ...group, series: this.series }, init.context, this, stepAccount);
+  }
+
+  /** The series of the connection's current transport. */
+  get series(): WebsocketSeries {
+    return this.#group.series.over(this.#connection.transport);
   }
 
   get isOpen(): boolean {
@@ -130,7 +139,8 @@ export class WebSocketSession {
 
   /** Records the connection and sends the opening messages. */
   begin(): void {
-    const { series, compiled, options } = this.#group;
+    const { compiled, options } = this.#group;
+    const { series } = this;
     series.sessions.add(1);
     this.#init.listener.account?.connected(this, this.#init.idPrefix);
     for (const message of compiled.onOpen) this.send(message);
@@ -166,7 +176,8 @@ export class WebSocketSession {
   /** Ends the session and whatever is in flight. `isOver`: the target ended the session as expected. */
   close(hasLeft: boolean, isOver: boolean): void {
     this.#steps?.end(hasLeft || isOver);
-    const { series, clock } = this.#group;
+    const { clock } = this.#group;
+    const { series } = this;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
@@ -214,8 +225,8 @@ export class WebSocketSession {
     return text;
   }
 
-  transmit(text: string, isBinary: boolean, sent = this.#group.series.sent): void {
-    const { series } = this.#group;
+  transmit(text: string, isBinary: boolean, sent = this.series.sent): void {
+    const { series } = this;
     const data = isBinary ? Buffer.from(text, 'base64') : text;
     this.#connection.send(data);
     sent.add(1);
@@ -252,7 +263,8 @@ export class WebSocketSession {
   }
 
   #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
-    const { clock, options, series, compiled } = this.#group;
+    const { clock, options, compiled } = this.#group;
+    const { series } = this;
     const isLate = clock.nowMs() - dueMs > (options.send?.maxLag ?? 0);
     if (this.reportIfBlocked() || isLate) return series.skipped.add(1);
     const sequence = this.#sequence++;
@@ -274,7 +286,8 @@ export class WebSocketSession {
   }
 
   #expectResponse({ longest }: NonNullable<CompiledWebsocket['roundTrip']>, sequence: number, dueMs: number): void {
-    const { clock, options, series } = this.#group;
+    const { clock, options } = this.#group;
+    const { series } = this;
     this.#roundTrips ??= new RoundTrips({
       series,
       longest,
@@ -303,13 +316,14 @@ export class WebSocketSession {
     if (Number.isNaN(this.#pingDueMs)) return;
     const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
     if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
-    this.#group.series.ping.record(Math.max(0, atMs - dueMs));
+    this.series.ping.record(Math.max(0, atMs - dueMs));
     this.#init.listener.account?.ponged();
     if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
   }
 
   receive(data: Buffer, atMs: number): void {
-    const { series, compiled, reader } = this.#group;
+    const { compiled, reader } = this.#group;
+    const { series } = this;
     series.received.add(1);
     series.dataReceived.add(data.length);
     const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
@@ -416,7 +430,8 @@ export class WebSocketSession {
   }
 
   #onDelivery(message: IncomingWebSocketMessage, nowMs: number): void {
-    const { compiled, series, idParser, deliveries } = this.#group;
+    const { compiled, idParser, deliveries } = this.#group;
+    const { series } = this;
     const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
     if (delivery === null) return;
@@ -443,7 +458,7 @@ export class WebSocketSession {
   }
 
   fail(cause: string, example: string, fields?: ErrorFields): void {
-    this.#group.series.error(cause);
+    this.series.error(cause);
     this.#init.context.fail(cause, example, fields);
   }
 }

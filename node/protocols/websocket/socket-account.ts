@@ -6,6 +6,7 @@ import type { EndpointContext } from '../../api/endpoint.ts';
 import { DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
 import type { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { MessageId } from './gap-detector.ts';
+import type { WebsocketSeries } from './metrics.ts';
 import type { Room, Rooms } from './rooms.ts';
 import type { UnsentMessages } from './unsent-messages.ts';
 
@@ -23,7 +24,7 @@ const FIRST_MESSAGE_MS = 15_000;
 export interface SocketAccountGroup {
   readonly accounts: Set<SocketAccount>;
   /** Starts counting the messages that a lost connection leaves unsent. Null if the endpoints expect no responses. */
-  readonly countUnsent: ((lostMs: number) => UnsentMessages) | null;
+  readonly countUnsent: ((lostMs: number, series: WebsocketSeries) => UnsentMessages) | null;
   /** Null if the endpoints do not listen for the messages of others. */
   readonly listening: {
     /** Null with `broadcast`, which declares that all listeners get the same messages. */
@@ -78,6 +79,7 @@ class MessageTally {
 /** The open connection of an endpoint. */
 export interface AccountedSession {
   readonly isJoined: boolean;
+  readonly series: WebsocketSeries;
   /** Returns how many sent messages have become overdue since the last call. */
   takeOverdue(nowMs: number): number;
 }
@@ -135,7 +137,7 @@ export class SocketAccount {
   }
 
   disconnected(nowMs: number): void {
-    if (this.#session?.isJoined === true) this.#unsent = this.#group.countUnsent?.(nowMs) ?? null;
+    if (this.#session?.isJoined === true) this.#unsent = this.#group.countUnsent?.(nowMs, this.#session.series) ?? null;
     this.#session = null;
     this.#leaveRoom();
     this.#pingedMs = Number.POSITIVE_INFINITY;

@@ -10,10 +10,13 @@ import { clientKindFor, connectorFor } from './connect.ts';
 import { DeliveryTracker } from './delivery-tracker.ts';
 import { MessageIdParser } from './gap-detector.ts';
 import { MessageReader } from './incoming.ts';
-import { createWebsocketSeries } from './metrics.ts';
+import { createWebsocketSeries, type WebsocketSeries } from './metrics.ts';
 import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import type { SocketGroup } from './reconnecting-socket.ts';
 import { Rooms } from './rooms.ts';
+import { transportConnectorFor } from './transports/connector.ts';
+import { createTransportHttp } from './transports/group.ts';
+import { selectTransports } from './transports/selection.ts';
 import { UnsentMessages } from './unsent-messages.ts';
 
 export type ReconnectingSocketOptions = WebSocketConnectionOptions &
@@ -22,16 +25,15 @@ export type ReconnectingSocketOptions = WebSocketConnectionOptions &
 export interface SocketGroupInit {
   readonly recorder: Recorder;
   readonly clock: Clock;
+  readonly wallNowMs: () => number;
   readonly link: ConnectionSettings;
   readonly trace?: Trace | undefined;
   readonly plan?: LivePlan | undefined;
   readonly admitTarget: (url: string) => void;
 }
 
-export function createSocketGroup(
-  options: ReconnectingSocketOptions,
-  { recorder, clock, link, admitTarget, trace, plan }: SocketGroupInit,
-): SocketGroup {
+export function createSocketGroup(options: ReconnectingSocketOptions, init: SocketGroupInit): SocketGroup {
+  const { recorder, clock, link, admitTarget, trace, plan } = init;
   const compiled = compileWebsocket(options, recorder);
   const series = createWebsocketSeries(recorder);
   const { send, roundTrip } = options;
@@ -42,16 +44,32 @@ export function createSocketGroup(
     series,
     deliveries: options.delivery?.broadcast === true ? new DeliveryTracker(series) : null,
     accounts: new Set(),
-    countUnsent: send && roundTrip ? (lostMs) => new UnsentMessages(series, 1000 / send.rate, roundTrip.timeout, lostMs) : null,
+    countUnsent:
+      send && roundTrip ? (lostMs, lostSeries) => new UnsentMessages(lostSeries, 1000 / send.rate, roundTrip.timeout, lostMs) : null,
     listening: options.delivery === undefined ? null : createListening(options, compiled.pauseMs, plan),
     link,
     clock,
     reader: new MessageReader(compiled.jsonPrefix),
     idParser: new MessageIdParser(),
-    connect: connectorFor(clientKindFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
+    ...createConnector(options, compiled.subprotocols, series, init),
     admitTarget,
     trace,
   };
+}
+
+function createConnector(
+  options: ReconnectingSocketOptions,
+  subprotocols: readonly string[],
+  series: WebsocketSeries,
+  { clock, wallNowMs, link, admitTarget, trace }: SocketGroupInit,
+): Pick<SocketGroup, 'connect' | 'selection' | 'close'> {
+  const kind = clientKindFor(options);
+  const settings = { options, link, subprotocols, clock, trace };
+  const selection = selectTransports(options);
+  if (selection === null) return { selection, connect: connectorFor(kind, settings) };
+  const http = createTransportHttp({ clock, link, admitTarget });
+  const connect = transportConnectorFor(selection.protocol, kind, { ...settings, http, wallNowMs, onFallback: series.countFallback });
+  return { selection, connect, close: http.close };
 }
 
 function createListening(options: ReconnectingSocketOptions, ownPauseMs: number | null, plan?: LivePlan): SocketGroup['listening'] {

@@ -186,6 +186,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
   }
   onPing(data: Buffer): void {
     this.#write(OPCODE.pong, data);
+    this.#listener.onPing?.(this.#atMs);
   }
   onPong(data: Buffer): void {
     this.#listener.onPong(data, this.#atMs);
@@ -204,7 +205,8 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     if (isOverBudget)
       return this.#reportClose({
         code,
-        isOutOfMemory: isOverBudget,
+        side: 'generator',
+        cause: 'memory-exhausted',
         example: `closed by the endpoint: in one worker, ${message}; use more workers`,
       });
     const { messageBytesMax } = this.#group.options;

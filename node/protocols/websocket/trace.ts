@@ -1,14 +1,20 @@
 // Wraps WebSocket connections so that they report their handshake, messages and close as trace events.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Trace, TraceDirection } from '../../base/trace.ts';
+import type { Trace, TraceDirection, TraceProtocol } from '../../base/trace.ts';
 import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
-import type { WebSocketConnector } from './connection.ts';
+import type { WebSocketConnector, WebSocketListener } from './connection.ts';
 
-export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprotocols: readonly string[]): WebSocketConnector {
-  const traceFrame = (direction: TraceDirection, summary: string, body?: string | Uint8Array): void =>
-    trace({ kind: 'message', protocol: 'websocket', direction, summary, body });
-  const traceState = (text: string): void => trace({ kind: 'state', protocol: 'websocket', text });
+const forwardTo = (listener: WebSocketListener): WebSocketListener => ({
+  onOpen: (atMs, fields) => listener.onOpen(atMs, fields),
+  onRefused: (failure) => listener.onRefused(failure),
+  onMessage: (data, atMs) => listener.onMessage(data, atMs),
+  onPing: (atMs) => listener.onPing?.(atMs),
+  onPong: (data, atMs) => listener.onPong(data, atMs),
+  onClosed: (closed) => listener.onClosed(closed),
+});
+
+export function traceHandshake(connect: WebSocketConnector, trace: Trace, subprotocols: readonly string[]): WebSocketConnector {
   const traceResponse = (status: number, fields: IncomingHttpHeaders, body?: Uint8Array): void =>
     trace({
       kind: 'message',
@@ -22,13 +28,28 @@ export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprot
     const offered = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
     const headers = requestHeaders(['upgrade', 'websocket', ...init.headers, ...offered]);
     trace({ kind: 'message', protocol: 'websocket', direction: 'sent', summary: `GET ${init.url}`, headers });
-    const connection = connect(init, {
+    return connect(init, {
+      ...forwardTo(listener),
       onOpen(atMs, fields) {
         traceResponse(101, fields as IncomingHttpHeaders);
         listener.onOpen(atMs, fields);
       },
       onRefused(error) {
         if (error.response !== undefined) traceResponse(error.response.status, error.response.headers, error.response.body);
+        listener.onRefused(error);
+      },
+    });
+  };
+}
+
+export function traceMessages(connect: WebSocketConnector, trace: Trace, protocol: TraceProtocol): WebSocketConnector {
+  const traceFrame = (direction: TraceDirection, summary: string, body?: string | Uint8Array): void =>
+    trace({ kind: 'message', protocol, direction, summary, body });
+  const traceState = (text: string): void => trace({ kind: 'state', protocol, text });
+  return (init, listener) => {
+    const connection = connect(init, {
+      ...forwardTo(listener),
+      onRefused(error) {
         traceState(`handshake failed (${error.cause})`);
         listener.onRefused(error);
       },
@@ -46,6 +67,9 @@ export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprot
       },
     });
     return {
+      get transport() {
+        return connection.transport;
+      },
       get pending() {
         return connection.pending;
       },

@@ -64,6 +64,7 @@ export class WsConnection implements WebSocketConnection {
     this.#timer = clock.at(clock.nowMs() + connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     // Listen early, because a greeting can arrive in the same packet as the upgrade response.
     this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
+    if (listener.onPing !== undefined) this.#socket.on('ping', () => this.#isOver || listener.onPing?.(clock.nowMs()));
     this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
     this.#socket.once('upgrade', (response) =>
       this.#socket.once('open', () => {

@@ -16,6 +16,7 @@ import { httpNotes } from './http-notes.ts';
 import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import { scriptNotes } from './script-notes.ts';
 import { pictureNotes } from './summary-pictures.ts';
+import { transportNotes } from './transport-notes.ts';
 
 const FRACTION_MIN = 0.01;
 
@@ -71,6 +72,7 @@ export function runNotesOf(
       ...redirectNotes(aggregate, group),
       ...httpNotes(aggregate, group),
       ...audienceNotes(aggregate, group),
+      ...transportNotes(aggregate, group),
       ...(failedFraction > 0 ? [checksNote] : []),
       ...typeNotes,
       ...scriptNotes(aggregate, group),

@@ -2,13 +2,20 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { withCookies } from '../../../protocols/http/cookies.ts';
 import { requestHeaders } from '../../../protocols/http/trace.ts';
 import { loadConnectionSettings, settingsFor } from '../../../protocols/http/transport/connection-settings.ts';
 import { connectorFor } from '../../../protocols/websocket/connect.ts';
-import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../protocols/websocket/metrics.ts';
+import { transportsSchema } from '../../../protocols/websocket/options.ts';
 import { socketIoUrl } from '../../../protocols/websocket/protocols.ts';
+import { transportConnectorFor } from '../../../protocols/websocket/transports/connector.ts';
+import { createTransportHttp } from '../../../protocols/websocket/transports/group.ts';
+import {
+  selectTransports,
+  type TransportSelection,
+  transportsOf,
+  transportsProblem,
+} from '../../../protocols/websocket/transports/selection.ts';
 import type { ScriptGroup } from '../group.ts';
 import { createHttpService } from '../http/service.ts';
 import { durationMs, type ScriptSession } from '../session.ts';
@@ -17,7 +24,7 @@ import type { Socket, SocketOptions } from './types.ts';
 
 /** The metrics of the `websocket` type that a script's sockets record. */
 export const socketMetrics = websocketMetrics.filter(({ name }) =>
-  /^ws_(connect|session|step|errors|interrupted|msgs_(sent|received|dropped))/.test(name),
+  /^ws_(connect|session|step|errors|fallbacks|interrupted|msgs_(sent|received|dropped))/.test(name),
 );
 
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -30,6 +37,25 @@ const createSocketService = ({ context: { recorder, options, scenarioFolder } }:
   users: new WeakMap<ScriptSession, UserSockets>(),
 });
 
+function createTransportService(group: ScriptGroup) {
+  const { clock, admitTarget } = group.context;
+  return createTransportHttp({ clock, admitTarget, link: group.service(createSocketService).link });
+}
+
+/** Returns null for a plain WebSocket. */
+function selectionOf({ sockjs, socketIo, subprotocols = [], transports }: SocketOptions): TransportSelection | null {
+  if (sockjs && (socketIo || subprotocols.length > 0)) throw new TypeError('sockjs cannot be combined with socketIo or subprotocols');
+  if (transports !== undefined && !transportsSchema.safeParse(transports).success)
+    throw new TypeError("transports is a list such as ['xhr-polling'], or whole weights such as { websocket: 9, 'xhr-polling': 1 }");
+  const options = { protocol: sockjs ? 'sockjs' : socketIo ? 'socket.io' : undefined, transports };
+  const problem = transportsProblem(options);
+  if (problem !== null) throw new TypeError(problem);
+  return selectTransports(options);
+}
+
+const optionalMs = (duration: number | string | undefined): number | undefined =>
+  duration === undefined ? undefined : durationMs(duration);
+
 /** As in a browser, an http(s) URL means ws(s). */
 function socketUrlOf(text: string): string {
   const url = URL.parse(text.replace(/^http/i, 'ws'));
@@ -39,10 +65,11 @@ function socketUrlOf(text: string): string {
 
 export async function openSocket(session: ScriptSession, address: string | URL, options: SocketOptions = {}): Promise<Socket> {
   if (!session.isActive) return session.refuse();
-  const { clock, trace, options: behavior } = session.group.context;
+  const { clock, wallNowMs, trace, options: behavior } = session.group.context;
   const { series, link, users } = session.group.service(createSocketService);
   const { socketIo = false, subprotocols = [], compression = false } = options;
   const timeoutMs = durationMs(options.timeout ?? behavior.timeout);
+  const selection = selectionOf(options);
   const http = session.group.service(createHttpService);
   const plainUrl = socketUrlOf(http.urlFor(session.context, String(address)));
   const url = socketIo === false ? plainUrl : socketIoUrl(plainUrl);
@@ -53,19 +80,28 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
     throw new TypeError(`the user has ${user.count} open sockets; close each one, or keep it in user.state`);
   const defaults = requestHeaders(http.fieldsFor(session.context)).filter(([name]) => name !== 'connection');
   const named = [...defaults, ...Object.entries(options.headers ?? {})];
-  const fields = [...new Map(named.map(([name, value]) => [name.toLowerCase(), String(value)]))].flat();
-  const { cookies } = session;
-  const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, clock.nowMs());
-  const connect = connectorFor(compression || behavior.proxy !== undefined ? 'ws' : 'prompt', {
-    options: { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX, compression },
-    link,
-    subprotocols,
-    clock,
-    trace,
-  });
+  const headers = [...new Map(named.map(([name, value]) => [name.toLowerCase(), String(value)]))].flat();
+  const kind = compression || behavior.proxy !== undefined ? 'ws' : 'prompt';
+  const timeouts = {
+    connectTimeout: timeoutMs,
+    transportTimeout: optionalMs(options.transportTimeout),
+    heartbeatTimeout: optionalMs(options.heartbeatTimeout),
+  };
+  const settings = { options: { ...timeouts, messageBytesMax: MESSAGE_BYTES_MAX, compression }, link, subprotocols, clock, trace };
+  const connect =
+    selection === null
+      ? connectorFor(kind, settings)
+      : transportConnectorFor(selection.protocol, kind, {
+          ...settings,
+          http: session.group.service(createTransportService),
+          wallNowMs,
+          onFallback: series.countFallback,
+        });
+  const { cookies, context } = session;
+  const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
   const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url, route: { link, clock } });
   await socket.open((listener) =>
-    connect({ url, headers, link: settingsFor(link, session.context), tcpLink: session.context.tcpLink }, listener),
+    connect({ url, headers, cookies, transports, link: settingsFor(link, context), tcpLink: context.tcpLink }, listener),
   );
   return socket.facade;
 }

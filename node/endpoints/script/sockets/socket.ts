@@ -12,6 +12,7 @@ import { isCloseCode } from '../../../protocols/websocket/codec/websocket.ts';
 import {
   BUFFERED_BYTES_MAX,
   type ConnectFailure,
+  cookieUrlOf,
   handshakeLookupMs,
   sendBlockedText,
   unansweredFailure,
@@ -20,7 +21,6 @@ import {
   type WebSocketConnectionGroup,
   type WebSocketListener,
 } from '../../../protocols/websocket/connection.ts';
-import { cookieUrlOf } from '../../../protocols/websocket/connection-attempt.ts';
 import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
 import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
 import { MessageWaits } from '../../../protocols/websocket/waits.ts';
@@ -68,7 +68,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #loss: (ConnectFailure & { isCounted: boolean }) | null = null;
 
   constructor(init: ScriptSocketInit) {
-    const { session, series, options } = init;
+    const { session, options } = init;
     const { socketIo = false } = options;
     this.#init = init;
     this.#dueMs = session.dueMs();
@@ -81,7 +81,20 @@ export class ScriptSocket implements WebSocketListener, Resource {
       attempt: (isOk: boolean, step: unknown) => session.account(isOk, step),
       set: () => session.reportOverdue(),
     };
-    this.#waits = new MessageWaits({ clock, series, responses, redactor: session.context.redactor, fail });
+    const currentSeries = (): WebsocketSeries => this.#series;
+    this.#waits = new MessageWaits({
+      clock,
+      get series() {
+        return currentSeries();
+      },
+      responses,
+      redactor: session.context.redactor,
+      fail,
+    });
+  }
+
+  get #series(): WebsocketSeries {
+    return this.#init.series.over(this.#connection.transport);
   }
 
   /** The script's view, without the methods that the connection and the session call. */
@@ -115,10 +128,10 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   onOpen(atMs: number, response: CookieFields): void {
-    const { session, series, options, timeoutMs, url } = this.#init;
+    const { session, options, timeoutMs, url } = this.#init;
     if (response['set-cookie'] !== undefined) session.cookies?.store(cookieUrlOf(url), response, atMs);
     this.#openMs = atMs;
-    series.sessions.add(1);
+    this.#series.sessions.add(1);
     if (this.#namespace === null) return this.#join(atMs);
     const auth = typeof options.socketIo === 'object' ? options.socketIo.auth : undefined;
     this.#transmit(formatPacket({ type: PACKET.connect, namespace: this.#namespace, id: '', json: JSON.stringify(auth) ?? '' }));
@@ -127,12 +140,12 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #join(atMs: number): void {
-    const { session, series } = this.#init;
+    const { session } = this.#init;
     this.#setTimer(null);
     this.#state = 'open';
     const lookupMs = handshakeLookupMs(this.#init.route, this.#connection.pending, this.#dueMs);
-    series.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
-    series.connectFailed.add(false);
+    this.#series.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
+    this.#series.connectFailed.add(false);
     session.join();
     session.context.session?.('up');
     session.resume();
@@ -141,21 +154,20 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   onRefused({ side, cause, example, fields }: ConnectFailure): void {
-    const { session, series } = this.#init;
-    if (this.#state === 'opening') series.connectFailed.add(true);
+    const { session } = this.#init;
+    if (this.#state === 'opening') this.#series.connectFailed.add(true);
     this.#count(cause, example, fields, side);
     this.#loss = { side, cause, example, isCounted: true };
     if (side === 'target') session.context.session?.('lost');
     this.#end();
   }
 
-  onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
+  onClosed({ code, example, fields, side = 'target', cause = `closed-${code}` }: WebSocketClose): void {
     if (this.#state === 'closing') return this.#end();
-    const cause = isOutOfMemory ? 'memory-exhausted' : `closed-${code}`;
     const { options, session } = this.#init;
     const mayEnd = options.peerClose === 'ok' || session.context.streamPolicy?.('connection') !== undefined;
     const isAccepted = this.#state === 'open' && mayEnd && (code === 1000 || code === 1001);
-    if (!isAccepted) return this.onRefused({ side: isOutOfMemory ? 'generator' : 'target', cause, example, ...(fields && { fields }) });
+    if (!isAccepted) return this.onRefused({ side, cause, example, ...(fields && { fields }) });
     this.#loss = { side: 'target', cause, example, isCounted: false };
     this.#reportOver();
     this.#end();
@@ -164,9 +176,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
   onPong(): void {}
 
   onMessage(data: Buffer, atMs: number): void {
-    const { series } = this.#init;
-    series.received.add(1);
-    series.dataReceived.add(data.length);
+    this.#series.received.add(1);
+    this.#series.dataReceived.add(data.length);
     if (this.#state === 'closing') return;
     const text = data.toString();
     if (this.#namespace !== null) return this.#onPacket(text, atMs);
@@ -249,6 +260,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
 
   #send(data: MessageData): void {
     const payload = payloadOf(data);
+    if (this.#init.options.sockjs && typeof payload !== 'string')
+      throw new TypeError('SockJS has no binary messages; send a string or an object');
     if (this.#state !== 'open') throw this.#closedError();
     if (this.#connection.bufferedBytes <= BUFFERED_BYTES_MAX) return this.#transmit(payload);
     const example = sendBlockedText(this.#init.session.context.tcpLink);
@@ -257,10 +270,9 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #transmit(payload: string | Buffer): void {
-    const { series } = this.#init;
     this.#connection.send(payload);
-    series.sentBy('script').add(1);
-    series.dataSent.add(Buffer.byteLength(payload));
+    this.#series.sentBy('script').add(1);
+    this.#series.dataSent.add(Buffer.byteLength(payload));
   }
 
   get #isClosedByScript(): boolean {
@@ -284,10 +296,10 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #abandonHandshake(): void {
-    const { route, series } = this.#init;
+    const { route } = this.#init;
     const failure = unansweredFailure(route, this.#connection.pending, this.#dueMs);
     if (failure !== null) return this.onRefused(failure);
-    series.interrupted('handshake').add(1);
+    this.#series.interrupted('handshake').add(1);
     this.#end();
   }
 
@@ -320,13 +332,13 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #end(): void {
-    const { session, series, user } = this.#init;
+    const { session, user } = this.#init;
     if (this.#state === 'closed') return;
     this.#opening?.reject(this.#closedError());
     this.#state = 'closed';
     this.#setTimer(null);
     this.#connection.destroy();
-    if (!Number.isNaN(this.#openMs)) series.sessionDuration.record(this.#nowMs() - this.#openMs);
+    if (!Number.isNaN(this.#openMs)) this.#series.sessionDuration.record(this.#nowMs() - this.#openMs);
     session.release(this);
     user.count--;
     this.#waits.close();
@@ -334,8 +346,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #count(cause: string, example: string, fields?: ErrorFields, side: ConnectFailure['side'] = 'target'): void {
-    const { session, series } = this.#init;
-    series.error(cause);
+    const { session } = this.#init;
+    this.#series.error(cause);
     if (side === 'target') session.countFailure(cause, example, fields);
     else session.context.reportGeneratorError(cause, example);
   }

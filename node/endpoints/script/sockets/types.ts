@@ -3,11 +3,21 @@
 // biome-ignore lint/suspicious/noExplicitAny: as in fetch, so that a script need not declare the shape of every message
 type Json = any;
 
+type Transport = 'websocket' | 'xhr-streaming' | 'xhr-polling';
+
 export interface SocketOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly subprotocols?: readonly string[];
   /** Speaks Socket.IO: performs its handshake, answers its pings, and passes only its events to the script. */
   readonly socketIo?: boolean | { readonly namespace?: string; readonly auth?: object };
+  /** Speaks SockJS. The URL is the base address of the service, and all messages are text. */
+  readonly sockjs?: boolean;
+  /** The transports to try in order, or weights that start a share of the users on each. */
+  readonly transports?: readonly Transport[] | Readonly<Partial<Record<Transport, number>>>;
+  /** The minimum time that each SockJS transport has to open, like the option `timeout` of sockjs-client. */
+  readonly transportTimeout?: number | string;
+  /** A SockJS session is lost after this time without a heartbeat or a message. Default: 60 s. With 0, it never is. */
+  readonly heartbeatTimeout?: number | string;
   /** Offers permessage-deflate. */
   readonly compression?: boolean;
   /** The limit for connecting, and the default for each wait. Default: the group's `timeout`. */

@@ -6,6 +6,7 @@ import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
 import type { LivePlan } from '../../../../node/plan/live-plan.ts';
 import type { Credentials } from '../../../../node/protocols/http/login.ts';
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
+import { withJarCookies } from '../../../../node/protocols/websocket/connect.ts';
 import type { WebSocketConnector, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
 import { ReconnectingSocket } from '../../../../node/protocols/websocket/reconnecting-socket.ts';
 import type { WebSocketSessionContext } from '../../../../node/protocols/websocket/session.ts';
@@ -34,7 +35,8 @@ function createFixture(behavior: object, login: Credentials | null = null, plan?
     rate: (name) => ({ add: (pass, count = 1) => note(`${name} ${pass}`)(count) }),
   };
   const connections: MockConnection[] = [];
-  const connect: WebSocketConnector = ({ headers }, listener) => {
+  const connect: WebSocketConnector = (init, listener) => {
+    const { headers } = withJarCookies(init, clock);
     const received: unknown[] = [];
     const send = (data?: unknown): void => void received.push(data);
     connections.push({ listener, headers, received });
@@ -55,7 +57,7 @@ function createFixture(behavior: object, login: Credentials | null = null, plan?
   };
   const options = optionsSchema.parse({ url: 'ws://127.0.0.1/', ...behavior });
   const link = loadConnectionSettings(options, () => Buffer.alloc(0));
-  const group = { ...createSocketGroup(options, { recorder, clock, link, plan, admitTarget() {} }), connect };
+  const group = { ...createSocketGroup(options, { recorder, clock, wallNowMs: clock.nowMs, link, plan, admitTarget() {} }), connect };
   const causes: string[] = [];
   const fail = (cause: string): void => void causes.push(cause);
   const accounts: ReturnType<typeof createSessionAccount>[] = [];

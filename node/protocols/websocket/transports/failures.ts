@@ -1,0 +1,30 @@
+// The failures that the protocols with several transports have in common.
+
+import { CLOSE } from '../codec/websocket.ts';
+import type { ConnectFailure, WebSocketClose } from '../connection.ts';
+
+export const targetFailure = (cause: string, address: string, description: string): ConnectFailure => ({
+  side: 'target',
+  cause,
+  example: `at ${address}: ${description}`,
+  fields: { address },
+});
+
+export const sessionLost = (address: string, evidence: string): ConnectFailure =>
+  targetFailure(
+    'session-lost',
+    address,
+    `the server does not know the session (${evidence}); unless it has restarted, the load balancer needs sticky sessions`,
+  );
+
+export const heartbeatTimeout = (address: string, timeoutMs: number): ConnectFailure =>
+  targetFailure('heartbeat-timeout', address, `no heartbeat or message for ${timeoutMs} ms`);
+
+/** Describes the end of an open session. */
+export const closeFor = ({ side, cause, example, fields }: ConnectFailure): WebSocketClose => ({
+  code: CLOSE.abnormal,
+  side,
+  cause,
+  example,
+  ...(fields && { fields }),
+});

@@ -1,0 +1,260 @@
+// One SockJS session (sockjs-protocol 0.3.3) over a WebSocket, XHR streaming or XHR polling. To its owner it is a
+// WebSocket that carries the application's messages. An idle listener is only this object, one timer and its WebSocket.
+
+import type { TimerEntry } from '../../../base/clock.ts';
+import type { CookieFields } from '../../http/cookies.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../../http/excerpt.ts';
+import { formatMessages, isApplicationCode, SockJsFrameReader } from '../codec/sockjs.ts';
+import {
+  type ConnectFailure,
+  closedByTarget,
+  cookieUrlOf,
+  messageTooLarge,
+  type PendingHandshake,
+  timeoutFailure,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnectionInit,
+  type WebSocketListener,
+} from '../connection.ts';
+import { closeFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
+import type { TransportGroup } from './group.ts';
+import { type ChannelListener, HttpChannel } from './http-channel.ts';
+import type { TransportName } from './selection.ts';
+import { notSockJs, SockJsNegotiation } from './sockjs-negotiation.ts';
+
+/** Servers send a heartbeat every 25 s by default, so two have been missed by then. */
+const HEARTBEAT_TIMEOUT_MS = 60_000;
+/** A timer that is this late shows that the generator has stalled, and may not have read what the server sent. */
+const STALL_MS = 50;
+/** The time that the server then gets in addition. */
+const STALL_EXTENSION_MS = 1000;
+
+const frameReader = new SockJsFrameReader();
+
+export class SockJsConnection implements WebSocketConnection, WebSocketListener, ChannelListener {
+  transport: TransportName | undefined;
+  readonly #group: TransportGroup;
+  readonly #listener: WebSocketListener;
+  #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
+  /** Null once the session is open. */
+  #negotiation: SockJsNegotiation | null;
+  /** Null until /info has responded. */
+  #carrier: WebSocketConnection | HttpChannel | null = null;
+  #connectTimer: TimerEntry | null;
+  /** The timeout of the transport that is being tried, and later that of the heartbeat. */
+  #timer: TimerEntry | null = null;
+  #receivedMs = 0;
+
+  constructor(group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
+    const { clock, options } = group;
+    const negotiation = new SockJsNegotiation(group, init);
+    this.#group = group;
+    this.#listener = listener;
+    this.#negotiation = negotiation;
+    this.transport = negotiation.remaining[0];
+    void negotiation.requestInfo().then((failure) => (failure === null ? this.#tryNextTransport(negotiation) : this.#refuse(failure)));
+    this.#connectTimer = clock.at(clock.nowMs() + options.connectTimeout, () =>
+      this.#refuse(negotiation.noteFailure(timeoutFailure(group, this.pending))),
+    );
+  }
+
+  get pending(): PendingHandshake {
+    return (this.#carrier ?? (this.#negotiation as SockJsNegotiation)).pending;
+  }
+  get isConnecting(): boolean {
+    return this.#state === 'connecting';
+  }
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+  get bufferedBytes(): number {
+    return this.#carrier?.bufferedBytes ?? 0;
+  }
+
+  /** SockJS carries only text. */
+  send(data: string | Buffer): void {
+    const text = data.toString();
+    if (this.isOpen) this.#carrier?.send(this.#carrier instanceof HttpChannel ? text : formatMessages([text]));
+  }
+
+  ping(data: Buffer): void {
+    if (!(this.#carrier instanceof HttpChannel)) this.#carrier?.ping(data);
+  }
+
+  /** A client has no close frame. Over HTTP, it ends the session by dropping its connections. */
+  close(code: number): void {
+    if (!this.isOpen) return;
+    this.#state = 'closing';
+    if (this.#carrier instanceof HttpChannel) this.#carrier.flush(() => this.#end({ code, example: 'closed by the endpoint' }));
+    else this.#carrier?.close(code);
+  }
+
+  destroy(): void {
+    this.#state = 'closed';
+    this.#cancelTimers();
+    this.#negotiation?.destroy();
+    this.#carrier?.destroy();
+  }
+
+  #tryNextTransport(negotiation: SockJsNegotiation): void {
+    if (!this.isConnecting) return;
+    const { clock, onFallback } = this.#group;
+    const transport = negotiation.remaining.shift() as TransportName;
+    if (this.transport !== undefined && transport !== this.transport) onFallback(this.transport);
+    this.transport = transport;
+    try {
+      this.#carrier = negotiation.connect(transport, this);
+    } catch (error) {
+      return this.#refuse({ side: 'generator', cause: 'invalid-request', example: (error as Error).message });
+    }
+    this.#setTimer(clock.nowMs() + negotiation.timeoutMs);
+  }
+
+  // The events of the carrier follow.
+
+  onOpen(atMs: number, response: CookieFields): void {
+    const { init, sessionUrl } = this.#negotiation as SockJsNegotiation;
+    if (response['set-cookie'] !== undefined) init.cookies?.store(cookieUrlOf(sessionUrl), response, atMs);
+  }
+
+  onRefused(failure: ConnectFailure): void {
+    this.#failTransport(failure);
+  }
+
+  /** Ends an open session. Before that, the next transport takes over. */
+  #failTransport(failure: ConnectFailure): void {
+    const negotiation = this.#negotiation;
+    if (negotiation === null) return this.#end(closeFor(failure));
+    // Another transport would hide that the generator has run out of something.
+    if (failure.side === 'generator') return this.#refuse(failure);
+    this.#traceState(`the transport ${this.transport} failed (${failure.cause})`);
+    this.#carrier?.destroy();
+    const mainFailure = negotiation.noteFailure(failure);
+    if (negotiation.remaining.length === 0) this.#refuse(mainFailure);
+    else this.#tryNextTransport(negotiation);
+  }
+
+  onChannelFailure(failure: ConnectFailure): void {
+    const isUnknownSession = !this.isConnecting && failure.response?.status === 404;
+    this.#failTransport(isUnknownSession ? sessionLost(this.pending.address, 'it returned 404') : failure);
+  }
+
+  onClosed(closed: WebSocketClose): void {
+    if (this.isConnecting && !isApplicationCode(closed.code)) this.#failTransport(failureFor(closed));
+    else this.#end(closed);
+  }
+
+  /** Over WebSocket, the server for Node.js sends pings instead of heartbeat frames. */
+  onPing(atMs: number): void {
+    this.#receivedMs = atMs;
+  }
+
+  onPong(data: Buffer, atMs: number): void {
+    this.#receivedMs = atMs;
+    this.#listener.onPong(data, atMs);
+  }
+
+  onMessage(data: Buffer, atMs: number): void {
+    this.onFrame(data, atMs);
+  }
+
+  onFrame(data: Buffer, atMs: number): void {
+    this.#receivedMs = atMs;
+    const frame = frameReader.read(data);
+    switch (frame.type) {
+      case 'messages':
+        return this.isConnecting ? this.#onInvalidFrame(data) : this.#deliver(frame.messages, atMs);
+      case 'open':
+        return this.isConnecting ? this.#open(atMs) : this.#failTransport(sessionLost(this.pending.address, 'it opened a new one'));
+      case 'heartbeat':
+        return this.isConnecting ? undefined : this.#traceState('heartbeat');
+      case 'close':
+        if (!(this.#carrier instanceof HttpChannel)) this.#carrier?.close(1000);
+        return this.#end(closedByTarget(this.pending.address, frame.code, frame.reason.slice(0, 100)));
+      case 'invalid':
+        return this.#onInvalidFrame(data);
+    }
+  }
+
+  #open(atMs: number): void {
+    this.#state = 'open';
+    this.#negotiation = null;
+    this.#cancelTimers();
+    if (this.#heartbeatTimeoutMs > 0) this.#setTimer(atMs + this.#heartbeatTimeoutMs);
+    this.#traceState(`the session is open over ${this.transport}`);
+    this.#listener.onOpen(atMs, {});
+  }
+
+  #deliver(messages: readonly Buffer[], atMs: number): void {
+    const { messageBytesMax } = this.#group.options;
+    for (const message of messages) {
+      if (message.length > messageBytesMax) this.#end(messageTooLarge(messageBytesMax));
+      if (this.#state === 'closed') return;
+      this.#listener.onMessage(message, atMs);
+    }
+  }
+
+  /** sockjs-client skips such a frame, which in a test would hide lost messages. */
+  #onInvalidFrame(data: Buffer): void {
+    const { address } = this.pending;
+    const text = excerpt(data.toString('utf8', 0, EXCERPT_SOURCE_BYTES), []);
+    if (this.isConnecting) this.#failTransport(notSockJs(address, `instead of the open frame, it sent: ${text}`));
+    else this.#failTransport(targetFailure('garbage', address, `not a SockJS frame: ${text}`));
+  }
+
+  get #heartbeatTimeoutMs(): number {
+    return this.#group.options.heartbeatTimeout ?? HEARTBEAT_TIMEOUT_MS;
+  }
+
+  #setTimer(atMs: number, callback = this.#onTimer): void {
+    const { clock } = this.#group;
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    this.#timer = clock.at(atMs, callback.bind(this));
+  }
+
+  #onTimer(): void {
+    const nowMs = this.#group.clock.nowMs();
+    if (nowMs - (this.#timer as TimerEntry).atMs > STALL_MS) this.#setTimer(nowMs + STALL_EXTENSION_MS, this.#onTimeout);
+    else this.#onTimeout();
+  }
+
+  #onTimeout(): void {
+    if (this.#negotiation !== null) {
+      const description = `${this.transport} did not open within ${this.#negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
+      return this.#failTransport(targetFailure('transport-timeout', this.pending.address, description));
+    }
+    const dueMs = this.#receivedMs + this.#heartbeatTimeoutMs;
+    if (dueMs > this.#group.clock.nowMs()) this.#setTimer(dueMs);
+    else this.#failTransport(heartbeatTimeout(this.pending.address, this.#heartbeatTimeoutMs));
+  }
+
+  #cancelTimers(): void {
+    for (const timer of [this.#timer, this.#connectTimer]) if (timer !== null) this.#group.clock.cancel(timer);
+    this.#timer = null;
+    this.#connectTimer = null;
+  }
+
+  #refuse(failure: ConnectFailure): void {
+    if (!this.isConnecting) return;
+    this.destroy();
+    this.#listener.onRefused(failure);
+  }
+
+  #end(closed: WebSocketClose): void {
+    if (this.isConnecting) return this.#refuse({ ...failureFor(closed), isRejection: true });
+    if (this.#state === 'closed') return;
+    this.destroy();
+    this.#listener.onClosed(closed);
+  }
+
+  #traceState(text: string): void {
+    this.#group.trace?.({ kind: 'state', protocol: 'sockjs', text });
+  }
+}
+
+const failureFor = ({ code, cause = `closed-${code}`, side = 'target', ...details }: WebSocketClose): ConnectFailure => ({
+  side,
+  cause,
+  ...details,
+});
