@@ -4,6 +4,9 @@
 import { UNANSWERED_MS } from '../../protocols/calls/error-reporting.ts';
 import { DECLINED_FILE } from '../../protocols/calls/streams.ts';
 import type { CallListener, IncomingCall } from '../../protocols/calls/types.ts';
+import { DTMF_RELAY, isPictureFastUpdate } from '../../protocols/sip/body.ts';
+import { rejectionCauseOf, sipCallFailure } from '../../protocols/sip/endpoint/failure-cause.ts';
+import type { SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import type {
   SipIncomingCall as IncomingSipCall,
   SipCall,
@@ -11,15 +14,9 @@ import type {
   SipEventListener as SipCallListener,
   SipOutgoingCall,
 } from '../../protocols/sip/types.ts';
-import { sipCallFailure } from './failure-cause.ts';
-import type { SipSeries } from './metrics.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { errorOfRejection, type MediaRejection, type SdpMedia } from './sdp-media.ts';
 import { acceptReplacement, followRefer, type Transfer, type TransferCall, type TransferHost, Transferor } from './transfer.ts';
-
-/** RFC 5168. */
-const isPictureFastUpdate = (contentType: string, body: string): boolean =>
-  /^\s*application\/media_control\+xml/i.test(contentType) && body.includes('picture_fast_update');
 
 export class SipCallAdapter implements TransferCall {
   readonly direction: 'out' | 'in';
@@ -78,7 +75,7 @@ export class SipCallAdapter implements TransferCall {
   }
 
   sendDigit(digit: string, done: () => void): void {
-    this.info('application/dtmf-relay', `Signal=${digit}\r\nDuration=160\r\n`, done);
+    this.info(DTMF_RELAY.type, DTMF_RELAY.bodyOf(digit), done);
   }
 
   info(type: string, body: string, done: () => void): void {
@@ -258,8 +255,7 @@ export class SipCallAdapter implements TransferCall {
       const rejection = method === 'INVITE' && sdp !== null ? this.#sdp.applyAnswer(sdp) : null;
       if (rejection !== null) this.#reportIncompatibleMedia('answer', rejection, listener);
     } else {
-      const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
-      listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
+      listener.requestRejected(rejectionCauseOf({ method, status, cause }), `in-call ${method} request`);
     }
     if (method === 'REFER') return isAccepted ? undefined : this.activeTransfer?.onReferRejected();
     const request = this.#request;

@@ -1,9 +1,9 @@
 // Compiles SIP options once per group: the server address, templates for URIs and headers, and the SIP-specific steps.
 
 import { uriHost } from '../../base/host-port.ts';
-import { compileTemplate, joinTemplates, type Template, type TemplateEscape } from '../../plan/template.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
 import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
-import { toUserPart } from '../../protocols/sip/codec/uri.ts';
+import { type CompiledAccount, compileAccount, compileUri } from '../../protocols/sip/endpoint/account.ts';
 import type { SipTransportName } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import type { SipOptions, SipStep } from './options.ts';
@@ -29,15 +29,10 @@ export function parseServer(text: string): SipServerAddress | null {
   return { scheme, host: (match[2] as string).replace(/^\[|\]$/g, ''), port, transport };
 }
 
-export interface CompiledSip {
+export interface CompiledSip extends CompiledAccount {
   readonly server: SipServerAddress;
-  readonly from: Template;
-  readonly displayName: Template;
-  readonly auth: { readonly user: Template; readonly password: Template } | null;
-  readonly registrar: Template;
   /** Null if the participants only wait for incoming calls. */
   readonly call: Template | null;
-  readonly headers: readonly (readonly [string, Template])[];
   readonly behavior: CallBehavior<SipCallAdapter>;
 }
 
@@ -48,32 +43,14 @@ function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
   return { text: compileTemplate(body), perform: (line, text, done) => line.info(type, text, done) };
 }
 
-/** Compiles a URI template. Values inserted before the @ are normalized as a user part; a value that is the whole URI is left unchanged. */
-function compileUri(uri: string): Template {
-  const escapeUserPart: TemplateEscape = (prefix) =>
-    /^tel:$/i.test(prefix) || (/^sips?:[^@]*$/i.test(prefix) && uri.includes('@', prefix.length)) ? toUserPart : undefined;
-  return compileTemplate(uri, escapeUserPart);
-}
-
-/** Joins the text into one line, as headers require. Table cells and YAML blocks may contain line breaks. */
-const compileSingleLine = (text: string): Template =>
-  joinTemplates([compileTemplate(text)], ([line = '']) => line.trim().replace(/\s*[\r\n]\s*/g, ' '));
-
 /** Compiles the options. They must have passed check(), so the server address is valid. */
 export function compileSip(options: SipOptions): CompiledSip {
   const server = parseServer(options.server) as SipServerAddress;
-  const { scheme, host } = server;
-  const { auth, call, displayName = '' } = options;
-  const from = options.from ?? `${scheme}:\${endpoint.id}@${uriHost(host)}`;
-  const domain = /@([^;>?]+)/.exec(from)?.[1] ?? uriHost(host);
+  const { call } = options;
   return {
     server,
-    from: compileUri(from),
-    displayName: compileSingleLine(displayName),
-    auth: auth === undefined ? null : { user: compileTemplate(auth.user), password: compileTemplate(auth.password) },
-    registrar: compileUri(options.register?.registrar ?? `${scheme}:${domain}`),
+    ...compileAccount(options, server.scheme, uriHost(server.host)),
     call: call === undefined ? null : compileUri(call),
-    headers: Object.entries(options.headers).map(([name, value]) => [name, compileSingleLine(value)] as const),
     behavior: compileCalls(options, call !== undefined, compileSipStep),
   };
 }

@@ -8,11 +8,11 @@ import type { CallGroup } from '../../protocols/calls/conversation.ts';
 import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
+import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
-import { createSipSeries, type SipSeries } from './metrics.ts';
 import type { SipOptions } from './options.ts';
 
 export interface SipGroup extends CallGroup<SipCallAdapter> {

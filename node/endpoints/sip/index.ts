@@ -12,11 +12,12 @@ import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { codecsOf } from '../../protocols/media/stream-scripts.ts';
+import { uriProblems } from '../../protocols/sip/endpoint/account.ts';
+import { sipSignalingMetrics } from '../../protocols/sip/endpoint/metrics.ts';
 import { MEETING_METRICS } from '../../stats/metrics/meeting-metrics.ts';
 import { PICTURE_METRICS } from '../../stats/metrics/picture-metrics.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
-import { sipSignalingMetrics } from './metrics.ts';
 import { optionsSchema, type SipOptions } from './options.ts';
 import { SipPhone } from './phone.ts';
 
@@ -30,11 +31,7 @@ function check(options: SipOptions, environment: ValidationEnvironment): Problem
   const transfers = options.do.flatMap((step, index) =>
     'transfer' in step ? [[`do[${index}].transfer.to`, step.transfer.to] as const] : [],
   );
-  for (const [key, uri] of [...Object.entries({ call, from, 'register.registrar': register?.registrar }), ...transfers]) {
-    if (uri !== undefined && !/^(sips?:|tel:|\$\{)/.test(uri)) {
-      problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'use sip:USER@HOST' });
-    }
-  }
+  problems.push(...uriProblems({ call, from, 'register.registrar': register?.registrar, ...Object.fromEntries(transfers) }));
   return [...problems, ...checkCombinations(options), ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
 }
 

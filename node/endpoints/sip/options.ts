@@ -2,9 +2,16 @@
 // and most of `media:` are common to all calling types.
 
 import { z } from 'zod';
-import { durationSchema, headersSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
+import { durationSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
+import {
+  identityOptions,
+  inviteOptions,
+  keepAliveIntervalSchema,
+  registerOptions,
+  userAgentSchema,
+} from '../../protocols/sip/endpoint/account.ts';
 
 const infoStep = z.strictObject({
   info: z
@@ -48,18 +55,10 @@ export const optionsSchema = z.strictObject({
     .string()
     .min(1)
     .describe('Registrar, proxy or bridge through which all requests are sent: `sip:HOST[:PORT][;transport=udp|tcp|tls]`.'),
-  from: z.string().optional().describe("The phone's own address. The default is `sip:${endpoint.id}@` followed by the server's host."),
-  displayName: z.string().optional().describe('Display name in the From header.'),
-  auth: z
-    .strictObject({ user: z.string().min(1).describe('User name.'), password: z.string().describe('Password.') })
-    .optional()
-    .describe('Credentials for digest challenges with status 401 or 407, using MD5 or SHA-256 (RFC 8760).'),
+  ...identityOptions,
   register: z
     .strictObject({
-      registrar: z.string().optional().describe('Request-URI; default: sip:DOMAIN of `from`.'),
-      expires: durationSchema
-        .default(600_000)
-        .describe('Lifetime of the registration to request. The endpoint renews it before it expires.'),
+      ...registerOptions,
       keepAlive: z
         .strictObject({
           method: z
@@ -69,10 +68,7 @@ export const optionsSchema = z.strictObject({
               '`crlf` expects no response. `options` sends OPTIONS to the registrar, and `stun` sends a binding request to the SIP ' +
                 'port, which needs UDP. Any response to these counts, and is measured with the tag `method:keep-alive`.',
             ),
-          every: durationSchema
-            .refine((ms) => ms >= 100, { message: 'at least 100ms' })
-            .default(29_000)
-            .describe('Keep-alives are sent at 80 to 100% of this interval. The first comes at a random time within it.'),
+          every: keepAliveIntervalSchema,
         })
         .optional()
         .describe(
@@ -111,8 +107,7 @@ export const optionsSchema = z.strictObject({
     .default(DEFAULT_CALL_STEPS)
     .describe('Steps that run in order after the call is answered and the PIN has been sent. Each step has one key.'),
   media: mediaSchema.prefault({}).describe('The media that the endpoint sends and expects.'),
-  headers: headersSchema.default({}).describe('Additional headers of the INVITE.'),
-  sessionExpires: durationSchema.optional().describe('Session timer to request (RFC 4028). The minimum is 90 s.'),
+  ...inviteOptions,
   reliableProvisional: z.boolean().default(false).describe('Enables reliable provisional responses (100rel, RFC 3262).'),
   delayedOffer: z
     .boolean()
@@ -129,7 +124,7 @@ export const optionsSchema = z.strictObject({
       'Timer T1 of RFC 3261, the round-trip estimate. The first retransmission is ' +
         'sent after T1, and a transaction times out after 64 × T1.',
     ),
-  userAgent: z.string().default('quilt-swarm').describe('Value of the User-Agent header.'),
+  userAgent: userAgentSchema,
 });
 
 export type SipOptions = z.output<typeof optionsSchema>;

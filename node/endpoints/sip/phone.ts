@@ -8,10 +8,11 @@ import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import { parseUri } from '../../protocols/sip/codec/uri.ts';
+import { sessionTimerOf } from '../../protocols/sip/endpoint/account.ts';
+import { isTransientFailure, sipCallFailure } from '../../protocols/sip/endpoint/failure-cause.ts';
 import type { HeaderPair, ReferTarget, SipAgent, SipIncomingCall, SipKeepAlive, SipRegistration } from '../../protocols/sip/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
-import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
 import { findSdpHostName, replaceSdpHostName } from './sdp-hostnames.ts';
 import { errorOfRejection, SdpMedia } from './sdp-media.ts';
@@ -21,9 +22,6 @@ interface CallTaker {
   isBusy(): boolean;
   take(call: IncomingSipCallAdapter): void;
 }
-
-/** RFC 4028, 4. */
-const SESSION_S_MIN = 90;
 
 export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBinder, TransferHost {
   readonly registration: CallRegistration | null;
@@ -63,15 +61,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
       outboundProxy: serverUri,
       localSocket: options.localPort,
       userAgentName: options.userAgent,
-      sessionTimer:
-        options.sessionExpires === undefined
-          ? null
-          : {
-              expiresS: Math.max(SESSION_S_MIN, Math.round(options.sessionExpires / 1000)),
-              minS: SESSION_S_MIN,
-              refresher: 'local',
-              refreshBy: 'update',
-            },
+      sessionTimer: sessionTimerOf(options.sessionExpires),
       reliableProvisionals: options.reliableProvisional ? 'supported' : 'off',
       onInvite: (call) => (handler === null ? call.reject(isBusy() ? 486 : 480) : this.#onInvite(call, handler)),
     });
@@ -91,7 +81,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
         if (event.kind === 'registered') return manager.registered(event);
         if (event.kind === 'lost') return manager.lost(null, event.atMs);
         if (event.kind !== 'failed') return manager.unregistered();
-        manager.failed(sipCallFailure(event), event.status === null || event.status === 408 || event.status >= 500, event);
+        manager.failed(sipCallFailure(event), isTransientFailure(event), event);
       },
     });
   }

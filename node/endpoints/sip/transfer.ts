@@ -7,9 +7,9 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { reportCallError, UNANSWERED_MS } from '../../protocols/calls/error-reporting.ts';
 import type { CallStreams } from '../../protocols/calls/streams.ts';
 import type { Call, CallError, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
+import type { SipSeries, TransferRole } from '../../protocols/sip/endpoint/metrics.ts';
 import type { HeaderPair, ReferTarget, SipCallEvent, SipIncomingCall } from '../../protocols/sip/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
-import type { SipSeries, TransferRole } from './metrics.ts';
 
 /** What a transfer needs of a call. call-adapter.ts implements it. */
 export interface TransferCall extends Call {

@@ -21,6 +21,10 @@ export const ERROR_CAUSES: ErrorCauses = {
     'The TLS handshake with the TURN server failed. The error example says whether the ' +
     'certificate has expired, or whether to set `tls.ca` or `serverName`.',
   'hung-up, dtls-closed, closed-1006': 'The server ended the session or closed its socket.',
+  'auth-rejected, no-answer, dropped, goodbye-lost, register-..., offer-...':
+    'With the signaling `sip`, these mean the same as for the endpoint type `sip`. `joinTimeout` limits the wait for an answer.',
+  'invite-status-488, info-timeout, ...': 'A re-INVITE or INFO failed. The call ends after a timeout, or if it cannot be resumed.',
+  'keep-alive-timeout, ended-session-timer': 'An OPTIONS keep-alive got no response, or the SIP session was not refreshed in time.',
   'restart-refused': 'The server does not support ICE restarts. The participant keeps its current path and makes no further attempts.',
   'no-media, no-key-frame, media-stopped': 'One stream failed. The participant remains connected.',
   'media-timeout':

@@ -45,6 +45,7 @@ export interface WebrtcGroup extends SignalingClientGroup {
   readonly createSession: SignalingSessionFactory;
   readonly before: readonly RequestStep[];
   readonly after: readonly RequestStep[];
+  readonly closeActions: readonly (() => void)[];
   hasAnyJoined: boolean;
 }
 
@@ -80,7 +81,12 @@ export async function prepareWebrtcGroup(
   });
   const before = options.before.map(compileHookStep);
   const after = options.after.map(compileHookStep);
+  const closeActions: (() => void)[] = [];
   const createSession = await signaling.prepare(signalingOptions, {
+    context,
+    timeoutMs,
+    onClose: (action) => closeActions.push(action),
+    isSubscriptionExplicit: options.subscribe !== undefined,
     sends,
     subscription,
     // A script can send messages of its own.
@@ -135,6 +141,7 @@ export async function prepareWebrtcGroup(
       serverName,
     })),
     transportOf: transportAssigner(ice.transport),
+    closeActions,
     hasAnyJoined: false,
   };
 }

@@ -66,17 +66,19 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<ClientFact
     flush: () => group.peers.flush(),
     takeSeries: pairs.takeSeries,
     close() {
+      for (const action of group.closeActions) action();
       group.peers.close();
       return group.transport.close();
     },
   };
 }
 
-function once(options: WebrtcOptions): OncePlan<WebrtcOptions> {
-  return {
-    options: { ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after), reconnect: undefined },
-    headStartMs: publishedKindsOf(webrtcBehaviorOf(options).sends).length > 0 ? options.joinTimeout / 2 : undefined,
-  };
+function once(configured: WebrtcOptions, stayMs: number): OncePlan<WebrtcOptions> {
+  const { signaling, signalingOptions, sends } = webrtcBehaviorOf(configured);
+  const { before, after, joinTimeout } = configured;
+  const options = { ...configured, before: withoutThinkTimes(before), after: withoutThinkTimes(after), reconnect: undefined };
+  if (signaling.once === undefined) return { options, headStartMs: publishedKindsOf(sends).length > 0 ? joinTimeout / 2 : undefined };
+  return { options: { ...options, [signaling.name]: signaling.once(signalingOptions, stayMs) }, endsItself: true };
 }
 
 export const endpointType: EndpointType<WebrtcOptions> = {
@@ -91,6 +93,7 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   warnings: publishedFileWarnings,
   targets: webrtcTargetsOf,
   metrics: [...peerMetrics.map(withTransportTag), ...visitMetrics, ...MEETING_METRICS, ...PICTURE_METRICS],
+  metricsOf: (options) => webrtcBehaviorOf(options).signaling.metrics ?? [],
   tagValues: ({ ice }) => ({ [ICE_TRANSPORT_TAG]: transportTagValues(ice.transport) }),
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
   costMillicores,

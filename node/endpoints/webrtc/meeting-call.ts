@@ -8,10 +8,16 @@ import { webrtcBehaviorOf } from './options.ts';
 import { publishedKindsOf, receiveCountsOf } from './publish-subscribe.ts';
 
 /** `peers` is the visit's current list of connections. */
-export function meetingCallOf({ options, sends }: WebrtcGroup, dialedMs: number, peers: readonly Peer[]): MeetingCall {
+export function meetingCallOf(
+  { options, sends }: WebrtcGroup,
+  dialedMs: number,
+  peers: readonly Peer[],
+  isHeld: () => boolean,
+): MeetingCall {
   const { subscription, capabilities } = webrtcBehaviorOf(options);
   const requested = receiveCountsOf(subscription).audio;
   const subscriptions = (isVerified: boolean): number => {
+    if (isHeld()) return 0;
     if (capabilities.isMixer && requested > 0) return Number.POSITIVE_INFINITY;
     const tracks = sum(peers.map((peer) => peer.countAudioTracks()));
     // A script chooses its tracks itself, and the members of an unverified meeting need not share a room.

@@ -47,6 +47,8 @@ export interface SignalingSocketOptions {
   readonly subprotocols?: readonly string[];
   /** May throw a `VisitError`. `data` is valid only during the call. */
   readonly onMessage: (data: Buffer) => void;
+  /** The protocol traces its messages itself, so that only the handshake and control frames remain. */
+  readonly tracesMessages?: boolean;
   /** Converts a binary message to text for the trace, in which credentials are found by their names. Must not throw. */
   readonly decode?: (data: Uint8Array, direction: TraceDirection) => string;
 }
@@ -135,6 +137,11 @@ export class SignalingClient {
       void this.attempt(action);
     });
     this.#timers.add(entry);
+  }
+
+  /** Never resolves if the visit ends first. */
+  until(atMs: number): Promise<void> {
+    return new Promise((resolve) => this.at(atMs, resolve));
   }
 
   /** Repeats an action, pausing before each run. */
@@ -237,7 +244,7 @@ export class SignalingClient {
   }
 
   /** Opens the visit's single WebSocket. Its closing is reported as an error. */
-  connect({ url, headers = [], subprotocols = [], onMessage, decode }: SignalingSocketOptions): Promise<void> {
+  connect({ url, headers = [], subprotocols = [], onMessage, decode, tracesMessages }: SignalingSocketOptions): Promise<void> {
     const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
     const opening = this.expectResponse('connect');
@@ -253,7 +260,8 @@ export class SignalingClient {
       decode !== undefined && event.kind === 'message' && event.summary === 'message' && event.body instanceof Uint8Array
         ? { ...event, body: decode(event.body, event.direction), bodyBytes: event.body.length }
         : event;
-    const trace = transport.trace && ((event: TraceEvent) => transport.trace?.(decoded(event)));
+    const isOmitted = (event: TraceEvent): boolean => tracesMessages === true && event.kind === 'message' && event.summary === 'message';
+    const trace = transport.trace && ((event: TraceEvent) => (isOmitted(event) ? undefined : transport.trace?.(decoded(event))));
     const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace });
     try {
       admitTarget(url);

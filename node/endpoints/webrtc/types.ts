@@ -4,6 +4,7 @@
 // cleanup.
 
 import type { ZodType } from 'zod';
+import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
@@ -12,10 +13,12 @@ import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { PublisherSet } from '../../protocols/webrtc/publisher-set.ts';
 import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import type { DataEnvelope } from './data-messages.ts';
 import type { Subscription } from './publish-subscribe.ts';
 import type { SignalingClient } from './signaling-client.ts';
 import type { SpeakerTurns } from './speaker-turns.ts';
+import type { VisitFailure } from './visit-error.ts';
 
 export interface SignalingProtocol<Options = unknown> {
   readonly name: string;
@@ -25,6 +28,10 @@ export interface SignalingProtocol<Options = unknown> {
   capabilities(options: Options): SignalingCapabilities;
   /** Problem keys are relative to the protocol's options. */
   check?(options: Options): Problem[];
+  /** The metrics that it records besides those of every participant. */
+  readonly metrics?: readonly MetricDeclaration[];
+  /** Returns the options for `run --once`, with which the session leaves by itself after staying for `stayMs`. */
+  once?(options: Options, stayMs: number): Options;
   /** Called once per group in each worker. */
   prepare(options: Options, group: SignalingGroup): SignalingSessionFactory | Promise<SignalingSessionFactory>;
 }
@@ -55,6 +62,12 @@ export interface SignalingCapabilities {
 }
 
 export interface SignalingGroup {
+  readonly context: Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'trace'>;
+  readonly timeoutMs: number;
+  /** Registers an action for the end of the group. */
+  readonly onClose: (action: () => void) => void;
+  /** Whether the behavior has `subscribe`, rather than the protocol's default. */
+  readonly isSubscriptionExplicit: boolean;
   readonly sends: PublishProfile;
   readonly subscription: Subscription;
   readonly data: 'none' | 'listens' | 'sends';
@@ -75,6 +88,19 @@ export interface SignalingSession {
   restartIce?(): Promise<void>;
   /** May be called while `join` is in progress. */
   leave(): Promise<void>;
+  /** Returns the failure to report if the time to join ends now, or null if signaling does not wait for anything. */
+  pendingFailure?(): VisitFailure | null;
+  /** Called once, when the visit has ended. */
+  close?(failure: VisitFailure | null): void;
+}
+
+/** What a telephone call tells its visit. Its media can connect before the answer, and a menu can precede the meeting. */
+export interface CallProgress {
+  answered(): void;
+  /** Called after the PIN, and again after any further digits. */
+  enterMeeting(): void;
+  /** Either side has held or resumed the call. */
+  setHeld(isHeld: boolean): void;
 }
 
 export interface OpenPeerOptions {
@@ -103,6 +129,7 @@ export interface OpenPeerOptions {
 
 /** The view of a visit that its signaling session gets. */
 export interface SignalingHost {
+  readonly context: EndpointContext;
   readonly name: string;
   readonly rng: Rng;
   readonly client: SignalingClient;
@@ -111,6 +138,10 @@ export interface SignalingHost {
   /** Null if the participant talks continuously. */
   readonly turns: SpeakerTurns | null;
   openPeer(options: OpenPeerOptions): Peer;
+  /** Makes the visit a telephone call, which joins only once it is answered. Must precede `openPeer`. */
+  beginCall(): CallProgress;
+  /** Ends the visit and the participant's session as planned. */
+  leave(): void;
   /** Leaves the signaling to the script or plug-in that controls the participant. */
   handOver(): void;
   /** Notes that the server has promised media. A visit that then receives none fails. */

@@ -28,7 +28,7 @@ import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
 import { iceTargetOf } from './targets.ts';
-import type { OpenPeerOptions, SignalingHost, SignalingSession } from './types.ts';
+import type { CallProgress, OpenPeerOptions, SignalingHost, SignalingSession } from './types.ts';
 import { VisitError, type VisitFailure, visitTargetError } from './visit-error.ts';
 
 export interface VisitInit {
@@ -54,6 +54,10 @@ export const TEARDOWN_GRACE_FRACTION = 0.5;
 const OVERDUE_MS = 2_000;
 /** Delay between the leave request and closing the peer connections, after which the server may forget the session. */
 const HEAD_START_MS = 100;
+/** A server that hangs up may close DTLS first. Its signaling has this long to give the reason. */
+const HANG_UP_WAIT_MS = 1_000;
+/** Time limit for the closing handshake of the WebSocket, which Asterisk can delay for many seconds. */
+const DISCONNECT_WAIT_MS = 1_000;
 const ICE_SERVERS_MAX = 4;
 
 const isClosing = ({ cause }: VisitFailure): boolean => cause.startsWith('closed-');
@@ -63,6 +67,7 @@ const isRejection = ({ cause }: VisitFailure): boolean =>
   /^(restart-refused|status-|janus-)/.test(cause) && !SESSION_GONE_CAUSES.includes(cause);
 
 export class Visit implements SignalingHost {
+  readonly context: EndpointContext;
   readonly name: string;
   readonly rng: Rng;
   readonly client: SignalingClient;
@@ -76,6 +81,7 @@ export class Visit implements SignalingHost {
   readonly #member: MeetingMember | null;
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'active' | 'leaving' | 'ended' = 'active';
+  #disconnectTimer: TimerEntry | null = null;
   #closePeersTimer: TimerEntry | null = null;
   /** The only transport that the participant may use, if it is restricted. */
   readonly #transport: IceTransport | undefined;
@@ -83,6 +89,10 @@ export class Visit implements SignalingHost {
   #transportTag: IceTransport | undefined;
   #hasConnected = false;
   #hasJoined = false;
+  /** The event of `joinedWhen` has occurred. */
+  #hasReachedMilestone = false;
+  /** Null unless the visit is a telephone call. */
+  #callState: 'dialing' | 'answered' | 'held' | null = null;
   #hasMedia = false;
   /** When the server first promised media. */
   #mediaExpectedSinceMs = Number.POSITIVE_INFINITY;
@@ -96,6 +106,7 @@ export class Visit implements SignalingHost {
     const { options, clock, series } = group;
     this.#group = group;
     this.#init = init;
+    this.context = context;
     this.#dataExpectedSinceMs = init.dueMs;
     this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
     this.rng = context.rng;
@@ -108,14 +119,17 @@ export class Visit implements SignalingHost {
     this.#messages =
       options.data === undefined ? null : new DataMessages({ ...options.data, ...group.dataSenders }, visitContext, init.controls);
     this.#session = group.createSession(this);
-    this.#member = attendMeeting(context, meetingCallOf(group, init.dueMs, this.#peers));
+    this.#member = attendMeeting(
+      context,
+      meetingCallOf(group, init.dueMs, this.#peers, () => this.#callState === 'held'),
+    );
   }
 
   run(): Promise<VisitEnd> {
     const { joinTimeout } = this.#group.options;
     this.client.at(this.#init.dueMs + joinTimeout, () => {
       if (this.#hasJoined) return;
-      const failure = this.#pendingIceFailure();
+      const failure = this.#pendingFailure();
       if (failure !== null) throw new VisitError(failure);
       throw visitTargetError('join-timeout', `${this.#describeMissing()} within ${joinTimeout} ms`);
     });
@@ -125,6 +139,8 @@ export class Visit implements SignalingHost {
 
   leave(): void {
     const { leaving, graceMs } = this.#init.context;
+    // A call that is hanging up already may finish doing so.
+    if (leaving !== 'now' && this.#state === 'leaving' && this.#callState !== null) return;
     if (leaving === 'now' || this.#state !== 'active') return this.#end(null);
     this.#failure = this.#overdueFailureAt(this.#group.clock.nowMs());
     this.#tearDown(Math.min(graceMs * TEARDOWN_GRACE_FRACTION, this.#group.timeoutMs));
@@ -132,6 +148,21 @@ export class Visit implements SignalingHost {
 
   cut(): void {
     this.#end(CONNECTION_CUT);
+  }
+
+  beginCall(): CallProgress {
+    this.#callState = 'dialing';
+    return {
+      answered: () => {
+        this.#callState = 'answered';
+        this.#joinIfReady();
+      },
+      enterMeeting: () => this.#member?.enter(),
+      setHeld: (isHeld) => {
+        if (isHeld !== (this.#callState === 'held')) this.#member?.interrupt();
+        this.#callState = isHeld ? 'held' : 'answered';
+      },
+    };
   }
 
   handOver(): void {
@@ -207,6 +238,7 @@ export class Visit implements SignalingHost {
       dueMs: peerOptions.isLate ? clock.nowMs() : this.#init.dueMs,
       sends: isSending ? sendsOf(this.#init.context.endpointIndex) : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
+      isCall: this.#callState !== null,
       requiredKinds: this.#requiredKinds(peerOptions),
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
       iceServers: this.#iceServers(peerOptions.iceServers ?? [], isRelayOnly || isRelayTransport(this.#transport)),
@@ -255,7 +287,10 @@ export class Visit implements SignalingHost {
       },
       onFailed: ({ side, cause, detail }) => {
         // Servers close the connection of a participant that is leaving.
-        if (this.#state === 'active') this.#fail({ side, cause, example: detail });
+        if (this.#state !== 'active') return;
+        const fail = (): void => this.#fail({ side, cause, example: detail });
+        if (cause === 'dtls-closed' && this.#callState !== null) this.client.at(clock.nowMs() + HANG_UP_WAIT_MS, fail);
+        else fail();
       },
     };
     const peer = peers.open(init, peerOptions.publishers);
@@ -266,9 +301,10 @@ export class Visit implements SignalingHost {
     return peer;
   }
 
-  /** A default subscription requires nothing, because the server may be one that only ingests. */
+  /** Except in a call, a default subscription requires nothing, because the server may be one that only ingests. */
   #requiredKinds({ receives, isRenegotiated }: OpenPeerOptions): RtcMediaKind[] {
-    if (receives === undefined || isRenegotiated || this.#group.options.subscribe === undefined) return [];
+    const isRequired = this.#group.options.subscribe !== undefined || this.#callState !== null;
+    if (receives === undefined || isRenegotiated || !isRequired) return [];
     return TRACK_KINDS.filter((kind) => receives[kind] > 0 && !this.#init.expectations.allowsSilence(`${kind}-in`, false));
   }
 
@@ -294,10 +330,15 @@ export class Visit implements SignalingHost {
   }
 
   #onMilestone(milestone: WebrtcGroup['joinedWhen']): void {
-    const { joinedWhen, series, options, clock } = this.#group;
-    if (milestone !== joinedWhen || this.#hasJoined || this.#state !== 'active') return;
+    this.#hasReachedMilestone ||= milestone === this.#group.joinedWhen;
+    this.#joinIfReady();
+  }
+
+  #joinIfReady(): void {
+    const { series, options, clock } = this.#group;
+    if (!this.#hasReachedMilestone || this.#callState === 'dialing' || this.#hasJoined || this.#state !== 'active') return;
     this.#hasJoined = true;
-    this.#member?.enter();
+    if (this.#callState === null) this.#member?.enter();
     this.#group.hasAnyJoined = true;
     series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
@@ -321,9 +362,11 @@ export class Visit implements SignalingHost {
     });
   }
 
-  #pendingIceFailure(): VisitFailure | null {
+  #pendingFailure(): VisitFailure | null {
     const [failure] = this.#peers.flatMap(({ pendingFailure }) => pendingFailure ?? []);
-    return failure === undefined ? null : { side: failure.side, cause: failure.cause, example: failure.detail };
+    return failure === undefined
+      ? (this.#session.pendingFailure?.() ?? null)
+      : { side: failure.side, cause: failure.cause, example: failure.detail };
   }
 
   #describeMissing(): string {
@@ -344,7 +387,7 @@ export class Visit implements SignalingHost {
     const { dueMs } = this.#init;
     if (!this.#hasJoined) {
       if (nowMs - dueMs < OVERDUE_MS && this.#group.hasAnyJoined) return null;
-      return this.#pendingIceFailure() ?? overdue('not-joined', this.#describeMissing(), dueMs);
+      return this.#pendingFailure() ?? overdue('not-joined', this.#describeMissing(), dueMs);
     }
     // If only one kind is optional, the delivery account still misses the other.
     const mayLackMedia = (['audio-in', 'video-in'] as const).some((stream) => this.#init.expectations.allowsSilence(stream, false));
@@ -392,8 +435,9 @@ export class Visit implements SignalingHost {
     });
     void client.attempt(async () => {
       await this.#session.leave();
-      if (client.isConnected) client.disconnect();
-      else this.#end(null);
+      if (!client.isConnected) return this.#end(null);
+      this.#disconnectTimer = clock.at(clock.nowMs() + DISCONNECT_WAIT_MS, () => this.#end(null));
+      client.disconnect();
     });
   }
 
@@ -411,9 +455,11 @@ export class Visit implements SignalingHost {
   #end(latest: VisitFailure | null): void {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
+    if (this.#disconnectTimer !== null) this.#group.clock.cancel(this.#disconnectTimer);
     this.#member?.close();
     const series = this.#group.series.outcomesOf(this.#transportTag);
     const failure = this.#failure ?? latest;
+    this.#session.close?.(failure);
     this.client.close();
     this.#closePeers();
     if (failure !== null) this.#report(failure);

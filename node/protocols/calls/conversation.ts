@@ -10,6 +10,7 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { attendMeeting, type MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
 import { takeTurns } from './call-turns.ts';
+import { DTMF_DIGIT_MS, splitAtPause } from './dial-string.ts';
 import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
@@ -47,10 +48,6 @@ const TIMED_OUT_FRACTION = 0.95;
 const REQUEST_MS_MAX = 40_000;
 /** How long a rejoining participant waits for the peer to confirm the hang-up. Media that is still in flight is accepted meanwhile. */
 const HANG_UP_WAIT_MS = 1_000;
-/** Duration of a DTMF digit sent through signaling, including the pause after it. */
-const DTMF_DIGIT_MS = 250;
-/** The pause for a comma, as in the dial strings of phones and modems. */
-const DTMF_PAUSE_MS = 2_000;
 /** A call that is hung up sooner after the answer, as in a test of signaling alone, need not have had any media. */
 const MEDIA_CALL_MS_MIN = 500;
 
@@ -580,11 +577,6 @@ export class Conversation<C extends Call> implements CallListener {
     for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
     this.#requestSequence++;
   }
-}
-
-function splitAtPause(text: string): { digits: string; pauseMs: number; rest: string } {
-  const [, digits = '', commas = '', rest = ''] = /^([^,]*)(,*)(.*)$/s.exec(text) ?? [];
-  return { digits, pauseMs: commas.length * DTMF_PAUSE_MS, rest };
 }
 
 const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

@@ -22,6 +22,17 @@ function shortenWaits(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, shortenWaits(each)]));
 }
 
+/** Returns the steps up to the first hang-up with short waits, followed by a talk of `stayMs` and a hang-up. */
+export function stepsOnce<Step extends object>(configured: readonly Step[], stayMs: number): Step[] {
+  const hangUpIndex = configured.findIndex((step) => 'leave' in step || 'rejoin' in step);
+  const talk = { talk: fixedWait(stayMs) };
+  // A transfer ends the call, so the media must have its time before that.
+  const steps = configured
+    .slice(0, hangUpIndex < 0 ? undefined : hangUpIndex)
+    .flatMap((step) => [...('transfer' in step ? [talk] : []), shortenWaits(step)]);
+  return [...steps, talk, { leave: true }] as Step[];
+}
+
 /**
  * A caller makes one call: it performs its steps up to the first hang-up, talks for `stayMs` and hangs up. A callee keeps
  * its steps, because shorter ones could end the call before the caller does. `prefix` is that of the type's metrics.
@@ -35,17 +46,11 @@ export function callOnce<Options extends CallerOptions>(options: Options, stayMs
       requires: register === undefined ? { metric: `${prefix}_call_duration`, problem: 'it did not answer any call' } : undefined,
     };
   }
-  const hangUpIndex = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);
-  const talk = { talk: fixedWait(stayMs) };
-  // A transfer ends the call, so the media must have its time before that.
-  const steps = options.do
-    .slice(0, hangUpIndex < 0 ? undefined : hangUpIndex)
-    .flatMap((step) => [...('transfer' in step ? [talk] : []), shortenWaits(step)]);
   return {
     // The call can end before `firstPacketTimeout` has passed, so a call without media must not count as joined.
     options: {
       ...options,
-      do: [...steps, talk, { leave: true }],
+      do: stepsOnce(options.do, stayMs),
       repeat: false,
       redial: undefined,
       joinedWhen: 'media',

@@ -7,7 +7,9 @@ import { durationSchema, percentageSchema, type ThinkTime, thinkSchema } from '.
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
 import type { Call } from './types.ts';
 
-const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d,])+$/, 'expected digits 0-9 * # A-D, a comma for a pause, or ${...}');
+export const digitsSchema = z
+  .string()
+  .regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d,])+$/, 'expected digits 0-9 * # A-D, a comma for a pause, or ${...}');
 
 /** In-call steps. Each is a map with a single key, so that a list reads like a script. */
 const commonSteps = [
@@ -27,7 +29,7 @@ const commonSteps = [
 ] as const;
 type CommonStep = z.output<(typeof commonSteps)[number]>;
 
-const STEPS_MAX = 100;
+export const STEPS_MAX = 100;
 
 /** Builds the schema of `do:` from the common steps and the type's own. */
 export const stepsSchema = <Own extends readonly z.ZodType[]>(...protocolSteps: Own) =>
@@ -133,7 +135,7 @@ export function compileCalls<C extends Call, Own extends object>(
 }
 
 /** Strips separators, because invitations print a PIN as `123 456 789` and spaces are not DTMF digits. */
-const compileDigits = (digits: string): Template =>
+export const compileDigits = (digits: string): Template =>
   joinTemplates([compileTemplate(digits)], ([text = '']) => text.replace(/[\s\p{Cf}.-]+/gu, ''));
 
 function unknownStep(step: object): never {

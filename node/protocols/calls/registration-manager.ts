@@ -90,6 +90,12 @@ export class RegistrationManager implements CallRegistration {
     });
   }
 
+  /** The binding has ended with its connection, whose loss the caller reports. */
+  close(): void {
+    this.#cancelExpiry();
+    this.#expectation?.close();
+  }
+
   /** Handles the abort event of the context's signal while an attempt is awaited. */
   handleEvent(): void {
     const { series, clock } = this.#group;

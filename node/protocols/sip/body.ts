@@ -44,3 +44,10 @@ export const FAST_UPDATE = {
     '<?xml version="1.0" encoding="utf-8"?>\r\n' +
     '<media_control><vc_primitive><to_encoder><picture_fast_update/></to_encoder></vc_primitive></media_control>\r\n',
 };
+
+/** The body of an INFO that carries one DTMF digit. */
+export const DTMF_RELAY = { type: 'application/dtmf-relay', bodyOf: (digit: string): string => `Signal=${digit}\r\nDuration=160\r\n` };
+
+/** RFC 5168. */
+export const isPictureFastUpdate = (contentType: string, body: string): boolean =>
+  /^\s*application\/media_control\+xml/i.test(contentType) && body.includes('picture_fast_update');

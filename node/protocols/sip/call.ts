@@ -6,11 +6,11 @@
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import { contentTypeOf, FAST_UPDATE, SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
-import { parseSipRetryAfter } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
 import type { SipCore, SipStackCall } from './core.ts';
 import { contactUri, type SipDialog } from './dialog.ts';
 import { sipCauseOf } from './failure.ts';
+import { glareWaitMs } from './glare.ts';
 import type { AgentIdentity } from './identity.ts';
 import { withPath } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
@@ -32,7 +32,16 @@ import { NEVER } from './transaction/machine.ts';
 import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
 import { transmit } from './transmit.ts';
-import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener, SipIncomingCall } from './types.ts';
+import type {
+  NoResponseCause,
+  OfferSource,
+  PeerOffer,
+  SessionTimerOptions,
+  SipCall,
+  SipCallEvent,
+  SipEventListener,
+  SipIncomingCall,
+} from './types.ts';
 
 /** Options for a session timer that the peer required and the local side did not request. */
 const PEER_REQUIRED_TIMER: SessionTimerOptions = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
@@ -44,8 +53,6 @@ export type EndedBy = Extract<SipCallEvent, { kind: 'ended' }>['by'];
  * backoff (14.1) and short relative to 90 s.
  */
 const REFRESH_RETRY_MS = 5000;
-/** Maximum Retry-After for an offer collision (14.2). A longer one indicates a server problem and is reported. */
-const GLARE_RETRY_AFTER_S_MAX = 10;
 /** Consecutive collisions after which the rejection is treated as final. */
 const GLARE_RETRIES_MAX = 10;
 
@@ -65,6 +72,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected readonly core: SipCore;
   protected readonly identity: AgentIdentity;
   protected listener: SipEventListener | null = null;
+  protected offerSource: OfferSource | undefined;
   protected phase: 'early' | 'established' | 'ending' | 'over' = 'early';
   protected dialog: SipDialog | null = null;
   /** The last local SDP, whether offer or answer. */
@@ -86,6 +94,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   #peerOffer: ServerTransaction | null = null;
   /** The local 2xx to the peer's INVITE, kept until its ACK arrives. */
   #unacked2xx: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Retransmission } | null = null;
+  /** That 2xx has an offer from `offerSource`. */
+  #isAnswerInAck = false;
   /** The ACK for the last 2xx, resent if that response is retransmitted. */
   #ack: { readonly cseq: number; readonly text: string; readonly path: SipPath } | null = null;
   /** The subscription of the last local REFER. */
@@ -415,7 +425,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     if (this.phase !== 'established') return;
     const { status } = response;
     const isRetryable = !request.isRefresh && request.body !== '' && this.#glareCount < GLARE_RETRIES_MAX;
-    const waitMs = isRetryable ? this.#glareWaitMs(response) : null;
+    const waitMs = isRetryable ? glareWaitMs(response, this.direction, this.core) : null;
     if (waitMs !== null) {
       this.#glareCount++;
       this.#glareAtMs = atMs + waitMs;
@@ -427,20 +437,6 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
       return this.#sendOffer(request.method === 'UPDATE' ? 'UPDATE' : 'INVITE', request.body, request.isRefresh);
     this.#emitResponse(request, response, atMs);
     this.#endIfDialogGone(request, status, atMs);
-  }
-
-  /**
-   * Returns the retry delay if the offer collided with one from the peer that was in flight (491) or still unanswered
-   * (500 with Retry-After; 14.2), and null otherwise.
-   */
-  #glareWaitMs(response: SipResponse): number | null {
-    const { random, timers } = this.core;
-    // The owner of the Call-ID waits longer, so that the retries do not collide again (RFC 3261, 14.1).
-    const isOwner = this.direction === 'out';
-    if (response.status === 491) return (isOwner ? 2100 : 0) + Math.floor(random() * (isOwner ? 191 : 201)) * 10;
-    const retryAfter = response.status === 500 ? headerOf(response, 'retry-after') : undefined;
-    const seconds = retryAfter === undefined ? undefined : parseSipRetryAfter(retryAfter)?.seconds;
-    return seconds === undefined || seconds > GLARE_RETRY_AFTER_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
   }
 
   // Incoming in-dialog requests.
@@ -517,6 +513,14 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
       if (sdp !== null || isInvite) this.localSdp = local;
       this.accept(transaction, request.cseq, sdp === null && !isInvite ? '' : local, timer, isInvite);
     };
+    if (sdp === null && isInvite && this.offerSource !== undefined) {
+      this.#peerOffer = transaction;
+      const { answer: respond } = this.#createPeerOffer(transaction, (local) => {
+        this.#isAnswerInAck = true;
+        accept(local);
+      });
+      return this.offerSource.onRequest(respond);
+    }
     // A request without an offer is a refresh or solicits a local offer. The last local SDP applies.
     if (sdp === null || this.listener === null) return accept(this.localSdp);
     this.#peerOffer = transaction;
@@ -572,6 +576,8 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
     if (this.#unacked2xx === null || request.cseq !== this.#unacked2xx.cseq) return false;
     this.#unacked2xx = null;
     this.rearm();
+    if (this.#isAnswerInAck) this.offerSource?.onAnswer(sdpOf(request));
+    this.#isAnswerInAck = false;
     this.#sendQueuedOffer();
     return true;
   }

@@ -69,20 +69,24 @@ export class AgentIdentity implements ClientTransactionOwner {
     this.port = port;
     this.init = init;
     this.#credentials = new AgentCredentials(init.auth, core.random);
-    const { local } = port;
+    const { local, flow } = port;
     const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
-    this.contactUri = `sip:${init.contactUser}@${bracketed(local.host)}:${local.port}${transport}`;
+    // The parameter is `ws` for a secure WebSocket too (RFC 7118, 5.2).
+    const address = flow === undefined ? `${bracketed(local.host)}:${local.port}${transport}` : `${local.host};transport=ws`;
+    this.contactUri = `sip:${init.contactUser}@${address}`;
     this.fromAddress = flattened(formatAddress({ displayName: init.displayName ?? '', uri: init.aor, parameters: new Map() }));
     const proxy = init.outboundProxy;
     this.routeLines = proxy !== null && /;lr(?:[;=?]|$)/i.test(proxy) ? `Route: <${proxy}>\r\n` : '';
-    const contact = `<${this.contactUri}>`;
+    // `ob` asks proxies to send the dialog's requests over the same flow (RFC 5626, 4.3).
+    const contact = `<${this.contactUri}${flow === undefined ? '' : ';ob'}>`;
     const allow = SUPPORTED_SIP_METHODS.join(', ');
     const reliable = init.reliableProvisionals ?? 'off';
-    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : []), 'replaces'].join(', ');
+    const otherOptions = flow === undefined ? 'replaces' : 'ice, outbound';
+    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : []), otherOptions].join(', ');
     this.lines = flattened(headerLines([['User-Agent', init.userAgentName], ...(init.headers ?? [])]));
     this.inviteLines = flattened(`Contact: ${contact}\r\nAllow: ${allow}\r\nSupported: ${options}\r\n${this.lines}`);
     this.reliableLines = reliable === 'required' ? 'Require: 100rel\r\n' : '';
-    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}, replaces`;
+    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}, ${otherOptions}`;
     this.allowHeaders = [{ name: 'allow', value: allow }];
     this.capabilityHeaders = [
       ...this.allowHeaders,

@@ -47,6 +47,7 @@ function pin(user: SipSender | SipHop, name: string, address: string): void {
 
 /** Only paths to IP literals are cached, because the agents of a port can use different addresses of a name. */
 export function cachedPath({ core, port }: SipSender, hopUri: string): SipPath | null {
+  if (port.flow !== undefined) return port.flow;
   const path = core.paths.get(port)?.get(hopUri);
   return path?.isOpen ? path : null;
 }

@@ -63,6 +63,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     super(identity, identity.core.ids.callId(), init.dueMs ?? identity.core.clock.nowMs());
     this.#init = init;
     this.listener = init.onEvent;
+    this.offerSource = init.offerSource;
     this.localSdp = init.sdp;
     identity.delaysOffers = init.sdp === '';
     this.remoteUri = init.target;

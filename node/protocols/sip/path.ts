@@ -7,7 +7,7 @@ import type { SipMessage, SipParseFailure } from './codec/message.ts';
 import type { SipTransportName } from './types.ts';
 
 export interface SipPath {
-  readonly transport: SipTransportName;
+  readonly transport: SipTransportName | 'ws' | 'wss';
   readonly isReliable: boolean;
   /** The start of the Via header, such as 'SIP/2.0/UDP 10.0.0.1:5060'. */
   readonly via: string;
@@ -22,6 +22,8 @@ export interface SipPath {
 export interface SipPort {
   /** The address used in Via and Contact. */
   readonly local: { readonly host: string; readonly port: number };
+  /** Present on a WebSocket, which carries every request, whatever its next hop is (RFC 7118, appendix B). */
+  readonly flow?: SipPath & { readonly instanceId: string };
   /** `host` must be an IP literal. */
   readonly pathTo: (transport: SipTransportName, host: string, port: number) => SipPath;
   readonly connectionCount: () => number;

@@ -153,7 +153,12 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   #send(startedAtMs: number, challenges: number): void {
     const identity = this.#identity;
     const expiresS = this.#state === 'unregistering' ? 0 : this.#expiresS;
-    const lines = `Contact: <${identity.contactUri}>;expires=${expiresS}\r\nExpires: ${expiresS}\r\n${identity.lines}`;
+    const { flow } = identity.port;
+    // With these, the binding of a new connection replaces that of the previous one (RFC 5626, 4.2).
+    const parameters = flow === undefined ? '' : `;+sip.ice;reg-id=1;+sip.instance="<urn:uuid:${flow.instanceId}>"`;
+    const supported = flow === undefined ? '' : 'Supported: path, outbound\r\n';
+    const contact = `<${identity.contactUri}>${parameters};expires=${expiresS}`;
+    const lines = `Contact: ${contact}\r\nExpires: ${expiresS}\r\n${supported}${identity.lines}`;
     const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', startedAtMs);
     request.challenges = challenges;
     this.#pending = request;

@@ -13,7 +13,10 @@ import { ServerTransactions } from './transaction/server-transactions.ts';
 import { SipConnectionPool } from './transport/connection-pool.ts';
 import { StreamPort } from './transport/stream-port.ts';
 import { UdpPort } from './transport/udp-port.ts';
-import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
+import { type SipWebSocket, WebSocketPort } from './transport/websocket-port.ts';
+import type { SipAgent, SipAgentInit, SipLimits, SipStack, SipStackInit, SipTransportName } from './types.ts';
+
+type CoreInit = Omit<SipStackInit, 'network' | 'local' | 'tls' | 'keepAliveMs'>;
 
 const defaultLimits: SipLimits = {
   // A transaction lingers for 32 s after it ends and then uses about 520 bytes. At 10,000 calls per second, 640,000 linger.
@@ -28,24 +31,8 @@ const defaultLimits: SipLimits = {
 
 /** Rejects with the socket error if the local address cannot be bound. */
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
-  const core = createCore(init);
-  const events: SipPortEvents = {
-    trace: init.trace,
-    onMessage: (message, path, atMs) => {
-      if (!core.isClosed) dispatchSipMessage(core, message, path, atMs);
-    },
-    onMalformed: (failure, path) => {
-      if (!core.isClosed) handleMalformedMessage(core, failure, path);
-    },
-    onStunResponse: (id, atMs) => core.stunRequests.get(id)?.(atMs),
-    onLost: (path, detail) => {
-      if (core.isClosed) return;
-      core.clients.pathLost(path, detail);
-      const registrations = core.bindings.get(path);
-      core.bindings.delete(path);
-      for (const registration of registrations ?? []) registration.onPathLost();
-    },
-  };
+  const core = createCore(init, init.local.transport);
+  const events = portEventsOf(core, init.trace);
   const shared = await openPort(init, core, events, null);
   return {
     local: shared.local,
@@ -69,13 +56,64 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
     }),
     async close() {
       if (core.isClosed) return;
-      core.isClosed = true;
       const ports = [shared, ...core.agentsByPort.keys()];
-      for (const agent of [...core.agents.values()]) agent.close();
-      core.clients.close();
-      core.servers.close();
-      core.wheel.close();
+      closeCore(core);
       await Promise.all(ports.map((port) => port.close()));
+    },
+  };
+}
+
+export interface WebSocketAgent {
+  readonly agent: SipAgent;
+  /** Takes one message of the WebSocket. */
+  readonly receive: (message: Uint8Array) => void;
+}
+
+/** A stack without sockets of its own. Each agent brings an open WebSocket, and must be closed when that closes. */
+export interface WebSocketSipStack {
+  readonly attach: (socket: SipWebSocket, init: Omit<SipAgentInit, 'localSocket' | 'outboundProxy'>) => WebSocketAgent;
+  readonly close: () => void;
+}
+
+export function createWebSocketSipStack(init: CoreInit): WebSocketSipStack {
+  const core = createCore(init, 'tcp');
+  const events = portEventsOf(core, init.trace);
+  return {
+    attach(socket, agentInit) {
+      const port = new WebSocketPort(socket, events);
+      const agent = new Agent(core, port, { ...agentInit, localSocket: 'own', outboundProxy: null });
+      core.agents.set(agentInit.contactUser, agent);
+      core.agentsByPort.set(port, agent);
+      return { agent, receive: (message) => port.receive(message, core.clock.nowMs()) };
+    },
+    close: () => closeCore(core),
+  };
+}
+
+function closeCore(core: SipCore): void {
+  core.isClosed = true;
+  for (const agent of [...core.agents.values()]) agent.close();
+  core.clients.close();
+  core.servers.close();
+  core.wheel.close();
+}
+
+function portEventsOf(core: SipCore, trace: CoreInit['trace']): SipPortEvents {
+  return {
+    trace,
+    onMessage: (message, path, atMs) => {
+      if (!core.isClosed) dispatchSipMessage(core, message, path, atMs);
+    },
+    onMalformed: (failure, path) => {
+      if (!core.isClosed) handleMalformedMessage(core, failure, path);
+    },
+    onStunResponse: (id, atMs) => core.stunRequests.get(id)?.(atMs),
+    onLost: (path, detail) => {
+      if (core.isClosed) return;
+      core.clients.pathLost(path, detail);
+      const registrations = core.bindings.get(path);
+      core.bindings.delete(path);
+      for (const registration of registrations ?? []) registration.onPathLost();
     },
   };
 }
@@ -92,7 +130,7 @@ async function openPort(init: SipStackInit, core: SipCore, events: SipPortEvents
   return StreamPort.open(advertisedHost, transport, canListen ? port : null, streams);
 }
 
-function createCore(init: SipStackInit): SipCore {
+function createCore(init: CoreInit, transport: SipTransportName): SipCore {
   const { clock, random, onCount } = init;
   const timers = { ...defaultTimers, ...init.timers };
   const limits = { ...defaultLimits, ...init.limits };
@@ -102,7 +140,7 @@ function createCore(init: SipStackInit): SipCore {
     random,
     timers,
     limits,
-    transport: init.local.transport,
+    transport,
     largeByTcp: init.largeByTcp ?? false,
     ids: createSipIdGenerator(random),
     count: onCount,

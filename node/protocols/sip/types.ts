@@ -15,6 +15,8 @@ export interface SipTimers {
   readonly t1Ms: number;
   readonly t2Ms: number;
   readonly t4Ms: number;
+  /** How long a transaction waits for its response. Defaults to 64 * T1. */
+  readonly timeoutMs?: number;
 }
 
 /** Anything beyond a limit is counted, and is rejected (503) or fails ('overload'). */
@@ -253,6 +255,16 @@ export interface InviteInit {
   /** Maximum number of redirects (3xx) to follow. Defaults to 5. */
   readonly redirectsMax?: number;
   readonly onEvent: SipEventListener;
+  /** If absent, a re-INVITE without an offer gets the last local SDP. */
+  readonly offerSource?: OfferSource;
+}
+
+/** Serves re-INVITEs without an offer (RFC 3261, 14.2). */
+export interface OfferSource {
+  /** `respond` sends the offer in the 200 response, now or later. */
+  readonly onRequest: (respond: (sdp: string) => void) => void;
+  /** Receives the body of the ACK. */
+  readonly onAnswer: (sdp: string | null) => void;
 }
 
 export type SipEventListener = (event: SipCallEvent, call: SipCall) => void;

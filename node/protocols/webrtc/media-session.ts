@@ -74,6 +74,11 @@ export class MediaSession implements ScheduledPeer {
     this.#publisher = init.sent?.start(init, init.clock.nowMs, wake) ?? new MediaPublisher(init, nowMs);
   }
 
+  /** Null if the tracks are added by code rather than by descriptions. */
+  get describedPublisher(): MediaPublisher | null {
+    return this.#publisher instanceof MediaPublisher ? this.#publisher : null;
+  }
+
   setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
     this.#rtcp.isReduced = hasReducedRtcp;
     if (this.#publisher instanceof MediaPublisher) {

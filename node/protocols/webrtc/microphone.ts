@@ -5,6 +5,7 @@ import type { ClipFrame } from '../media/clip/types.ts';
 import { encodeG711 } from '../media/codec/g711.ts';
 import { G722_SILENCE, G722_TONE } from '../media/codec/g722.ts';
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
+import { DigitQueue } from '../media/digit-queue.ts';
 import { type MarkCodec, markCodecOf } from '../media/marks/format.ts';
 import { payloadLevel } from '../media/marks/level.ts';
 import { canCarryMark } from '../media/marks/payloads.ts';
@@ -65,6 +66,8 @@ export class Microphone implements VoiceCarrier {
   #isDiverted = false;
   #soundMs = 0;
   #isLoopLoud = false;
+  /** Present while DTMF digits take the place of the audio. */
+  #digits: DigitQueue | null = null;
 
   constructor({ hasDtx, rateBps, loop }: AudioProfile, source: LocalSource, sender: RtpSender, startFraction: number) {
     this.#loop = loop;
@@ -104,8 +107,43 @@ export class Microphone implements VoiceCarrier {
     this.source.ticksPerMs = this.#sounds === OPUS ? 48 : 8;
   }
 
+  /** Returns when the digits will have ended, or null if telephone-events have not been negotiated. */
+  sendDtmf(digits: string, nowMs: number): number | null {
+    const format = this.#parameters?.dtmf;
+    if (format === undefined) return null;
+    const timing = { nowMs, clockRateHz: format.clockRateHz, timestampAt: (atMs: number) => this.source.timestampAt(atMs) };
+    this.#digits ??= new DigitQueue();
+    let endMs = nowMs;
+    // Each digit takes its timestamp from the audio, whose clock rate may differ from that of the events.
+    for (const digit of digits) endMs = this.#digits.add(digit, timing);
+    return endMs;
+  }
+
+  #sendDigits(digits: DigitQueue, dueMs: number): number {
+    const { source } = this;
+    const sender = this.#sender;
+    const parameters = this.#parameters;
+    for (const { marker, timestamp, payload } of digits.takeDue(dueMs)) {
+      if (parameters?.dtmf === undefined) break;
+      sender.begin(
+        parameters,
+        this.#hasLongHeaders,
+        source,
+        (marker ? 0x80 : 0) | parameters.dtmf.payloadType,
+        source.sequence++,
+        timestamp,
+      );
+      const at = sender.payloadAt();
+      sender.out.set(payload, at);
+      sender.send(source, at + payload.length);
+    }
+    if (dueMs >= digits.quietUntilMs) this.#digits = null;
+    return AUDIO_FRAME_MS;
+  }
+
   /** Sends the packet that is due, and returns the time until the next. */
   capture(dueMs: number, isTalking: boolean): number {
+    if (this.#digits !== null) return this.#sendDigits(this.#digits, dueMs);
     const parameters = this.#parameters;
     const isPaused = this.#hasDtx && !isTalking && this.#sounds === OPUS;
     const silentFrames = this.#silentFrames;

@@ -5,7 +5,7 @@
 import { type ExtensionIds, NO_EXTENSIONS } from '../media/codec/rtp-extensions.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
-import type { RtcCodec, RtcSection, RtcSource } from '../media/sdp/sdp-webrtc.ts';
+import type { DtmfFormat, RtcCodec, RtcSection, RtcSource } from '../media/sdp/sdp-webrtc.ts';
 import type { LocalParty, PublishProfile, ReceiveParameters, RtcMediaKind } from './types.ts';
 
 export type { LocalParty, ReceiveParameters };
@@ -118,7 +118,7 @@ export function offeredCodecs(sends: PublishProfile, kind: RtcMediaKind): RtcCod
   return profile === undefined ? codecs : codecs.map((codec) => ({ ...codec, fmtp: h264(profile) }));
 }
 
-const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
+export const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
   if (kind === 'audio') return { ssrc: party.ssrc, repairSsrc: null };
   const source = videoSource(party, 0);
   return codecs.some(({ repairType }) => repairType !== null) ? source : { ...source, repairSsrc: null };
@@ -201,6 +201,8 @@ const requestedRids = ({ simulcast, extensions }: RtcSection): readonly string[]
 export interface SendParameters {
   readonly mid: string;
   readonly codec: RtcCodec;
+  /** Present if both sides support telephone-events. */
+  readonly dtmf?: DtmfFormat | undefined;
   readonly extensions: ExtensionIds;
   /** RIDs by layer, null for one that the peer declined or paused. Empty without simulcast. */
   readonly rids: readonly (string | null)[];
@@ -224,12 +226,15 @@ export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[
     const common = intern(theirSection.codecs.filter((codec) => ourSection.codecs.some(({ name }) => isNamed(codec, name))));
     // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
     if (ourSection.receives && theirSection.sends && common.length > 0)
-      receiving.push({ kind, mid, codecs: [...common, ...ourSection.codecs], extensions, source, stream });
+      receiving.push({ kind, mid, codecs: [...common, ...ourSection.codecs], dtmf: ourSection.dtmf, extensions, source, stream });
     const codec = codecToSend(sends, kind, common);
     if (!ourSection.sends || !theirSection.receives || codec === undefined) continue;
     const rids = (ourSection.simulcast?.rids ?? []).map((rid) => (requestedRids(theirSection).includes(rid) ? rid : null));
     const activeRids = rids.map((rid) => (rid !== null && theirSection.simulcast?.paused?.includes(rid) ? null : rid));
-    sending[kind] = intern({ mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? activeRids : [], rateBpsMax });
+    // As in browsers, events at another clock rate are a fallback. Many servers support only 8 kHz, even with Opus.
+    const events = ourSection.dtmf && theirSection.dtmf;
+    const dtmf = events?.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz) ?? events?.[0];
+    sending[kind] = intern({ mid, codec, dtmf, extensions, rids: rids.some((rid) => rid !== null) ? activeRids : [], rateBpsMax });
   }
   return { sending, receiving };
 }

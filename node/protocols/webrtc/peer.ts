@@ -6,6 +6,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
+import { callAnswer, callOffer, withDtmf } from './call-sections.ts';
 import { type IceTransport, isTcpTransport } from './link/candidate.ts';
 import type {
   DataChannel,
@@ -79,6 +80,7 @@ export class PeerConnection implements Peer, LinkListener {
   #signaledMs: number | null = null;
   #iceConnectedMs: number | null = null;
   #finalTotals = NOTHING_RECEIVED;
+  #isHeld = false;
   #isClosed = false;
 
   constructor(init: PeerInit, components: PeerComponents, sent?: PublisherSet) {
@@ -93,9 +95,20 @@ export class PeerConnection implements Peer, LinkListener {
   offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
     return this.#enqueue(async () => {
       const link = await this.#offeringLink(restartsIce);
-      this.#sections ??= offerSections(this.party, this.#init.receives);
+      this.#sections = this.#sectionsToOffer();
       return link && this.#describe({ ...link.local, setup: 'actpass' }, this.#sections);
     });
+  }
+
+  #sectionsToOffer(): readonly RtcSection[] {
+    const { isCall, receives } = this.#init;
+    if (this.#sections !== null) return isCall ? callOffer(this.party, this.#sections, this.#wanted) : this.#sections;
+    const sections = offerSections(this.party, receives);
+    return isCall ? withDtmf(sections) : sections;
+  }
+
+  get #wanted(): PeerInit['receives'] {
+    return this.#isHeld ? { audio: 0, video: 0 } : this.#init.receives;
   }
 
   async #offeringLink(restartsIce: boolean): Promise<WebrtcLink | null> {
@@ -154,7 +167,8 @@ export class PeerConnection implements Peer, LinkListener {
       const link = this.#link ?? (await this.#open(offer.transport));
       if (link === null) return null;
       if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#resetCandidates();
-      const sections = answerSections(this.party, offer.sections);
+      const accepted = answerSections(this.party, offer.sections);
+      const sections = this.#init.isCall ? callAnswer(accepted, offer.sections, this.#wanted) : accepted;
       // The DTLS roles never change, whichever side offers later.
       const localSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
       this.#sections = sections;
@@ -182,6 +196,24 @@ export class PeerConnection implements Peer, LinkListener {
     if (previous !== undefined || publisher === null)
       this.#session?.subscriber.resetTrack(mid, this.#components.clock.nowMs(), publisher !== null);
     this.#publishers.set(mid, publisher);
+  }
+
+  get receivesAudio(): boolean {
+    return this.#negotiated?.receiving.some(({ kind }) => kind === 'audio') === true;
+  }
+
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+  }
+
+  sendDtmf(digits: string): number | null {
+    const endMs = this.#session?.describedPublisher?.sendDtmf(digits, this.#components.clock.nowMs()) ?? null;
+    if (endMs !== null) this.#components.trace?.(stateEvent(`sending DTMF as telephone-events, digits: ${digits.length}`));
+    return endMs;
+  }
+
+  sendKeyframe(): void {
+    this.#session?.describedPublisher?.sendKeyframe();
   }
 
   setTalking(isTalking: boolean): void {
@@ -271,7 +303,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
-    const negotiated = negotiateMedia(this.party, ours, theirs.sections);
+    const negotiated = this.#isHeld ? NOTHING_NEGOTIATED : negotiateMedia(this.party, ours, theirs.sections);
     if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;
     this.#negotiated = negotiated;

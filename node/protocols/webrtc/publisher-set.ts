@@ -30,7 +30,7 @@ interface Running {
 }
 
 /** What a media session needs from its sending side. */
-export type SendingSide = Omit<MediaPublisher, 'setSending' | 'close'>;
+export type SendingSide = Omit<MediaPublisher, 'setSending' | 'sendDtmf' | 'sendKeyframe' | 'close'>;
 
 export class PublisherSet implements SendingSide {
   #entries: { readonly track: AddedTrack; publisher: MediaPublisher | null }[] = [];

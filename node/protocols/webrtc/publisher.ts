@@ -122,6 +122,14 @@ export class MediaPublisher implements FeedbackListener {
     return startMs;
   }
 
+  sendDtmf(digits: string, nowMs: number): number | null {
+    return this.#microphone?.sendDtmf(digits, nowMs) ?? null;
+  }
+
+  sendKeyframe(): void {
+    for (const { source } of this.#encodings) this.keyframeRequest(source.ssrc);
+  }
+
   stopAudio(): void {
     this.#microphone?.setSending(null);
   }

@@ -154,7 +154,7 @@ export class RemoteTrack implements VideoPlaybackListener {
     const { counts } = this.#kindSeries;
     counts.packets_received++;
     counts.bytes_received += to - start;
-    if (codec === undefined) this.#series.reject('payload-type');
+    if (codec === undefined && !this.#isDtmf(markerAndType & 0x7f)) this.#series.reject('payload-type');
     // Senders probe the link with padding on the RTX stream. A packet with an unknown payload type still uses a
     // sequence number.
     if (isRepair ? to - from < 2 : codec === undefined && ssrc !== this.ssrc) return;
@@ -182,6 +182,10 @@ export class RemoteTrack implements VideoPlaybackListener {
     const keyHeight = isMedia ? this.#readKeyHeight(bytes, payloadAt, to) : NO_PAYLOAD;
     this.playback.onPacket(sequence, timestamp, markerAndType >= 0x80, keyHeight, atMs);
     this.#pictureCheck()?.onPacket(sequence, timestamp, bytes.subarray(payloadAt, isMedia ? to : payloadAt), atMs);
+  }
+
+  #isDtmf(type: number): boolean {
+    return this.line.dtmf?.some(({ payloadType }) => payloadType === type) === true;
   }
 
   #pictureCheck(): PictureCheck | null {

@@ -73,7 +73,7 @@ export interface LocalParty {
 }
 
 /** The negotiated parameters for receiving on one m-line. */
-export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
+export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'dtmf' | 'extensions' | 'source' | 'stream'> {
   readonly kind: RtcMediaKind;
   /** Only packets with the signaled SSRCs belong to it. */
   readonly isSourceFixed?: boolean;
@@ -92,6 +92,8 @@ export interface PeerInit
   readonly sends: PublishProfile;
   /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
   readonly receives: Readonly<Record<RtcMediaKind, number>>;
+  /** It carries a telephone call: it negotiates DTMF, can be held, and accepts only the kinds in `receives`. */
+  readonly isCall?: boolean | undefined;
   /** The kinds that are undelivered if the server's first description sends nothing. */
   readonly requiredKinds?: readonly RtcMediaKind[];
   /**
@@ -154,6 +156,13 @@ export interface Peer {
   addCandidate(line: string | null): void;
   /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
   setPublisher(mid: string, publisher: string | null): void;
+  /** Whether the last exchange lets the other side send audio. */
+  readonly receivesAudio: boolean;
+  /** Holds or resumes a call, from the next exchange on. No media flows during a hold. */
+  setHeld(isHeld: boolean): void;
+  /** Sends valid digits as telephone-events. Returns when they will have ended, or null if such events cannot be sent. */
+  sendDtmf(digits: string): number | null;
+  sendKeyframe(): void;
   /** A participant starts out talking. */
   setTalking(isTalking: boolean): void;
   /** Sets whether the server wants a video layer, where 0 is the smallest. */

@@ -1,4 +1,4 @@
-// Asterisk ConfBridge on loopback, for SIP (G.711, G.722 and Opus) and H.323 callers. The first two digits of a number
+// Asterisk ConfBridge on loopback, for SIP (G.711, G.722 and Opus), H.323 and WebRTC callers. The first two digits of a number
 // select a healthy or broken behavior, and the other digits are the room.
 
 import { ASTERISK_IMAGE, type AsteriskProcess, runAsterisk } from '../asterisk.ts';
@@ -6,6 +6,8 @@ import { debianFolder } from '../boot/debian.ts';
 import { freePort } from '../ports.ts';
 
 export const CONFBRIDGE_PIN = '4711';
+/** The account of all WebRTC callers. Asterisk recognizes it by the user in From. */
+export const CONFBRIDGE_WEB_ACCOUNT = { user: 'web', password: 'web-password' } as const;
 /** The first and last port, below those that `freePort` returns. */
 export const CONFBRIDGE_RTP_PORTS = [12_000, 19_999] as const;
 
@@ -34,12 +36,16 @@ export type ConfBridgeMode = keyof typeof CONFBRIDGE_MODES;
 export interface ConfBridge extends AsteriskProcess {
   readonly sipPort: number;
   readonly h323Port: number;
+  /** For SIP over WebSocket. */
+  readonly webSocketUrl: string;
 }
 
 const MODULES = [
   'res_sorcery_memory res_sorcery_astdb res_pjsip res_pjsip_session res_pjsip_pubsub res_pjsip_sdp_rtp chan_pjsip',
   'res_pjsip_endpoint_identifier_anonymous res_pjsip_dtmf_info res_format_attr_opus res_format_attr_h264 res_format_attr_vp8',
   'codec_g722 codec_gsm codec_opus_open_source codec_resample codec_speex format_gsm func_speex func_jitterbuffer func_channel',
+  'res_http_websocket res_pjsip_transport_websocket res_srtp res_pjsip_registrar res_pjsip_authenticator_digest',
+  'res_pjsip_endpoint_identifier_user',
   'app_confbridge bridge_softmix bridge_simple res_musiconhold app_read app_echo',
 ];
 const VOICE = 'en_US_f_Allison';
@@ -56,9 +62,21 @@ const PROFILES = [
   userProfile('denoised', 'denoise=yes', 'dsp_drop_silence=yes'),
 ].flat();
 
+const MEDIA_SETTINGS = ['direct_media=no', 'max_video_streams=8', 'media_address=127.0.0.1', 'bind_rtp_to_media_address=yes'];
+
+const { user: WEB_USER, password: WEB_PASSWORD } = CONFBRIDGE_WEB_ACCOUNT;
+const WEB_SECTIONS = [
+  ['[ws]', 'type=transport', 'protocol=ws', 'bind=127.0.0.1'],
+  [`[${WEB_USER}]`, 'type=aor', 'max_contacts=1000', 'minimum_expiration=1'],
+  [`[${WEB_USER}]`, 'type=auth', `username=${WEB_USER}`, `password=${WEB_PASSWORD}`],
+  [`[${WEB_USER}]`, 'type=endpoint', 'context=default', `aors=${WEB_USER}`, `auth=${WEB_USER}`, 'webrtc=yes'],
+  ['allow=opus,ulaw,alaw,g722,vp8,h264', ...MEDIA_SETTINGS],
+].flat();
+
 export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [number, number] = CONFBRIDGE_RTP_PORTS): Promise<ConfBridge> {
   const sipPort = await freePort();
   const h323Port = await freePort();
+  const httpPort = await freePort();
   const answer = [`Set(CHANNEL(language)=${VOICE})`, 'Answer()'];
   const asterisk = await runAsterisk({
     modules: MODULES,
@@ -68,13 +86,14 @@ export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [num
       confbridge: PROFILES,
       // The image has no music, so callers on hold hear its recorded announcements.
       musiconhold: ['[default]', 'mode=files', `directory=${debianFolder(ASTERISK_IMAGE)}/usr/share/asterisk/sounds/${VOICE}`],
+      http: ['[general]', 'enabled=yes', 'bindaddr=127.0.0.1', `bindport=${httpPort}`, 'sessionlimit=1000'],
       rtp: ['[general]', `rtpstart=${firstRtpPort}`, `rtpend=${lastRtpPort}`],
       pjsip: [
         ['[udp]', 'type=transport', 'protocol=udp', `bind=127.0.0.1:${sipPort}`],
-        ['[anonymous]', 'type=endpoint', 'context=default', 'allow=ulaw,alaw,g722,opus,vp8,h264', 'direct_media=no', 'max_video_streams=8'],
-        ['media_address=127.0.0.1', 'bind_rtp_to_media_address=yes'],
+        ['[anonymous]', 'type=endpoint', 'context=default', 'allow=ulaw,alaw,g722,opus,vp8,h264', ...MEDIA_SETTINGS],
+        WEB_SECTIONS,
       ].flat(),
     },
   });
-  return { ...asterisk, sipPort, h323Port };
+  return { ...asterisk, sipPort, h323Port, webSocketUrl: `ws://127.0.0.1:${httpPort}/ws` };
 }

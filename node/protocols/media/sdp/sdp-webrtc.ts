@@ -13,6 +13,8 @@ export interface RtcCodec extends SdpCodec {
   readonly repairType: number | null;
 }
 
+export type DtmfFormat = Pick<SdpCodec, 'payloadType' | 'clockRateHz'>;
+
 export interface RtcSource {
   readonly ssrc: number;
   readonly repairSsrc: number | null;
@@ -29,6 +31,8 @@ export interface RtcSection {
   readonly sends: boolean;
   readonly receives: boolean;
   readonly codecs: readonly RtcCodec[];
+  /** The formats of telephone-events (RFC 4733). */
+  readonly dtmf?: readonly DtmfFormat[] | undefined;
   readonly extensions: ExtensionIds;
   readonly source: RtcSource | null;
   /** From a=msid, or else the CNAME. */
@@ -133,6 +137,7 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
   const stream = lines.msid?.[0]?.id ?? lines.ssrcs?.find(({ attribute }) => attribute === 'cname')?.value;
   const { rids, simulcast } = lines;
   const paused = String(simulcast?.list1).match(/(?<=~)[\w-]+/g) ?? [];
+  const { codecs, dtmf } = readFormats(lines);
   return {
     kind: lines.type,
     mid: String(lines.mid ?? index),
@@ -141,7 +146,8 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
     isRejected: isRejected(lines),
     sends: direction.includes('send'),
     receives: direction.includes('recv'),
-    codecs: readCodecs(lines),
+    codecs: readCodecs(lines, codecs),
+    dtmf: dtmf.length === 0 ? undefined : dtmf,
     extensions,
     source: readSource(lines),
     stream: stream === undefined ? null : String(stream),
@@ -153,8 +159,7 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
   };
 }
 
-function readCodecs(lines: SplitMedia): RtcCodec[] {
-  const { codecs } = readFormats(lines);
+function readCodecs(lines: SplitMedia, codecs: readonly SdpCodec[]): RtcCodec[] {
   const isRepair = ({ name }: SdpCodec): boolean => name.toLowerCase() === 'rtx';
   const repairs = new Map(codecs.filter(isRepair).map(({ fmtp = '', payloadType }) => [Number(/apt=(\d+)/.exec(fmtp)?.[1]), payloadType]));
   return codecs
@@ -200,8 +205,9 @@ export function writeRtcDescription(description: RtcDescription, sessionId: numb
   let text = `v=0\r\no=- ${sessionId} ${version} IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n${transport.isLite ? 'a=ice-lite\r\n' : ''}`;
   text += `a=group:BUNDLE ${activeMedia.map(({ mid }) => mid).join(' ')}\r\na=extmap-allow-mixed\r\na=msid-semantic: WMS *\r\n`;
   for (const section of sections) {
-    const { kind, mid, protocol, formats, codecs } = section;
+    const { kind, mid, protocol, formats, codecs, dtmf = [] } = section;
     const types = codecs.flatMap(({ payloadType, repairType }) => (repairType === null ? [payloadType] : [payloadType, repairType]));
+    types.push(...dtmf.map(({ payloadType }) => payloadType));
     text += `m=${kind} ${section.isRejected ? 0 : port} ${protocol} ${types.join(' ') || formats}\r\nc=IN ${address}\r\n`;
     if (section.rateBpsMax !== null) text += `b=TIAS:${section.rateBpsMax}\r\n`;
     text += `a=mid:${mid}\r\n${transportLines}`;
@@ -215,7 +221,7 @@ export function writeRtcDescription(description: RtcDescription, sessionId: numb
   return text;
 }
 
-function writeMedia({ kind, sends, receives, codecs, extensions, source, stream, simulcast }: RtcSection): string {
+function writeMedia({ kind, sends, receives, codecs, dtmf = [], extensions, source, stream, simulcast }: RtcSection): string {
   let text = `a=${sends ? (receives ? 'sendrecv' : 'sendonly') : receives ? 'recvonly' : 'inactive'}\r\n`;
   for (const [uri, name] of EXTENSION_NAMES) if (extensions[name] !== 0) text += `a=extmap:${extensions[name]} ${uri}\r\n`;
   for (const codec of codecs) {
@@ -224,6 +230,7 @@ function writeMedia({ kind, sends, receives, codecs, extensions, source, stream,
     for (const feedback of codec.feedback) text += `a=rtcp-fb:${payloadType} ${feedback}\r\n`;
     if (repairType !== null) text += writeCodec({ payloadType: repairType, name: 'rtx', clockRateHz, fmtp: `apt=${payloadType}` });
   }
+  for (const format of dtmf) text += writeCodec({ ...format, name: 'telephone-event' });
   const msid = `msid:${stream} ${stream}-${kind}\r\n`;
   if (stream !== null) text += `a=${msid}`;
   if (stream !== null && source !== null) {

@@ -51,7 +51,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export const defaultTimers: SipTimers = { t1Ms: 500, t2Ms: 4000, t4Ms: 5000 };
 
 /** 64 * T1: timers B, F, H, J, L and M, and the timeouts of RFC 3262 and of section 9.1. */
-export const transactionTimeoutMs = (timers: SipTimers): number => 64 * timers.t1Ms;
+export const transactionTimeoutMs = (timers: SipTimers): number => timers.timeoutMs ?? 64 * timers.t1Ms;
 
 /** Timer D: 32 s over UDP. It is shorter only if T1 is below its default, as in tests. */
 export const timerDMs = (timers: SipTimers): number => Math.min(32_000, 64 * timers.t1Ms);

@@ -27,7 +27,7 @@ const WHIP = 'whip: { url: http://a/ }';
 const ECHO = 'janus: { url: ws://a/, plugin: echotest }';
 
 it.each([
-  ['publish: audio', 'one signaling protocol: custom, janus, livekit, ortc, whep, whip'],
+  ['publish: audio', 'one signaling protocol: custom, janus, livekit, ortc, sip, whep, whip'],
   [`${WHIP}, ${ECHO}`, 'exactly one signaling protocol:'],
   [`${WHIP}, publish: camera-360`, 'camera-360p'],
   [`${WHIP}, publish: { video: { fps: 3 } }`, 'fps'],

@@ -1,9 +1,9 @@
 // Maps a failed SIP registration or call to an error cause: the final status, or the network cause that other endpoint
 // types also use.
 
-import { networkCause, networkFields } from '../../base/network-cause.ts';
-import type { CallFailure } from '../../protocols/calls/types.ts';
-import type { SipFailure } from '../../protocols/sip/types.ts';
+import { networkCause, networkFields } from '../../../base/network-cause.ts';
+import type { CallFailure } from '../../calls/types.ts';
+import type { SipCallEvent, SipFailure } from '../types.ts';
 
 export function sipCallFailure(failure: SipFailure): CallFailure {
   const { reason: detail, retryAfterMs } = failure;
@@ -20,4 +20,17 @@ function classify({ cause, status, reason }: SipFailure): Pick<CallFailure, 'sid
   if (cause === 'not-admitted') return { side: 'target', cause: 'redirect-refused' };
   if (cause !== 'transport' || !/^[A-Z_0-9]+$/.test(reason)) return { side: 'target', cause };
   return { ...networkCause({ code: reason }), fields: networkFields({ code: reason }) };
+}
+
+/** Whether the same request may succeed later. */
+export const isTransientFailure = ({ status }: SipFailure): boolean => status === null || status === 408 || status >= 500;
+
+/** Returns the cause of a failed in-call request, such as `info-status-415` or `invite-timeout`. */
+export function rejectionCauseOf({
+  method,
+  status,
+  cause,
+}: Pick<Extract<SipCallEvent, { kind: 'response' }>, 'method' | 'status' | 'cause'>): string {
+  const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
+  return `${method.toLowerCase()}-${reason}`;
 }

@@ -1,6 +1,7 @@
-// Signaling metrics of the `sip` type, which extend the common call metrics, and their series for one group. Media
+// Signaling metrics of SIP endpoints, which extend the common call metrics, and their series for one group. Media
 // metrics are declared with the packet engine.
 
+import type { MetricDeclaration, Recorder } from '../../../stats/stats-types.ts';
 import {
   byTag,
   type CallRequestSeries,
@@ -10,8 +11,7 @@ import {
   createRequestSeries,
   registerMetrics,
   requestMetrics,
-} from '../../protocols/calls/metrics.ts';
-import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+} from '../../calls/metrics.ts';
 
 const TRANSFER_ROLES = ['transferor', 'transferee', 'target'] as const;
 export type TransferRole = (typeof TRANSFER_ROLES)[number];

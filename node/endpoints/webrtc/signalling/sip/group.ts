@@ -1,0 +1,63 @@
+// What the participants of a group share when they signal with SIP: the stack, the series and the templates.
+
+import { randomInt } from 'node:crypto';
+import type { Clock } from '../../../../base/clock.ts';
+import { compileTemplate, type Template } from '../../../../plan/template.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
+import { recordStackCount } from '../../../../protocols/calls/metrics.ts';
+import { type CompiledAccount, compileAccount, compileUri } from '../../../../protocols/sip/endpoint/account.ts';
+import { createSipSeries, type SipSeries } from '../../../../protocols/sip/endpoint/metrics.ts';
+import { createWebSocketSipStack, type WebSocketSipStack } from '../../../../protocols/sip/stack.ts';
+import type { PeerInit } from '../../../../protocols/webrtc/types.ts';
+import { receiveCountsOf } from '../../publish-subscribe.ts';
+import type { SignalingGroup } from '../../types.ts';
+import type { SipSignalingOptions } from './options.ts';
+import { type CallScript, compileCallScript } from './steps.ts';
+
+/** The name under which the account's templates get the host of the WebSocket, which may differ between participants. */
+export const SERVER_HOST = 'server.host';
+const RANDOM_VALUES = 2 ** 32;
+
+export interface DialingGroup {
+  readonly options: SipSignalingOptions;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly series: SipSeries;
+  readonly stack: WebSocketSipStack;
+  readonly url: Template;
+  readonly handshakeHeaders: CompiledAccount['headers'];
+  readonly account: CompiledAccount;
+  readonly target: Template;
+  readonly receives: PeerInit['receives'];
+  readonly script: CallScript;
+}
+
+export function prepareDialingGroup(options: SipSignalingOptions, group: SignalingGroup): DialingGroup {
+  const { clock, recorder, trace } = group.context;
+  const { timeoutMs } = group;
+  const series = createSipSeries(recorder);
+  const stack = createWebSocketSipStack({
+    clock,
+    trace,
+    // Tags and Call-IDs must differ between runs with the same seed.
+    random: () => randomInt(RANDOM_VALUES) / RANDOM_VALUES,
+    timers: { timeoutMs },
+    onCount: (kind, count) => recordStackCount(series, kind, count),
+  });
+  group.onClose(stack.close);
+  const { audio, video } = receiveCountsOf(group.subscription);
+  const isVideoCall = group.sends.video !== null || group.isSubscriptionExplicit;
+  return {
+    options,
+    clock,
+    timeoutMs,
+    series,
+    stack,
+    url: compileTemplate(options.url, urlEscape),
+    handshakeHeaders: Object.entries(options.handshakeHeaders).map(([name, value]) => [name, compileTemplate(value)]),
+    account: compileAccount(options, 'sip', `\${${SERVER_HOST}}`),
+    target: compileUri(options.call),
+    receives: { audio, video: isVideoCall ? video : 0 },
+    script: compileCallScript(options, clock),
+  };
+}
