@@ -5,6 +5,7 @@ export type TraceProtocol =
   | 'http'
   | 'websocket'
   | 'sockjs'
+  | 'socket.io'
   | 'webdriver'
   | 'sip'
   | 'q931'

@@ -8,9 +8,11 @@ export const ERROR_CAUSES: ErrorCauses = {
   message: 'A message matched `failWhen`.',
   silent: 'No message or pong arrived within `idleTimeout`.',
   'not-sockjs': 'The server has no SockJS service at `url`: `/info` is missing, or a session did not start with the open frame.',
+  'not-socket-io': 'With `transports`, a session did not start with the open packet of Socket.IO 3 or later.',
   'no-transport': 'The SockJS server has disabled WebSocket, and `transports` allows nothing else.',
   'transport-timeout': 'The last SockJS transport did not open in the time that sockjs-client allows. See `transportTimeout`.',
-  'heartbeat-timeout': 'Neither a heartbeat nor a message arrived in time. See `heartbeatTimeout`.',
+  'heartbeat-timeout':
+    'Neither a heartbeat nor a message arrived in time. For SockJS, see `heartbeatTimeout`. A Socket.IO server sets the time.',
   'session-lost':
     'A request of an HTTP transport reached a server that does not know the session. Either the load balancer has no sticky ' +
     'sessions, or the server has restarted or expired the session.',

@@ -47,7 +47,8 @@ export class MessageIdParser {
 
 export class GapDetector {
   readonly #ids: MessageIdParser;
-  readonly #ratio: ReturnType<Recorder['rate']>;
+  /** It is replaced when the session moves to another transport. */
+  ratio: ReturnType<Recorder['rate']>;
   #sender = '';
   #last = -1;
   #missed = 0;
@@ -55,13 +56,13 @@ export class GapDetector {
 
   constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
     this.#ids = ids;
-    this.#ratio = ratio;
+    this.ratio = ratio;
   }
 
   /** Records the arrival of a message with this ID. Returns how many of the sender's messages were skipped. */
   record(text: string): number {
     this.#missed = 0;
-    this.#ratio.add(true);
+    this.ratio.add(true);
     const { sender, number } = this.#ids.read(text);
     if (number < 0) return 0;
     if (this.#last < 0) {
@@ -82,7 +83,7 @@ export class GapDetector {
   /** Counts any gap, and returns the highest number received. */
   #recordGap(last: number, number: number): number {
     this.#missed = Math.max(0, number - last - 1);
-    if (this.#missed > 0) this.#ratio.add(false, this.#missed);
+    if (this.#missed > 0) this.ratio.add(false, this.#missed);
     return Math.max(last, number);
   }
 }

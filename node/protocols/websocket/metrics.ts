@@ -18,6 +18,7 @@ const declarations = [
   { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
   { name: 'ws_fallbacks', kind: 'counter', unit: 'count', help: 'times that a connection gave up this transport for the next one' },
+  { name: 'ws_upgrades', kind: 'counter', unit: 'count', help: 'Socket.IO sessions that moved from long polling to this transport' },
   { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
   {
     name: 'ws_msgs_sent',
@@ -136,6 +137,7 @@ export interface WebsocketSeries {
   /** Returns the same series with the tag `transport`, or these for a plain WebSocket. */
   readonly over: (transport: TransportName | undefined) => WebsocketSeries;
   readonly countFallback: (from: TransportName) => void;
+  readonly countUpgrade: (to: TransportName) => void;
   readonly step: (name: string) => StepSeries;
   readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
   readonly dropped: Counter;
@@ -183,6 +185,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
       return byTransport[transport];
     },
     countFallback: (transport) => recorder.counter('ws_fallbacks', { transport }).add(1),
+    countUpgrade: (transport) => recorder.counter('ws_upgrades', { transport }).add(1),
     step(name) {
       const key = steps.has(name) || steps.size < STEP_NAMES_MAX ? name : null;
       let step = steps.get(key);

@@ -133,7 +133,12 @@ export const transportsSchema = z.union([
 ]);
 
 export const connectionFields = {
-  url: z.string().min(1).describe('A `ws://` or `wss://` URL. For SockJS, the `http://` or `https://` base address of the service.'),
+  url: z
+    .string()
+    .min(1)
+    .describe(
+      'A `ws://` or `wss://` URL. For SockJS, the `http://` or `https://` base address of the service. Socket.IO with `transports` takes both.',
+    ),
   headers: headersSchema
     .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
       message: 'list subprotocols under subprotocols, not as a header',
@@ -148,6 +153,7 @@ export const connectionFields = {
     .optional()
     .describe(
       'The transports to try, in order. SockJS has `websocket`, `xhr-streaming` and `xhr-polling`, and tries all three by default. ' +
+        'Socket.IO has `websocket`, its default, and `polling`. With `[polling, websocket]`, it upgrades as socket.io-client does. ' +
         'Weights, as in `{ websocket: 9, xhr-polling: 1 }`, start a share of the users on each transport. ' +
         'A SockJS user can then fall back to the later ones that are named.',
     ),

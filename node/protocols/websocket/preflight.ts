@@ -37,9 +37,13 @@ export function socketConnections(options: SocketOptions): { each: number; areSp
   return httpShareOf(options) > 0 ? { each: 2, areSpread: false } : { each: 1, areSpread: clientKindFor(options) === 'thin' };
 }
 
-function urlProblems({ url, protocol }: SocketOptions): Problem[] {
+function urlProblems({ url, protocol, transports }: SocketOptions): Problem[] {
   const problem = { code: 'QUILT_WEBSOCKET_URL', key: 'url' } as const;
   if (url.includes('${')) return [];
+  if (protocol === 'socket.io' && /^https?:\/\//.test(url)) {
+    const hint = 'add transports: [polling, websocket] to connect as socket.io-client does, or use ws:// or wss:// for WebSocket only';
+    return transports === undefined ? [{ ...problem, message: `not a ws:// or wss:// URL: ${url}`, hint }] : [];
+  }
   if (protocol !== 'sockjs') return /^wss?:\/\//.test(url) ? [] : [{ ...problem, message: `not a ws:// or wss:// URL: ${url}` }];
   const hint = 'use the address that the page passes to new SockJS(...), such as https://example.com/events';
   return /^https?:\/\//.test(url) ? [] : [{ ...problem, message: `SockJS needs an http:// or https:// URL: ${url}`, hint }];

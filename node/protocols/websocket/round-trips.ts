@@ -10,7 +10,8 @@ import { overdueAfterMs, type SocketAccount } from './socket-account.ts';
 const PENDING_MAX = 1000;
 
 export interface RoundTripsInit {
-  readonly series: WebsocketSeries;
+  /** Its series change when it moves to another transport. */
+  readonly session: { readonly series: WebsocketSeries };
   readonly timeoutMs: number;
   readonly longest: RecentMaxLatency;
   readonly account: SocketAccount | null;
@@ -47,7 +48,8 @@ export class RoundTrips {
 
   /** Returns false if the message is not pending. A response after the timeout is a failure. */
   answer(sequence: number, atMs: number): boolean {
-    const { series, timeoutMs, longest, account } = this.#init;
+    const { timeoutMs, longest, account } = this.#init;
+    const { series } = this.#init.session;
     const dueMs = this.#pending.get(sequence);
     if (dueMs === undefined) return false;
     if (atMs > dueMs + timeoutMs) {
@@ -71,7 +73,8 @@ export class RoundTrips {
 
   /** If the connection was lost, all pending messages fail. If the endpoint left, only the overdue ones do. */
   close(hasLeft: boolean, nowMs: number): void {
-    const { series, longest, account, fail } = this.#init;
+    const { longest, account, fail } = this.#init;
+    const { series } = this.#init.session;
     this.#expire(nowMs);
     const overdueMs = hasLeft ? longest.overdueAfterMs() : 0;
     const overdue = [...this.#pending.values()].filter((sentMs) => nowMs - sentMs >= overdueMs);
@@ -115,7 +118,7 @@ export class RoundTrips {
   }
 
   #recordUnanswered(waitedMs: number): void {
-    const { series } = this.#init;
+    const { series } = this.#init.session;
     series.rtt.record(waitedMs);
     series.answered.add(false);
   }

@@ -122,10 +122,7 @@ export class WebSocketSession {
     this.#connection = connection;
     this.#captured = init.captured;
     this.#openMs = openMs;
-    this.#steps =
-      stepAccount === null
-        ? null
-        : new SocketSteps(this.series === group.series ? group : { ...group, series: this.series }, init.context, this, stepAccount);
+    this.#steps = stepAccount === null ? null : new SocketSteps(group, init.context, this, stepAccount);
   }
 
   /** The series of the connection's current transport. */
@@ -287,9 +284,8 @@ export class WebSocketSession {
 
   #expectResponse({ longest }: NonNullable<CompiledWebsocket['roundTrip']>, sequence: number, dueMs: number): void {
     const { clock, options } = this.#group;
-    const { series } = this;
     this.#roundTrips ??= new RoundTrips({
-      series,
+      session: this,
       longest,
       timeoutMs: options.roundTrip?.timeout ?? 0,
       account: this.#init.listener.account,
@@ -448,6 +444,7 @@ export class WebSocketSession {
     if (idText === '') return listener.account?.received(null, 0, nowMs);
     deliveries?.recordDelivery(listener.slot, idText, sentMs, nowMs);
     this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
+    this.#gaps.ratio = series.deliveryRatio;
     listener.account?.received(idParser.read(idText), this.#gaps.record(idText), nowMs);
   }
 

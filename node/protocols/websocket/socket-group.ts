@@ -68,7 +68,13 @@ function createConnector(
   const selection = selectTransports(options);
   if (selection === null) return { selection, connect: connectorFor(kind, settings) };
   const http = createTransportHttp({ clock, link, admitTarget });
-  const connect = transportConnectorFor(selection.protocol, kind, { ...settings, http, wallNowMs, onFallback: series.countFallback });
+  const connect = transportConnectorFor(selection.protocol, kind, {
+    ...settings,
+    http,
+    wallNowMs,
+    onFallback: series.countFallback,
+    onUpgrade: series.countUpgrade,
+  });
   return { selection, connect, close: http.close };
 }
 

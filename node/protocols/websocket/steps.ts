@@ -20,7 +20,6 @@ import { MessageWaits } from './waits.ts';
 
 interface StepsGroup {
   readonly compiled: CompiledWebsocket;
-  readonly series: WebsocketSeries;
   readonly clock: Clock;
   readonly trace?: Trace | undefined;
 }
@@ -30,6 +29,7 @@ type StepsContext = Pick<EndpointContext, 'values' | 'rng' | 'signal' | 'fail' |
 /** The part of a WebSocketSession that the steps use. */
 interface StepsSession {
   readonly isOpen: boolean;
+  readonly series: WebsocketSeries;
   readonly captured: TemplateValues;
   readonly fail: ReportError;
   capture(key: string, value: string | undefined): void;
@@ -67,8 +67,16 @@ export class SocketSteps {
     this.#group = group;
     this.#context = context;
     this.#session = session;
-    const { clock, series, compiled } = group;
-    this.#waits = new MessageWaits({ clock, series, responses, redactor: context.redactor, fail: session.fail.bind(session) });
+    const { clock, compiled } = group;
+    this.#waits = new MessageWaits({
+      clock,
+      get series() {
+        return session.series;
+      },
+      responses,
+      redactor: context.redactor,
+      fail: session.fail.bind(session),
+    });
     this.#keepsMessages = needsInbox(compiled.steps);
   }
 
@@ -181,7 +189,7 @@ export class SocketSteps {
     this.#session.transmit(
       packet === null ? text : formatPacket({ ...packet, id: ackId ?? '' }),
       message.isBinary,
-      this.#group.series.sentBy('step'),
+      this.#session.series.sentBy('step'),
     );
     return true;
   }

@@ -24,7 +24,7 @@ import type { Socket, SocketOptions } from './types.ts';
 
 /** The metrics of the `websocket` type that a script's sockets record. */
 export const socketMetrics = websocketMetrics.filter(({ name }) =>
-  /^ws_(connect|session|step|errors|fallbacks|interrupted|msgs_(sent|received|dropped))/.test(name),
+  /^ws_(connect|session|step|errors|fallbacks|upgrades|interrupted|msgs_(sent|received|dropped))/.test(name),
 );
 
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
@@ -96,6 +96,7 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
           http: session.group.service(createTransportService),
           wallNowMs,
           onFallback: series.countFallback,
+          onUpgrade: series.countUpgrade,
         });
   const { cookies, context } = session;
   const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);

@@ -3,7 +3,7 @@
 // biome-ignore lint/suspicious/noExplicitAny: as in fetch, so that a script need not declare the shape of every message
 type Json = any;
 
-type Transport = 'websocket' | 'xhr-streaming' | 'xhr-polling';
+type Transport = 'websocket' | 'xhr-streaming' | 'xhr-polling' | 'polling';
 
 export interface SocketOptions {
   readonly headers?: Readonly<Record<string, string>>;

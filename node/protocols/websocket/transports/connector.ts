@@ -4,13 +4,14 @@
 import { handshakeConnectorFor, type WebSocketClientKind } from '../connect.ts';
 import type { WebSocketConnection, WebSocketConnectionInit, WebSocketConnector, WebSocketListener } from '../connection.ts';
 import { traceMessages } from '../trace.ts';
+import { EngineIoConnection } from './engine-io-connection.ts';
 import type { TransportGroup } from './group.ts';
 import type { TransportProtocol } from './selection.ts';
 import { SockJsConnection } from './sockjs-connection.ts';
 
 type ConnectionClass = new (group: TransportGroup, init: WebSocketConnectionInit, listener: WebSocketListener) => WebSocketConnection;
 
-const CONNECTIONS: Readonly<Record<TransportProtocol, ConnectionClass>> = { sockjs: SockJsConnection };
+const CONNECTIONS: Readonly<Record<TransportProtocol, ConnectionClass>> = { sockjs: SockJsConnection, 'socket.io': EngineIoConnection };
 
 /** `kind` is the client for the transport `websocket`. The trace shows messages without the transport's framing. */
 export function transportConnectorFor(

@@ -28,3 +28,10 @@ export const closeFor = ({ side, cause, example, fields }: ConnectFailure): WebS
   example,
   ...(fields && { fields }),
 });
+
+/** Describes a close that came before the session was open. */
+export const failureFor = ({ code, cause = `closed-${code}`, side = 'target', ...details }: WebSocketClose): ConnectFailure => ({
+  side,
+  cause,
+  ...details,
+});

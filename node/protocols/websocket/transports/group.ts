@@ -22,6 +22,8 @@ export interface TransportGroup extends WebSocketConnectionGroup {
   readonly wallNowMs: () => number;
   /** Counts a transport that a connection gave up for another one. */
   readonly onFallback: (transport: TransportName) => void;
+  /** Counts a transport to which an open session has moved. */
+  readonly onUpgrade: (transport: TransportName) => void;
 }
 
 export function createTransportHttp(init: Pick<HttpTransportInit, 'clock' | 'link' | 'admitTarget'>): TransportHttp {

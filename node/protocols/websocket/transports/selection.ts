@@ -2,7 +2,7 @@
 
 import { hashInts } from '../../../base/rng.ts';
 
-export const TRANSPORT_NAMES = ['websocket', 'xhr-streaming', 'xhr-polling'] as const;
+export const TRANSPORT_NAMES = ['websocket', 'xhr-streaming', 'xhr-polling', 'polling'] as const;
 export type TransportName = (typeof TRANSPORT_NAMES)[number];
 
 interface ProtocolTransports {
@@ -18,6 +18,7 @@ const SOCKJS_TRANSPORTS = ['websocket', 'xhr-streaming', 'xhr-polling'] as const
 
 const PROTOCOL_TRANSPORTS = {
   sockjs: { names: SOCKJS_TRANSPORTS, defaults: SOCKJS_TRANSPORTS, fallsBack: true },
+  'socket.io': { names: ['polling', 'websocket'], defaults: undefined, fallsBack: false },
 } satisfies Record<string, ProtocolTransports>;
 
 export type TransportProtocol = keyof typeof PROTOCOL_TRANSPORTS;

@@ -17,7 +17,7 @@ import {
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
-import { closeFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
+import { closeFor, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { TransportGroup } from './group.ts';
 import { type ChannelListener, HttpChannel } from './http-channel.ts';
 import type { TransportName } from './selection.ts';
@@ -252,9 +252,3 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     this.#group.trace?.({ kind: 'state', protocol: 'sockjs', text });
   }
 }
-
-const failureFor = ({ code, cause = `closed-${code}`, side = 'target', ...details }: WebSocketClose): ConnectFailure => ({
-  side,
-  cause,
-  ...details,
-});
