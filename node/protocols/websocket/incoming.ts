@@ -49,7 +49,14 @@ export function splitJsonRecords(text: string): string[] | null {
   return records.length > 1 && records.every((record) => typeof parseRecord(record) === 'object') ? records : null;
 }
 
-export const parseRecord = (text: string): unknown => parseJson(text.endsWith(RECORD_SEPARATOR) ? text.slice(0, -1) : text);
+/** A frame of a STOMP 1.2 server: the command, headers, an empty line, the body and a null byte. Heart-beats may surround it. */
+const STOMP_FRAME = /^[\r\n]*(?:MESSAGE|ERROR)\r?\n(?:[^\r\n]+\r?\n){0,1000}\r?\n([^\0]*)\0[\r\n]*$/;
+
+/** Returns the JSON of a message, which for a STOMP frame is that of its body. */
+export function parseRecord(text: string): unknown {
+  if (text.endsWith(RECORD_SEPARATOR)) return parseJson(text.slice(0, -1));
+  return parseJson(STOMP_FRAME.exec(text)?.[1] ?? text);
+}
 
 /** An acknowledgment ID or another packet type can stand between the start of the message and its JSON. */
 function parseAfter(text: string, prefix: string): unknown {
