@@ -4,13 +4,13 @@
 import type { HarEntry } from './har-entry.ts';
 
 /** Analytics and consent cookies, which no application needs. */
-const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
+export const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
 
 /** Returns them as the value of a Cookie header, or '' if there were none. */
 export function preexistingCookies(entries: readonly HarEntry[]): string {
   const setByResponses = new Set<string>();
   const preexisting = new Map<string, string>();
-  for (const { headers, responseHeaders } of entries) {
+  for (const { headers, setCookies } of entries) {
     for (const [name, value] of headers) {
       if (name.toLowerCase() !== 'cookie') continue;
       for (const cookie of value.split(/;\s*/)) {
@@ -19,9 +19,7 @@ export function preexistingCookies(entries: readonly HarEntry[]): string {
           preexisting.set(cookieName, cookie);
       }
     }
-    for (const [name, value] of responseHeaders)
-      if (name.toLowerCase() === 'set-cookie')
-        for (const line of value.split('\n')) setByResponses.add(line.split('=', 1)[0]?.trim() ?? '');
+    for (const cookie of setCookies) setByResponses.add(cookie.split('=', 1)[0]?.trim() ?? '');
   }
   return [...preexisting.values()].join('; ');
 }

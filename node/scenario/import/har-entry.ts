@@ -3,13 +3,13 @@
 
 import { z } from 'zod';
 import { headerValueOf } from './headers.ts';
-import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse } from './recording.ts';
+import type { RecordedBody, RecordedHeader, RecordedPart, RecordedResponse, RecordedSocket } from './recording.ts';
 
 /** WebSocket messages sent later than this after opening are assumed to be user actions. */
 const OPENING_S = 1;
 /** Chromium writes epoch seconds, and Playwright milliseconds. */
 const EPOCH_S_MAX = 1e11;
-const OPENING_MESSAGES_MAX = 20;
+export const OPENING_MESSAGES_MAX = 20;
 
 const text = z.string().catch('');
 const fields = z.array(z.object({ name: text, value: text })).catch([]);
@@ -78,12 +78,12 @@ export const isBrowserInternal = ({ kind, method, url, headers }: HarEntry): boo
   (method === 'OPTIONS' && headers.some(([name]) => name.toLowerCase() === 'access-control-request-method')) ||
   !/^(https?|wss?):\/\//i.test(url);
 
-export interface HarEntry {
+export interface HarEntry extends RecordedSocket {
   readonly method: string;
-  readonly url: string;
   readonly isHttp2: boolean;
-  readonly headers: readonly RecordedHeader[];
   readonly hasCookies: boolean;
+  /** The cookies that the response set, each as NAME=VALUE. */
+  readonly setCookies: readonly string[];
   readonly body: RecordedBody | null;
   /** True if the request had a body, even if the recording lacks it. */
   readonly hasBody: boolean;
@@ -99,8 +99,8 @@ export interface HarEntry {
   readonly content: { readonly text: string; readonly encoding: string };
   /** The redirect target, as written in the response. */
   readonly location: string;
-  /** For a WebSocket: the text messages sent right after it opened. */
-  readonly openingMessages: readonly string[];
+  /** For a WebSocket: the first message of the server. */
+  readonly greeting: string | undefined;
   /** True if the response is that of the redirect's final target. */
   readonly isFollowed?: boolean;
   readonly startMs: number;
@@ -134,6 +134,9 @@ export function parseHarEntry(rawText: string): HarEntry | null {
     isHttp2: /^(h2|h3|http\/[23])/i.test(request.httpVersion),
     headers,
     hasCookies: request.cookies.length > 0 || [...headers, ...responseHeaders].some(([name]) => /^(set-)?cookie$/i.test(name)),
+    setCookies: responseHeaders
+      .flatMap(([name, value]) => (name.toLowerCase() === 'set-cookie' ? value.split('\n') : []))
+      .map((line) => line.replace(/;.*/s, '').trim()),
     body: request.postData === null ? null : bodyOf(request.postData, headerValueOf(headers, 'content-type')),
     hasBody:
       request.bodySize > 0 ||
@@ -147,6 +150,7 @@ export function parseHarEntry(rawText: string): HarEntry | null {
     responseHeaders,
     content: { text: content?.text ?? '', encoding: content?.encoding ?? '' },
     location: headerValueOf(responseHeaders, 'location') || (response?.redirectURL ?? ''),
+    greeting: messages.find(({ type }) => type === 'receive')?.data,
     openingMessages: messages
       .filter(({ type, opcode, time: at }) => type === 'send' && opcode === 1 && at - openedAt <= openingWindow)
       .map(({ data }) => data)

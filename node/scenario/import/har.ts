@@ -1,6 +1,6 @@
 // Imports a HAR file, as saved by browsers and proxies, as the journey of one user. Entries are parsed one at a time,
 // so a file of hundreds of megabytes needs little more memory than its text. The other har-*.ts files select the
-// entries and handle redirects, think times and preexisting cookies.
+// entries and handle redirects, polling sessions, think times and preexisting cookies.
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { stemOf } from '../../base/slug.ts';
@@ -8,6 +8,7 @@ import { preexistingCookies } from './har-cookies.ts';
 import { type HarEntry, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
 import { collapseRedirects } from './har-redirects.ts';
 import { formatShortList, selectHarEntries } from './har-selection.ts';
+import { collapseSessions } from './har-sessions.ts';
 import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
@@ -51,7 +52,7 @@ function parseHar(text: string): Result<HarRecording> {
   if (entries.length === 0) return importError('contains no requests', 'open the network panel first, then load the page, then save');
   const notes = isTruncated ? [`the file is truncated after ${entries.length} complete requests`] : [];
   // Some tools write the entries in order of completion.
-  return ok({ entries: entries.toSorted((left, right) => left.startMs - right.startMs), notes });
+  return ok({ entries: collapseSessions(entries.toSorted((left, right) => left.startMs - right.startMs)), notes });
 }
 
 function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { keep = [] }: ImportOptions): Result<ImportedScenario> {
@@ -73,6 +74,7 @@ function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { kee
       response: responseOf(entry),
       thinkMs: thinkTimesMs[index] ?? 0,
       isFollowed: entry.isFollowed,
+      setCookies: entry.setCookies,
     };
   });
   const hasCookies = selection.entries.some((entry) => entry.hasCookies);

@@ -34,6 +34,8 @@ export interface RecordedRequest {
   readonly response: RecordedResponse | null;
   /** True if the response is that of a redirect's final target. */
   readonly isFollowed?: boolean | undefined;
+  /** The cookies that the response set before any redirect, each as NAME=VALUE. */
+  readonly setCookies?: readonly string[];
   /** Think time before the next request, or 0. */
   readonly thinkMs: number;
   /** Set for a request that the user chose singly, and expects to be sent as it is. */
@@ -45,10 +47,13 @@ export interface RecordedRequest {
   readonly login?: { readonly kind: 'basic' | 'digest'; readonly user: string; readonly password: string } | undefined;
 }
 
-/** A recorded WebSocket connection. */
+/** A recorded WebSocket connection, or a session that also used HTTP. */
 export interface RecordedSocket {
   readonly url: string;
   readonly headers: readonly RecordedHeader[];
+  /** Set for a session, whose `url` is that of its service. */
+  readonly protocol?: 'sockjs' | 'socket.io';
+  readonly transports?: readonly string[] | undefined;
   /** Text messages sent right after the connection opened. */
   readonly openingMessages: readonly string[];
 }

@@ -15,6 +15,13 @@ export function splitRecordedUrl(url: string): RecordedUrl {
   return { origin: origin.replace(/^[^:]+:\/\/(?:[^@]*@)?/, (start) => start.slice(0, start.indexOf('//') + 2).toLowerCase()), rest };
 }
 
+/** Removes the query parameters whose NAME=VALUE matches the pattern. */
+export function withoutParameters(url: string, pattern: RegExp): string {
+  const [, base = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
+  const kept = query.split('&').filter((field) => field !== '' && !pattern.test(field));
+  return kept.length === 0 ? base : `${base}?${kept.join('&')}`;
+}
+
 const LOOPBACK = /^(127(?:\.\d+){3}|\[::1\])(?=:|$)/;
 
 /** Returns the base of a target name: the first label of a host name, or `host_` and an IP address. */

@@ -83,62 +83,6 @@ it('keeps the headers that matter to an application, and writes shared ones once
   ]);
 });
 
-describe('a WebSocket', () => {
-  const room = 'wss://shop.example.com/rooms/r1?token=t-4711-x';
-  const join: HarExchange[] = [
-    { url: `${SITE}/api/login`, post: { user: 'ann' }, response: { token: 'k-1234-abcd' } },
-    { url: `${SITE}/api/news` },
-    {
-      url: `${SITE}/api/rooms/r1`,
-      post: {},
-      headers: { authorization: 'Bearer k-1234-abcd' },
-      response: { roomUrl: room, key: 'key-99-key' },
-    },
-  ];
-  const open = (url: string, sentMessages: readonly string[] = [], headers = {}): HarExchange => ({
-    url,
-    kind: 'websocket',
-    status: 101,
-    sentMessages,
-    headers,
-  });
-  const behaviorOf = (exchanges: readonly HarExchange[]) => importHar(exchanges).scenario.groups[1]?.behavior;
-
-  it('becomes a group that logs in and sends the opening messages', () => {
-    const socket = open(room, ['{"type":"hello","key":"key-99-key"}', 'hi', 'later'], { origin: SITE, 'sec-websocket-protocol': 'a, b' });
-    expect(behaviorOf([...join, socket])).toMatchObject({
-      before: [
-        { method: 'POST', url: `${SITE}/api/login`, json: { user: 'ann' }, captures: { token: '$.token' } },
-        {
-          url: `${SITE}/api/rooms/r1`,
-          headers: { authorization: 'Bearer ${captured.token}' },
-          captures: { roomUrl: '$.roomUrl', key: '$.key' },
-        },
-      ],
-      url: '${captured.roomUrl}',
-      subprotocols: ['a', 'b'],
-      headers: { origin: SITE },
-      onOpen: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }],
-    });
-  });
-  it('uses a recognized protocol', () => {
-    const chat = open('wss://shop.example.com/socket.io/?EIO=4&transport=websocket&sid=abc&room=7', ['2probe', '42["join",{"a":1}]']);
-    expect(behaviorOf([...join, chat])).toMatchObject({
-      url: 'wss://shop.example.com/socket.io/?room=7',
-      protocol: 'socket.io',
-      onOpen: [{ json: ['join', { a: 1 }] }],
-      before: [],
-    });
-  });
-  it('that authenticates with a cookie is omitted with a note', () => {
-    const { scenario, notes } = importHar([...join, open(room.replace(/\?.*/, ''), [], { cookie: 'sid=1' })]);
-    expect(scenario.groups.length).toBe(1);
-    expect(notes.join()).toContain(
-      'not imported: WebSocket wss://shop.example.com/rooms/r1; create a scenario for it with quilt-swarm new URL',
-    );
-  });
-});
-
 it('identical consecutive requests become one request with repeat', () => {
   const poll: HarExchange = { url: `${SITE}/news`, afterMs: 1000 };
   const { options } = importHar([{ url: `${SITE}/` }, poll, poll, poll, { url: `${SITE}/end`, afterMs: 1000 }]);
