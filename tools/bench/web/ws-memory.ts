@@ -6,7 +6,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { describeCores, withBenchHarness } from '../media/harness/harness.ts';
-import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
+import { growthKb, holdByWorker, holdByWs } from './websocket/audience.ts';
 import { holdByTsung } from './websocket/tsung.ts';
 
 export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
@@ -14,10 +14,6 @@ export const about = 'resident memory per connected WebSocket viewer in a worker
 const GOAL_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
-
-type MemoryUsage = Pick<Audience, 'residentBytes'>;
-const growthKb = (few: MemoryUsage, many: MemoryUsage, addedViewers: number): number =>
-  (many.residentBytes - few.residentBytes) / addedViewers / 1000;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];

@@ -1,4 +1,4 @@
-// Runs viewers against the C webcast server, either in one worker process or in a bare `ws` client. The connections
+// Runs viewers against a server, by default the C webcast server, in one worker process or in a bare client. The connections
 // stay open and periodically receive a message and a ping. Only the generator's process is measured.
 
 import { type MeasuredSpan, measureDeltas } from '../../media/harness/deltas.ts';
@@ -12,7 +12,18 @@ const COLLECT_MS = 3_000;
 const JOIN_MS_MAX = 180_000;
 const GARBAGE_FLAGS = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
 
+export interface AudienceService {
+  readonly url: string;
+  /** Additional options of the viewers. */
+  readonly options?: object;
+  /** Starts a server that prints at least `open` of the counts once per second. */
+  readonly start: (harness: BenchHarness, everyMs: number) => Promise<BenchProcess>;
+}
+
+const WEBCAST: AudienceService = { url: `ws://${HOST}:${PORT}/`, start: (harness, everyMs) => startWebcast(harness, 1, everyMs, everyMs) };
+
 export interface AudienceInit {
+  readonly service?: AudienceService;
   readonly viewers: number;
   /** Interval between the messages that each viewer receives. */
   readonly everyMs: number;
@@ -26,6 +37,10 @@ export interface Audience {
   readonly received: number;
   readonly cpuSeconds: number;
 }
+
+type MemoryUsage = Pick<Audience, 'residentBytes'>;
+export const growthKb = (few: MemoryUsage, many: MemoryUsage, addedViewers: number): number =>
+  (many.residentBytes - few.residentBytes) / addedViewers / 1000;
 
 export interface WebcastCounts {
   readonly accepted: number;
@@ -64,13 +79,13 @@ export const viewerOf = (url: string): object => ({
 
 export async function holdByWorker(
   harness: BenchHarness,
-  { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
+  { viewers, everyMs, joinPerS, settleS = 0, service = WEBCAST }: AudienceInit,
   seconds: number,
 ): Promise<Audience> {
-  const server = await startWebcast(harness, 1, everyMs, everyMs);
+  const server = await service.start(harness, everyMs);
   const rampS = Math.max(1, viewers / joinPerS);
   const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };
-  const viewersGroup = { type: 'websocket', load, behavior: viewerOf(`ws://${HOST}:${PORT}/`) };
+  const viewersGroup = { type: 'websocket', load, behavior: { ...viewerOf(service.url), ...service.options } };
   const scenarioText = JSON.stringify({ name: 'audience', groups: { viewers: viewersGroup } });
   const worker = await startLoadedWorker(harness, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
   await untilOpen(server, viewers);
@@ -108,12 +123,12 @@ async function residentAfterCollection(program: BenchProcess): Promise<number> {
 
 export async function holdByWs(
   harness: BenchHarness,
-  { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
+  { viewers, everyMs, joinPerS, settleS = 0, service = WEBCAST }: AudienceInit,
   seconds: number,
 ): Promise<Audience> {
-  const server = await startWebcast(harness, 1, everyMs, everyMs);
+  const server = await service.start(harness, everyMs);
   const script = `${root}tools/bench/web/websocket/ws-client.ts`;
-  const client = harness.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
+  const client = harness.start('generator', process.execPath, [...GARBAGE_FLAGS, script, service.url, viewers, joinPerS]);
   if ((await client.line(120_000)) !== 'up') throw new Error('the ws client failed to connect');
   for (let second = 0; second < settleS; second++) await client.line();
   const receivedBefore = Number(await client.line());
