@@ -52,6 +52,8 @@ export interface RequestRows {
   readonly by?: string;
   /** Name of the single row, and of the row for samples without the tag. */
   readonly name?: string;
+  /** Samples with this tag get a row for each of its values, which follows the name in parentheses. */
+  readonly split?: string;
   /** A counter of all requests. */
   readonly count?: string;
   /** A counter of failures, or a rate whose true samples are failures. */

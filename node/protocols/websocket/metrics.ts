@@ -13,6 +13,7 @@ const declarations = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a connection until it was open',
+    // The row is not split by transport, because one attempt can try them all.
     requests: { name: 'connect', failed: 'ws_connect_failed' },
   },
   { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
@@ -42,7 +43,7 @@ const declarations = [
     unit: 'ms',
     help: 'time from the scheduled start of a named wait to its matching message or its timeout',
     tags: ['name'],
-    requests: { by: 'name', failed: 'ws_step_failed' },
+    requests: { by: 'name', split: 'transport', failed: 'ws_step_failed' },
   },
   {
     name: 'ws_step_failed',
@@ -56,7 +57,7 @@ const declarations = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
-    requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered', except: 'source' },
+    requests: { name: 'message', split: 'transport', count: 'ws_msgs_sent', passed: 'ws_rtt_answered', except: 'source' },
   },
   { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of scheduled messages that got a response in time' },
   {
@@ -66,7 +67,7 @@ const declarations = [
     help: "time from the scheduled sending of another endpoint's message until it arrived",
     details: 'Between nodes, it is accurate to half the shortest round trip to the coordinator.',
     isBetweenNodes: true,
-    requests: { name: 'delivery', passed: 'ws_delivery_ratio' },
+    requests: { name: 'delivery', split: 'transport', passed: 'ws_delivery_ratio' },
   },
   {
     name: 'ws_delivery_ratio',

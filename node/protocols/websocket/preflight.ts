@@ -26,8 +26,15 @@ function stepRate(steps: WebSocketSessionOptions['steps']): number {
   return repeated.length === 0 ? 0 : Math.min(STEPS_PER_S_UNPACED, (repeated.length * 1000) / thinkMs);
 }
 
-export const sendingMillicores = ({ send, steps, delivery }: WebSocketSessionOptions): number =>
-  ((send?.rate ?? 0) + stepRate(steps)) * MILLICORES_PER_MESSAGE * (delivery === undefined ? 2 : 1 + LISTENERS_ASSUMED);
+/** Assumed additional cost of a message that needs an HTTP request, as a multiple of one over WebSocket. */
+const HTTP_OVERHEAD = 2;
+
+export function sendingMillicores(options: SocketOptions): number {
+  const { send, steps, delivery } = options;
+  const overWebSocket =
+    ((send?.rate ?? 0) + stepRate(steps)) * MILLICORES_PER_MESSAGE * (delivery === undefined ? 2 : 1 + LISTENERS_ASSUMED);
+  return overWebSocket * (1 + HTTP_OVERHEAD * httpShareOf(options));
+}
 
 export const sendingBps = ({ send, steps }: WebSocketSessionOptions): number =>
   ((send?.rate ?? 0) + stepRate(steps)) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8;

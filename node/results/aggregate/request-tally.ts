@@ -41,10 +41,11 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
 
 /** Returns the name of the row for a series with these tags, or null if the series belongs to no row. */
 export function requestName({ rows, part }: RequestRule, tags: Tags): string | null {
-  const { by, name = 'other', where = {}, except } = rows;
+  const { by, name = 'other', where = {}, except, split } = rows;
   if (except !== undefined && tags[except] !== undefined) return null;
   if (part !== 'latency' && Object.keys(where).some((tag) => tags[tag] !== where[tag])) return null;
-  return (by === undefined ? undefined : tags[by]) ?? name;
+  const rowName = (by === undefined ? undefined : tags[by]) ?? name;
+  return split === undefined || tags[split] === undefined ? rowName : `${rowName} (${tags[split]})`;
 }
 
 export interface RequestSums {

@@ -88,6 +88,11 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
   [/^garbage$/, { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' }],
   [/^message$/, { text: 'a message matched `failWhen`', hint: null }],
+  [/^not-sockjs$/, { text: 'no SockJS service', hint: 'set `url` to the address that the page passes to `new SockJS(...)`' }],
+  [/^no-transport$/, { text: 'the server has disabled WebSocket', hint: 'add an HTTP transport to `transports`' }],
+  [/^transport-timeout$/, { text: 'no transport opened in time', hint: 'if your client waits longer, set `transportTimeout`' }],
+  [/^heartbeat-timeout$/, { text: "the server's heartbeats stopped", hint: `${CHECK_LOG}; ${RECONNECT}` }],
+  [/^session-lost$/, { text: 'the server did not know the session', hint: 'HTTP transports need a load balancer with sticky sessions' }],
   [/^closed-1006$/, { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` }],
   [
     /^closed-1009$/,

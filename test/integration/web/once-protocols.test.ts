@@ -70,6 +70,24 @@ test("WebSocket: a listener receives the sender's messages, and missing replies 
   expect(run.exchange('rejected')).toEqual([`> GET ${target.wsUrl}/rooms/1`, expect.stringMatching(/^< HTTP\/1.1 40\d/)]);
 });
 
+test("SockJS: shows the requests and the application's messages, with secrets masked", async () => {
+  const { target, runGroups } = await start();
+  const steps = [{ name: 'login', json: { password: 'open-sesame' }, until: { json: '$.password' } }];
+  const over = (transport: string) =>
+    groupOf('websocket', {
+      url: `${target.url}/sockjs/${transport}`,
+      protocol: 'sockjs',
+      transports: [transport],
+      transportTimeout: '10s',
+      steps,
+    });
+  const run = await runGroups({ websocket: over('websocket'), polling: over('xhr-polling') }, '500ms');
+  expect(run.results).toEqual({ websocket: 'passed', polling: 'passed' });
+  expect(run.exchange('websocket').join()).toMatch(/^> GET \S+\/info.*\/websocket,< HTTP\/1.1 101.*> message,< message/);
+  expect(run.exchange('polling').join()).toMatch(/\/xhr\?.*> message,> POST \S+\/xhr_send.*< message/);
+  expect(run.text).not.toContain('open-sesame');
+});
+
 test('SIP: makes one call over UDP and TCP, with credentials masked', async () => {
   const { runGroups, sip } = await start({ sipAuth: 'md5' });
   const behavior = {

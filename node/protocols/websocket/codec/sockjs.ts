@@ -21,7 +21,9 @@ export function parseFrame(text: string): SockJsFrame {
   if (text[0] === 'm' && payload !== undefined) return { type: 'messages', messages: [messageOf(payload)] };
   if (!Array.isArray(payload)) return INVALID;
   if (text[0] === 'a') return { type: 'messages', messages: payload.map(messageOf) };
-  const [code, reason] = payload;
+  const [status, reason] = payload;
+  // The server's typings declare the code as a string, so some applications send one.
+  const code = typeof status === 'string' ? Number(status) : status;
   if (text[0] !== 'c' || !Number.isInteger(code)) return INVALID;
   return { type: 'close', code, reason: typeof reason === 'string' ? reason : '' };
 }

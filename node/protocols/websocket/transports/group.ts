@@ -11,6 +11,8 @@ import type { TransportName } from './selection.ts';
 export interface TransportHttp {
   /** For a single request, which a browser would send on a connection that its page has already opened. */
   readonly pooled: HttpTransport;
+  /** The clients that are using the pool. */
+  readonly poolUsers: Set<object>;
   /** Gives each user its own connections. */
   readonly own: HttpTransport;
   readonly close: () => Promise<unknown>;
@@ -27,11 +29,11 @@ export interface TransportGroup extends WebSocketConnectionGroup {
 }
 
 export function createTransportHttp(init: Pick<HttpTransportInit, 'clock' | 'link' | 'admitTarget'>): TransportHttp {
-  // The pool has no limit, because a queue in the generator would count as the target's time. Each connection has its own timeout.
+  // Requests never queue, because that would count as the target's time. Each protocol has its own timeouts.
   const common = { ...init, connectionsMax: Number.POSITIVE_INFINITY, timeoutMs: Number.POSITIVE_INFINITY, keepAlive: true, metrics: null };
   const pooled = createHttpTransport({ ...common, connections: 'shared' });
   const own = createHttpTransport({ ...common, connections: 'per-endpoint', isParallel: true });
-  return { pooled, own, close: () => Promise.all([pooled.close(), own.close()]) };
+  return { pooled, poolUsers: new Set(), own, close: () => Promise.all([pooled.close(), own.close()]) };
 }
 
 export interface ChannelRequest {

@@ -13,6 +13,8 @@ import { targetFailure } from './failures.ts';
 import { type ChannelRequest, httpRequestOf, type TransportGroup } from './group.ts';
 
 const REDIRECTS_MAX = 5;
+/** Further users open their own connection. Otherwise, a reconnection storm would leave an idle one behind for each of them. */
+const POOL_USERS_MAX = 64;
 const SUCCESS = [[200, 299]] as const;
 
 export class TransportClient {
@@ -24,7 +26,10 @@ export class TransportClient {
   constructor(group: TransportGroup, init: WebSocketConnectionInit, connections: 'pooled' | 'own' | TransportClient) {
     const { cookies = null, link = group.link, tcpLink } = init;
     const userLink = link === group.link ? undefined : link;
-    const transport = connections === 'pooled' && userLink === undefined ? group.http.pooled : group.http.own;
+    const { pooled, poolUsers, own } = group.http;
+    const isPooled = connections === 'pooled' && userLink === undefined && poolUsers.size < POOL_USERS_MAX;
+    const transport = isPooled ? pooled : own;
+    if (isPooled) poolUsers.add(this);
     const sibling = typeof connections === 'string' ? undefined : connections.#client;
     this.#group = group;
     this.#init = init;
@@ -82,5 +87,6 @@ export class TransportClient {
   destroy(): void {
     this.#client.leaveBy(this.#group.clock.nowMs());
     this.#client.release();
+    this.#group.http.poolUsers.delete(this);
   }
 }

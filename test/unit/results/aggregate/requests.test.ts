@@ -4,9 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { endpointType as exec } from '../../../../node/endpoints/exec/index.ts';
 import { endpointType as sip } from '../../../../node/endpoints/sip/index.ts';
 import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
+import { createWebsocketSeries, websocketMetrics } from '../../../../node/protocols/websocket/metrics.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
 import { summarizeRequests } from '../../../../node/results/summary/request-rows.ts';
+import { transportNotes } from '../../../../node/results/summary/transport-notes.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Recorder, TypeMetrics } from '../../../../node/stats/stats-types.ts';
 import { sampleDashboardFacts } from '../../../support/results/sample-run.ts';
@@ -39,6 +41,23 @@ it('counts requests once where two types share their metrics', () => {
   addSecond(aggregate, 1, (recorder) => recordRequests(recorder, 'search', 5, 20, 1));
   const twoTypes = [...types, { type: 'other', metrics: httpMetrics }];
   expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
+});
+
+it('breaks sockets down by transport', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  addSecond(aggregate, 1, (recorder) => {
+    const series = createWebsocketSeries(recorder);
+    series.countFallback('websocket');
+    for (const transport of [undefined, 'websocket', 'xhr-polling'] as const) {
+      series.over(transport).sessions.add(1);
+      series.over(transport).answered.add(transport !== 'xhr-polling');
+    }
+  });
+  const rows = summarizeRequests(aggregate, [{ type: 'websocket', metrics: websocketMetrics }], 1000)?.rows;
+  expect(rows?.map(({ name, failed }) => `${name} ${failed}`)).toEqual(['message (xhr-polling) 1', 'message 0', 'message (websocket) 0']);
+  expect(transportNotes(aggregate, 'shop')).toEqual([
+    'connections: 1 opened over websocket, 1 opened over xhr-polling, 1 fell back from websocket (shop)',
+  ]);
 });
 
 it('labels a row that a script shares with the type of its protocol', () => {
