@@ -12,3 +12,6 @@ export const sanitizeLine = (text: string): string => text.replace(/[\r\n\t]+/g,
  * plus digits, so hex hashes stay visible.
  */
 export const redactKeys = (text: string): string => text.replace(/(?=[\w-]*[A-Z])(?=[\w-]*[a-z])(?=[\w-]*\d)[\w-]{60,}/g, '...');
+
+/** Writes the null byte that ends a STOMP frame as the specification does, so that the frame does not look like binary data. */
+export const showStompTerminator = (text: string): string => text.replace(/^([A-Z]+\r?\n[^\0]*)\0[\r\n]*$/, '$1^@');

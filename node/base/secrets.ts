@@ -79,6 +79,7 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
   /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
   /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
+  /\n(?<=^[A-Z]+\r?\n(?:[^\r\n]+\r?\n){0,32})(?<name>[\w.-]{1,64}):(?<value>[^\r\n]+)/dg, // header of a STOMP frame
 ];
 
 function spansOf(text: string, patterns: readonly RegExp[], isSecret: (name: string, value: string) => boolean = isSecretName): Span[] {

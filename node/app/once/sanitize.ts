@@ -3,7 +3,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { NO_REDACTION, type Redactor } from '../../base/redactor.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { sanitizeLine, showStompTerminator } from '../../base/sanitize-text.ts';
 import { credentialsIn, credentialsOfHeader } from '../../base/secrets.ts';
 import type { TraceMessage } from '../../base/trace.ts';
 import { secretsSent } from '../../protocols/http/excerpt.ts';
@@ -53,7 +53,7 @@ function isBinary(text: string): boolean {
 
 function bodyOf({ body = '', bodyBytes = Buffer.byteLength(body) }: TraceMessage, redactor: Redactor): Body {
   if (body.length === 0) return bodyBytes === 0 ? {} : { bodyBytes };
-  const text = scannedText(body);
+  const text = showStompTerminator(scannedText(body));
   if (isBinary(text)) return { bodyBytes, bodyHex: hexOf(typeof body === 'string' ? Buffer.from(text) : body) };
   const masked = redactor.text(text).trimEnd();
   const lines = masked.slice(0, BODY_CHARACTERS_MAX).split(/\r?\n/);

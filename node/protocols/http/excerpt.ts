@@ -3,7 +3,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { createRedactor, NO_REDACTION, type Redactor } from '../../base/redactor.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { sanitizeLine, showStompTerminator } from '../../base/sanitize-text.ts';
 import { credentialsIn, credentialsOfHeader } from '../../base/secrets.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { bodyStart } from './response-body.ts';
@@ -20,7 +20,7 @@ const SENT_LENGTH_MIN = 6;
 /** `secrets` are values to mask in addition to those that `redactor` knows. */
 export function excerpt(text: string, secrets: readonly string[], redactor = NO_REDACTION): string {
   const masked = createRedactor(secrets).text(redactor.text(text.slice(0, EXCERPT_SOURCE_BYTES)));
-  const line = sanitizeLine(masked.replace(/\s+/g, ' ').trim());
+  const line = sanitizeLine(showStompTerminator(masked).replace(/\s+/g, ' ').trim());
   const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
   if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
   return line.length > start.length ? `${start}...` : start;

@@ -108,6 +108,11 @@ describe('untrusted text', () => {
     ]);
   });
 
+  test('is text if it is a STOMP frame, whose secret headers are masked', () => {
+    const { body } = printed({ body: 'CONNECT\nlogin:ann\npasscode:one two\nX-Token:abc\n\nkey:color\0\n' });
+    expect(body).toBe('CONNECT\nlogin:ann\npasscode:***\nX-Token:***\n\nkey:color^@');
+  });
+
   test('cannot flood the output', () => {
     const timers = createTimers({ nowMs: () => 0, onFired: () => {}, onError: () => {} });
     const events: PrintedEvent[] = [];
