@@ -15,7 +15,8 @@ const SERVER_OPTIONS = { sockJs: { response_limit: 256 } };
 
 async function expectEqualCounts(port: number, servers: readonly MessageServer[]): Promise<void> {
   const worker = await socketGroups(Object.fromEntries(TRANSPORT_CASE_NAMES.map((name) => [name, echoBehavior(name, port, 40)])), USERS);
-  await worker.runUntil(() => counterOf(worker.metric('ws_upgrades')) === USERS && eachGroupHas(20 * USERS, 'ws_rtt')(worker));
+  const isSettled = (): boolean => eachGroupHas(USERS, 'ep_join_duration')(worker) && counterOf(worker.metric('ws_upgrades')) === USERS;
+  await worker.runUntil(() => isSettled() && eachGroupHas(20 * USERS, 'ws_rtt')(worker));
   expect(worker.errors()).toEqual([]);
   for (const group of TRANSPORT_CASE_NAMES) {
     const total = (key: keyof MessageCounts): number => servers.reduce((sum, { countsOf }) => sum + countsOf(group)[key], 0);
