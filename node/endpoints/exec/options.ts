@@ -2,6 +2,7 @@
 // protocol is defined in protocol.ts.
 
 import { z } from 'zod';
+import { commandSchema, environmentSchema } from '../../api/program-options.ts';
 import { durationSchema, jsonSchema } from '../../plan/option-schemas.ts';
 
 const metricSchema = z.strictObject({
@@ -19,18 +20,11 @@ const metricSchema = z.strictObject({
 });
 
 export const optionsSchema = z.strictObject({
-  command: z
-    .array(z.string().min(1))
-    .min(1)
-    .max(100)
-    .describe(
-      'The program and its arguments. No shell is used. Paths that start with `./` are ' +
-        "distributed with the scenario. The program starts in the scenario's folder.",
-    ),
-  environment: z
-    .record(z.string().regex(/^[A-Za-z_]\w*$/), z.string())
-    .default({})
-    .describe('Additional environment variables. Paths are handled as in `command`.'),
+  command: commandSchema.describe(
+    'The program and its arguments. No shell is used. Paths that start with `./` are ' +
+      "distributed with the scenario. The program starts in the scenario's folder.",
+  ),
+  environment: environmentSchema.default({}).describe('Additional environment variables. Paths are handled as in `command`.'),
   settings: z
     .record(z.string(), jsonSchema)
     .default({})
