@@ -3,7 +3,7 @@
 #   docker build --tag quilt-swarm --file bootstrap/Dockerfile .
 #   docker run --rm --init --network host --user "$(id -u):$(id -g)" --volume "$PWD:/work" quilt-swarm run first.yaml
 #
-# `--target full` adds Chromium and ffmpeg. docs/operate/container-image.md has the other options.
+# `--target full` adds Chromium, Selenium and ffmpeg. docs/operate/container-image.md has the other options.
 
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim
@@ -34,7 +34,7 @@ RUN ln -s /opt/quilt-swarm/quilt-swarm /usr/local/bin/quilt-swarm
 
 FROM base AS full
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends chromium-headless-shell ffmpeg \
+  && apt-get install --yes --no-install-recommends chromium-driver chromium-headless-shell ffmpeg python3-selenium \
   && rm -rf /var/lib/apt/lists/*
 COPY --from=build /program /opt/quilt-swarm
 USER 10001:10001

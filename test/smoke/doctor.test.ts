@@ -34,6 +34,8 @@ function runDoctor({ candidate, aptGet }: AptMock) {
   writeMock(folder, 'ffmpeg', 'echo ffmpeg version 5.1.6');
   writeMock(folder, 'nft', 'echo nftables v1.0.6');
   writeMock(folder, 'tshark', 'echo TShark 4.0.17');
+  writeMock(folder, 'chromium', 'echo Chromium 140.0.7339.80');
+  writeMock(folder, 'chromedriver', 'echo ChromeDriver 140.0.7339.80');
   writeMock(folder, 'apt-cache', `echo "$2:"; echo "  Candidate: ${candidate}"`);
   writeMock(folder, 'apt-get', `echo "$@" >> "${logPath}"\n${aptGet.replaceAll('$BIN', folder)}`);
   const result = spawnSync(process.execPath, [entryPath, 'doctor', '--install', '--json'], {

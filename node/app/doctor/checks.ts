@@ -13,6 +13,7 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
 import { findExecutable } from '../../base/programs/find-executable.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
+import { probeDriver } from '../../endpoints/browser/selenium/versions.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
 import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
 import { machineCores, machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
@@ -86,6 +87,11 @@ function probeParentDeathSignal(): ProbeResult {
   const setpriv = probeSetpriv();
   if (setpriv !== null) return { isOk: true, detail: `${setpriv} supports --pdeathsig` };
   return { isOk: false, detail: 'no setpriv that supports --pdeathsig was found (util-linux 2.33 or newer)' };
+}
+
+async function probeChromeDriver(): Promise<ProbeResult> {
+  const { state, detail } = await probeDriver({});
+  return { isOk: state === 'ok', detail };
 }
 
 function probeRuntime(): ProbeResult {
@@ -237,6 +243,21 @@ export const doctorChecks: readonly DoctorCheck[] = [
     cost: 'the example endpoint in Python does not run, and its test is skipped',
     debianPackage: 'python3',
     probe: () => probeProgram('python3', '--version'),
+  },
+  {
+    name: 'chromedriver',
+    isRequired: false,
+    cost: 'Selenium scripts do not run, and their tests are skipped',
+    debianPackage: 'chromium-driver chromium-headless-shell',
+    probe: probeChromeDriver,
+  },
+  {
+    name: 'python3-selenium',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of a Selenium script in Python is skipped',
+    debianPackage: 'python3-selenium',
+    probe: () => probeFile('/usr/lib/python3/dist-packages/selenium'),
   },
   {
     name: 'chromium-headless-shell',

@@ -3,34 +3,20 @@
 
 import type { BrowserContext, Page } from 'playwright-core';
 import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
-import type { Trace } from '../../base/trace.ts';
 import { resolverOf } from '../../protocols/dns/resolver.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { type AllowlistProxy, startAllowlistProxy } from './allowlist-proxy.ts';
 import { type Chromium, NO_BYPASS } from './chromium.ts';
-import { pageScript } from './in-page.ts';
+import { instrumentContext, leavePages } from './instrumentation.ts';
 import type { BrowserOptions } from './options.ts';
 import { firstLineOf, PageObserver } from './page-observer.ts';
-import { type BrowserStep, flushPage } from './steps.ts';
-
-/** Time allowed for the last statistics and the page's own teardown. It is limited to half of the grace period. */
-const TEARDOWN_MS_MAX = 3_000;
+import type { BrowserStep } from './steps.ts';
 
 export interface BrowserEndpointComponents {
   readonly group: GroupContext<BrowserOptions>;
   readonly chromium: Chromium;
   readonly steps: readonly BrowserStep[];
   readonly onPair: (quality: PairQuality) => void;
-}
-
-/** Reports only the start lines, because one page makes many requests. */
-function traceRequests(browserContext: BrowserContext, trace: Trace): void {
-  browserContext.on('request', (request) =>
-    trace({ kind: 'message', protocol: 'browser', direction: 'sent', summary: `${request.method()} ${request.url()}` }),
-  );
-  browserContext.on('response', (response) =>
-    trace({ kind: 'message', protocol: 'browser', direction: 'received', summary: `HTTP ${response.status()}`, peer: response.url() }),
-  );
 }
 
 export class BrowserEndpoint implements Endpoint {
@@ -60,7 +46,8 @@ export class BrowserEndpoint implements Endpoint {
       .then((opened) => this.#browse(opened))
       .catch((error) => this.#failAsGeneratorError('browser-not-started', firstLineOf(error)));
     await this.#finished.promise;
-    if (this.#page !== null && this.#context.leaving !== 'now') await this.#closePagesGracefully(this.#page);
+    if (this.#page !== null && this.#context.leaving !== 'now')
+      await leavePages(this.#page.context(), this.#components.group.clock, this.#context.graceMs);
     this.#observer.end();
     proxy.close();
     // This fails only if the browser has exited, in which case the context is already closed.
@@ -79,20 +66,13 @@ export class BrowserEndpoint implements Endpoint {
   }
 
   async #browse(browserContext: BrowserContext): Promise<void> {
-    const { options, admitTarget, recorder, clock, trace } = this.#components.group;
+    const { options, recorder, clock } = this.#components.group;
     const observer = this.#observer;
     browserContext.setDefaultTimeout(options.timeout);
-    browserContext.on('response', (response) => observer.handleResponse(response));
-    if (trace !== undefined) traceRequests(browserContext, trace);
-    browserContext.on('requestfailed', (request) => observer.requestFailed(request));
-    browserContext.on('weberror', (webError) => observer.reportError('target', 'page-error', firstLineOf(webError.error())));
-    browserContext.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
-    await browserContext.exposeFunction('quiltReport', (message: unknown) => observer.handleMessage(message));
-    await browserContext.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
-    const page = await browserContext.newPage();
-    page.on('crash', () =>
-      this.#failAsGeneratorError('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'),
+    await instrumentContext(browserContext, this.#components.group, observer, (example) =>
+      this.#failAsGeneratorError('browser-crashed', example),
     );
+    const page = await browserContext.newPage();
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
     observer.expectResponses(options.timeout);
@@ -131,16 +111,5 @@ export class BrowserEndpoint implements Endpoint {
     this.#observer.reportError('generator', cause, example);
     this.#context.disconnected();
     this.leave();
-  }
-
-  async #closePagesGracefully(page: Page): Promise<void> {
-    const { clock } = this.#components.group;
-    const tornDown = new AbortController();
-    const teardowns = page
-      .context()
-      .pages()
-      .map((openPage) => flushPage(openPage).then(() => openPage.goto('about:blank')));
-    void Promise.allSettled(teardowns).then(() => tornDown.abort());
-    await clock.until(clock.nowMs() + Math.min(TEARDOWN_MS_MAX, this.#context.graceMs / 2), tornDown.signal);
   }
 }

@@ -1,27 +1,28 @@
-// Manages the Chromium process of one group in one worker. It starts with the first session and restarts after a crash.
-// Like any external program it exits with the worker, and Playwright controls it over pipes, so no debugging port is
-// open. Chromium's own background requests go to a proxy that rejects everything.
+// Starts Chromium. Like any external program it exits with the worker, and Playwright controls it over pipes, so no
+// debugging port is open. The sessions of a group share one process in each worker, unless they run Selenium scripts.
 
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
-import type { Browser, BrowserType, ConnectOverCDPTransport } from 'playwright-core';
+import type { Browser, BrowserType } from 'playwright-core';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { type Program, startProgram } from '../../base/programs/program.ts';
 import { startAllowlistProxy } from './allowlist-proxy.ts';
+import { DevToolsPipe } from './devtools-pipe.ts';
 import type { BrowserOptions } from './options.ts';
 
 /** The headless shell comes first because it uses half as much CPU. */
 const PROGRAMS = ['chromium-headless-shell', 'chrome-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or set the executable with `chromium`';
 
-export const chromiumCandidates = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
+export const chromiumCandidates = ({ chromium }: Pick<BrowserOptions, 'chromium'>): readonly string[] =>
+  chromium === undefined ? PROGRAMS : [chromium];
 
 const EXIT_CODE_NOT_FOUND = 127;
 /** Runs the first installed program listed in $0 (one per line), with the pipes on the file descriptors that Chromium expects. */
 const LAUNCHER = `IFS='\n'; for name in $0; do command -v "$name" >/dev/null && exec "$name" "$@" 3<&0 4>&1 </dev/null >&2; done; exit ${EXIT_CODE_NOT_FOUND}`;
-const START_MS_MAX = 60_000;
+export const START_MS_MAX = 60_000;
 const LOG_BYTES_MAX = 1024 * 1024;
 
 const FLAGS = [
@@ -61,51 +62,35 @@ function flagsOf({ options: { camera, microphone, flags }, scenarioFolder }: Gro
   ];
 }
 
-/** The DevTools pipe protocol: NUL-terminated JSON messages. */
-function transportOf(program: Program): ConnectOverCDPTransport {
-  const transport: ConnectOverCDPTransport = {
-    send: (message) => program.stdin.write(`${JSON.stringify(message)}\0`),
-    close: program.kill,
-  };
-  const deliver = (text: string): void => {
-    try {
-      transport.onmessage?.(JSON.parse(text));
-    } catch {
-      program.kill();
-    }
-  };
-  let partial = '';
-  program.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    const texts = chunk.split('\0');
-    texts[0] = partial + texts[0];
-    partial = texts.pop() ?? '';
-    // Playwright expects the promises of one message to settle before the next message arrives.
-    for (const text of texts) setImmediate(deliver, text);
-  });
-  void program.ended.then(() => setImmediate(() => transport.onclose?.()));
-  return transport;
+/**
+ * Uses require so that the package stays outside the bundle. Call it during preparation, because the first call blocks the
+ * worker for half a second.
+ */
+export const loadPlaywright = (): BrowserType => createRequire(import.meta.url)('playwright-core').chromium;
+
+export interface ChromiumInit {
+  readonly profile: string;
+  readonly proxyUrl: string;
+  /** The group's flags take precedence over these. */
+  readonly flags: readonly string[];
 }
 
-export interface Chromium {
+export interface ChromiumProcess {
+  readonly program: Program;
+  readonly pipe: DevToolsPipe;
   /** Rejects with a user-facing message if Chromium does not start. */
-  readonly browser: () => Promise<Browser>;
-  readonly close: () => Promise<void>;
+  readonly browser: Promise<Browser>;
 }
 
-export async function prepareChromium(group: GroupContext<BrowserOptions>): Promise<Chromium> {
-  // Loaded with require so that the package stays outside the bundle, and during preparation because loading blocks the
-  // worker for half a second.
-  const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
-  const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false }, null);
+export function startChromium(group: GroupContext<BrowserOptions>, { profile, proxyUrl, flags }: ChromiumInit): ChromiumProcess {
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
-  let running: { program: Program; browser: Promise<Browser>; cleanedUp: Promise<void> } | null = null;
-
-  const connect = async (program: Program, artifactsDir: string): Promise<Browser> => {
-    const ended = program.ended.then(() => null);
-    const browser = await Promise.race([
-      driver.connectOverCDP(transportOf(program), { timeout: START_MS_MAX, artifactsDir }).catch(() => null),
-      ended,
-    ]);
+  const instanceFlags = [`--user-data-dir=${profile}`, `--proxy-server=${proxyUrl}`, `--proxy-bypass-list=${NO_BYPASS}`];
+  const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flags, ...flagsOf(group), ...instanceFlags];
+  const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX, redactor: group.redactor });
+  const pipe = new DevToolsPipe(program);
+  const connect = async (): Promise<Browser> => {
+    const connected = loadPlaywright().connectOverCDP(pipe.transport, { timeout: START_MS_MAX, artifactsDir: profile, noDefaults: true });
+    const browser = await Promise.race([connected.catch(() => null), program.ended.then(() => null)]);
     if (browser !== null) return browser;
     program.kill();
     const { code, description } = await program.ended;
@@ -115,16 +100,32 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
         : `Chromium did not start (${description}): see ${logPath}`,
     );
   };
+  return { program, pipe, browser: connect() };
+}
+
+export interface Chromium {
+  /** Rejects with a user-facing message if Chromium does not start. */
+  readonly browser: () => Promise<Browser>;
+  readonly close: () => Promise<void>;
+}
+
+/**
+ * The shared process starts with the first session and restarts after a crash. Its own background requests go to a proxy
+ * that rejects everything.
+ */
+export async function prepareChromium(group: GroupContext<BrowserOptions>): Promise<Chromium> {
+  loadPlaywright();
+  const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false }, null);
+  let running: { program: Program; browser: Promise<Browser>; cleanedUp: Promise<void> } | null = null;
+
   const start = (): NonNullable<typeof running> => {
     const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));
-    const instanceFlags = [`--user-data-dir=${profile}`, `--proxy-server=${denyAllProxy.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
-    const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flagsOf(group), ...instanceFlags];
-    const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX, redactor: group.redactor });
+    const { program, browser } = startChromium(group, { profile, proxyUrl: denyAllProxy.url, flags: [] });
     const cleanedUp = program.ended.then(async () => {
       running = null;
       await Promise.allSettled([rm(profile, { recursive: true, maxRetries: 3 })]);
     });
-    return { program, browser: connect(program, profile), cleanedUp };
+    return { program, browser, cleanedUp };
   };
   return {
     browser() {

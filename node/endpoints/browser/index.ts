@@ -1,8 +1,9 @@
 // Endpoint type `browser`: a real Chromium on the user's page, typically run as a small sample among protocol-level
 // participants. This file holds the validation and the state that all sessions of a worker share. The scenario options
-// are in options.ts, and one session is in browser-endpoint.ts.
+// are in options.ts, and one session is in browser-endpoint.ts, or in selenium/ if it runs a Selenium script.
 
 import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import { programArguments, programWarnings } from '../../api/program-options.ts';
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
@@ -10,6 +11,7 @@ import { BrowserEndpoint } from './browser-endpoint.ts';
 import { chromiumCandidates, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
 import { type BrowserOptions, optionsSchema } from './options.ts';
+import { prepareSelenium, seleniumProblems } from './selenium/group.ts';
 import { isWebUrl, loadSteps, stepNames } from './steps.ts';
 
 function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
@@ -34,11 +36,12 @@ function check(options: BrowserOptions, environment: ValidationEnvironment): Pro
       hint: INSTALL_HINT,
     });
   }
-  return problems;
+  return [...problems, ...seleniumProblems(options, environment)];
 }
 
 async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFactory> {
   for (const { url } of urlsOf(group.options)) if (!url.includes('${')) group.admitTarget(url);
+  if (group.options.command !== undefined) return prepareSelenium(group);
   const steps = await loadSteps(group.options, group.scenarioFolder);
   const chromium = await prepareChromium(group);
   const pairs = createWorstPairs(group.group);
@@ -51,12 +54,16 @@ async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFac
 
 export const endpointType: EndpointType<BrowserOptions> = {
   type: 'browser',
-  summary: 'a real Chromium on your page: runs steps or a script, and measures WebRTC statistics, page errors and Web Vitals',
+  summary: 'a real Chromium on your page: runs steps, Playwright or Selenium, and measures WebRTC statistics, page errors and Web Vitals',
   options: optionsSchema,
   check,
+  warnings: programWarnings,
+  commandLine: (options) => ({ args: programArguments(options), hint: 'pass it in environment' }),
   targets: (options) => urlsOf(options).map(({ url }) => url),
   metrics: browserMetrics,
   tagValues: (options) => ({ name: stepNames(options) }),
   costMillicores: ({ costMillicores }) => costMillicores,
+  once: (options, stayMs) =>
+    options.command === undefined ? { options } : { options: { ...options, idleMsMax: stayMs }, endsItself: true },
   prepare,
 };

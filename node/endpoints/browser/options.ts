@@ -2,6 +2,7 @@
 // microphone input. Selectors use Playwright's syntax.
 
 import { z } from 'zod';
+import { commandSchema, environmentSchema } from '../../api/program-options.ts';
 import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
 
 const ACTIONS = ['goto', 'fill', 'click', 'wait', 'pause'] as const;
@@ -27,7 +28,10 @@ const stepSchema = z
   );
 
 export const optionsSchema = z.strictObject({
-  url: text.describe('URL of the page to open first. The report shows it as the step `open`.'),
+  url: text.describe(
+    'URL of the page to open first. The report shows it as the step `open`. With `command`, the script opens its pages itself, ' +
+      'and gets this URL as `QUILT_URL`.',
+  ),
   steps: z
     .array(stepSchema)
     .max(100)
@@ -43,6 +47,16 @@ export const optionsSchema = z.strictObject({
       'A module (`.mjs` or `.mts`) whose default export is called with the page after the steps. It runs inside ' +
         'the worker process. The modules that it imports are not distributed to the nodes.',
     ),
+  command: commandSchema
+    .optional()
+    .describe(
+      'A Selenium script in any language, as the program and its arguments. It runs once per session, instead of `steps` and `script`, ' +
+        'and must connect to the WebDriver address in `SELENIUM_REMOTE_URL`. No shell is used. Paths that start with `./` are ' +
+        "distributed with the scenario. The program starts in the scenario's folder.",
+    ),
+  environment: environmentSchema
+    .optional()
+    .describe('Additional environment variables for `command`, which may contain placeholders. Paths are handled as in `command`.'),
   camera: text
     .regex(/\.(y4m|mjpeg)$/, 'expected a .mjpeg or .y4m file: ffmpeg -i clip.mp4 -t 5 camera.mjpeg')
     .optional()
@@ -57,11 +71,19 @@ export const optionsSchema = z.strictObject({
   timeout: durationSchema
     .refine((ms) => ms > 0, 'must be more than 0s')
     .default(30_000)
-    .describe('Time limit for each step and for establishing a peer connection.'),
+    .describe(
+      'Time limit for each step and for establishing a peer connection. With `command`, it is also the time that ' +
+        'the script has to ask for a browser, and its default page load timeout.',
+    ),
   insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
   chromium: text
     .optional()
     .describe('Name or absolute path of the browser executable. By default, Chromium or Chrome is located on `PATH`.'),
+  chromedriver: text
+    .optional()
+    .describe(
+      'Name or absolute path of ChromeDriver, for `command`. It must have the major version of the browser. By default, it is located on `PATH`.',
+    ),
   flags: z
     .array(z.string().startsWith('--'))
     .max(50)
@@ -75,5 +97,8 @@ export const optionsSchema = z.strictObject({
     .describe('CPU cost of one page, in thousandths of a core. Increase it for pages that show many videos.'),
 });
 
-export type BrowserOptions = z.output<typeof optionsSchema>;
+export type BrowserOptions = z.output<typeof optionsSchema> & {
+  /** Set by `run --once`: a Selenium script that has joined is stopped when it sends no command for this long. */
+  readonly idleMsMax?: number;
+};
 export type BrowserStepOptions = z.output<typeof stepSchema>;

@@ -2,7 +2,7 @@
 // It attributes each failure to the target or to the generator. A request that was blocked by the target allowlist
 // never counts against the target.
 
-import type { Request, Response } from 'playwright-core';
+import type { Page, Request, Response } from 'playwright-core';
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { unreachable } from '../../base/assert.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
@@ -42,8 +42,8 @@ export class PageObserver implements AllowlistProxyInit {
   #hasGeneratorError = false;
   readonly #blockedHosts = new Set<string>();
   readonly #connectErrors = new Map<string, Error>();
-  /** Web Vitals of the current document that can still increase. */
-  readonly #vitals = new Map<string, number>();
+  /** The Web Vitals that can still increase, for the current document of each tab. */
+  readonly #vitals = new Map<Page, Map<string, number>>();
   #isEnded = false;
 
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
@@ -60,24 +60,30 @@ export class PageObserver implements AllowlistProxyInit {
   readonly isAllowed = (hostPort: string): boolean => {
     const { recorder } = this.#group;
     recorder.counter('browser_connections').add(1);
-    if (this.#isTarget(hostPort)) return true;
+    if (this.isTarget(hostPort)) return true;
     recorder.counter('browser_refused').add(1);
     this.#recordBlockedHost(hostPort);
     return false;
   };
+
+  /** Counts a blocked connection if the URL is outside the targets. */
+  countIfBlocked(url: string): void {
+    const hostPort = /^(http|ws)/.test(url) ? hostPortOf(url) : null;
+    if (hostPort !== null && !this.isTarget(hostPort)) this.isAllowed(hostPort);
+  }
 
   readonly onFailed = (hostPort: string, error: Error): void => {
     if (this.#connectErrors.size >= HOSTS_MAX) this.#connectErrors.clear();
     this.#connectErrors.set(hostPort, error);
   };
 
-  handleMessage(raw: unknown): void {
+  handleMessage(raw: unknown, page: Page): void {
     const { data: message } = pageMessageSchema.safeParse(raw);
     if (message === undefined || this.#isEnded) return;
     const { recorder } = this.#group;
     switch (message.what) {
       case 'vital':
-        this.#updateVital(message.name, message.value);
+        this.#updateVital(page, message.name, message.value);
         break;
       case 'phase':
         recorder.trend(`webrtc_${message.name}`).record(message.ms);
@@ -103,7 +109,7 @@ export class PageObserver implements AllowlistProxyInit {
         this.#context.disconnected();
         break;
       case 'stats':
-        this.#tracks.record(message.connection, this.#meter.record(message));
+        this.#tracks.record(message.connection, this.#meter.record(message), page);
         break;
       case 'closed':
         this.#tracks.close(message.connection);
@@ -126,7 +132,7 @@ export class PageObserver implements AllowlistProxyInit {
     if (connectError !== undefined) {
       const { side, cause } = networkCause(connectError);
       this.reportError(side, cause, `${hostPort}: ${connectError.message}`, { stage: 'connect', address: hostPort });
-    } else if (this.#isTarget(hostPort)) {
+    } else if (this.isTarget(hostPort)) {
       this.reportError(
         'target',
         CAUSES.find(([pattern]) => pattern.test(errorText))?.[1] ?? 'request-failed',
@@ -137,7 +143,7 @@ export class PageObserver implements AllowlistProxyInit {
 
   /** From now on, the page must load and its steps must succeed. */
   expectResponses(withinMs: number): void {
-    this.#responses = this.#context.expect('response', { withinMs });
+    this.#responses ??= this.#context.expect('response', { withinMs });
   }
 
   stepSucceeded(): void {
@@ -166,8 +172,20 @@ export class PageObserver implements AllowlistProxyInit {
     else this.#context.reportGeneratorError(cause, example);
   }
 
+  /** The tab was closed, or shows a new document. */
+  endDocument(page: Page): void {
+    if (this.#isEnded) return;
+    this.#recordVitals(page);
+    this.#tracks.closePage(page);
+  }
+
+  /** The session ends as intended before its planned end. */
+  closeResponses(): void {
+    this.#responses?.close();
+  }
+
   end(): void {
-    this.#recordVitals();
+    for (const page of this.#vitals.keys()) this.#recordVitals(page);
     this.#isEnded = true;
     // The target owes nothing to a session that the generator has ended.
     if (!this.#hasGeneratorError) return;
@@ -175,7 +193,7 @@ export class PageObserver implements AllowlistProxyInit {
     this.#tracks.close();
   }
 
-  #isTarget(hostPort: string): boolean {
+  isTarget(hostPort: string): boolean {
     try {
       this.#group.admitTarget(hostPort);
       return true;
@@ -194,23 +212,21 @@ export class PageObserver implements AllowlistProxyInit {
       : ` (not among the run's targets: ${[...this.#blockedHosts].slice(-HOSTS_LISTED_MAX).join(', ')})`;
   }
 
-  #updateVital(name: string, value: number): void {
+  #updateVital(page: Page, name: string, value: number): void {
     // TTFB is the first message from a new document.
-    if (name === 'ttfb') {
-      this.#recordVitals();
-      this.#tracks.close();
-    }
+    if (name === 'ttfb') this.endDocument(page);
+    const vitals = this.#vitals.get(page) ?? new Map<string, number>();
     if (name === 'ttfb' || name === 'fcp') this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
-    else this.#vitals.set(name, Math.max(value, this.#vitals.get(name) ?? 0));
+    else this.#vitals.set(page, vitals.set(name, Math.max(value, vitals.get(name) ?? 0)));
   }
 
-  #recordVitals(): void {
-    for (const [name, value] of this.#vitals) this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
-    this.#vitals.clear();
+  #recordVitals(page: Page): void {
+    for (const [name, value] of this.#vitals.get(page) ?? []) this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
+    this.#vitals.delete(page);
   }
 }
 
-function isTopLevelNavigation(request: Request): boolean {
+export function isTopLevelNavigation(request: Request): boolean {
   try {
     return request.isNavigationRequest() && request.frame().parentFrame() === null;
   } catch {

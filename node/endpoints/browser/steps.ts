@@ -34,7 +34,7 @@ export class PageLoadError extends Error {}
 
 export const isWebUrl = (url: string): boolean => /^https?:\/\//i.test(url) && URL.canParse(url);
 
-function render(template: Template, { values }: BrowserStepContext): string {
+export function render(template: Template, { values }: Pick<EndpointContext, 'values'>): string {
   const text = template.render(values);
   if (text === undefined) throw new InvalidStepError('cannot-render', `no value for ${missingNames(template, values).join(', ')}`);
   return text;
@@ -78,7 +78,10 @@ const compileSteps = ({ url, steps }: BrowserOptions): BrowserStep[] => [
 ];
 
 export function stepNames(options: BrowserOptions): string[] {
-  return [...compileSteps(options).flatMap(({ name }) => name ?? []), ...(options.script === undefined ? [] : ['script'])];
+  return [
+    ...compileSteps(options).flatMap(({ name }) => name ?? []),
+    ...((options.script ?? options.command) === undefined ? [] : ['script']),
+  ];
 }
 
 export async function loadSteps(options: BrowserOptions, scenarioFolder: string): Promise<BrowserStep[]> {

@@ -22,13 +22,16 @@ export class TrackDelivery {
   readonly #expectations: TrackExpectations;
   /** By connection, and then by stream and MID. */
   readonly #open = new Map<string, Map<string, Expectation>>();
+  /** The tab that holds each open connection. */
+  readonly #pages = new Map<string, object>();
 
   constructor(context: Pick<EndpointContext, 'expect'>) {
     this.#expectations = new TrackExpectations(context, INTERVAL_MS);
   }
 
-  record(connection: string, tracks: readonly TrackMeasurement[]): void {
+  record(connection: string, tracks: readonly TrackMeasurement[], page?: object): void {
     if (!this.#open.has(connection) && this.#open.size >= CONNECTIONS_MAX) return;
+    if (page !== undefined) this.#pages.set(connection, page);
     const earlier = this.#open.get(connection);
     const current = new Map<string, Expectation>();
     for (const { stream, mid, ratio } of tracks) {
@@ -42,17 +45,24 @@ export class TrackDelivery {
     this.#open.set(connection, current);
   }
 
-  /** The page has closed one connection, or has left the document that held all of them. */
+  /** Ends the tracks of one connection, or of all. */
   close(connection?: string): void {
     for (const each of connection === undefined ? [...this.#open.keys()] : [connection]) {
       this.record(each, []);
       this.#open.delete(each);
+      this.#pages.delete(each);
     }
+  }
+
+  /** A tab has left the document that held its connections. */
+  closePage(page: object): void {
+    for (const [connection, holder] of this.#pages) if (holder === page) this.close(connection);
   }
 
   /** A connection has failed. The tracks remain expected, of it or of its replacement. */
   lose(): void {
     this.#expectations.orphanAll();
     this.#open.clear();
+    this.#pages.clear();
   }
 }

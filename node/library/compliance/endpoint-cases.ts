@@ -24,6 +24,8 @@ export interface EndpointSubject {
   readonly scenarioFolder?: string;
   /** A longer grace period, for a type whose program must finish starting before it can leave. */
   readonly graceMs?: number;
+  /** A longer time to reach the target, for a type that starts large programs. */
+  readonly joinMs?: number;
 }
 
 export interface Fixture {
@@ -59,12 +61,13 @@ async function describesItself({ subject: { type, behavior }, server: { port } }
   for (const metric of type.metrics) assert.ok(metric.help.length > 5, `${metric.name} needs a help text`);
 }
 
-async function worksWhenHealthy({ subject: { type, expectedMetric }, start }: Fixture): Promise<void> {
+async function worksWhenHealthy({ subject: { type, expectedMetric, joinMs }, start }: Fixture): Promise<void> {
   const harness = await start();
   const running = startThree(harness, HEALTHY_LIMIT_MS);
   await eventually(
     () => harness.recorded.has(expectedMetric) && harness.joined() === 3,
     () => `3 endpoints must join and record ${expectedMetric}: ${stateOf(harness)}`,
+    joinMs,
   );
   await Promise.all(running.map((each) => stop(each, 'leave')));
   assert.deepEqual([...harness.violations, ...harness.broken, ...harness.failures], []);
@@ -106,6 +109,7 @@ async function blamesTarget({ subject, start }: Fixture, expected: RegExp | null
   await eventually(
     () => expected?.test(harness.failures.join()) ?? true,
     () => `the endpoint must call fail() with a cause that matches ${expected}: ${stateOf(harness)}`,
+    subject.joinMs,
   );
   await stop(running, 'leave');
   assert.deepEqual(harness.broken, []);
@@ -118,6 +122,7 @@ async function leaksNothing({ subject, server, start }: Fixture): Promise<void> 
   await eventually(
     () => (subject.isDatagram ? server.accepted() : server.open()) > 0,
     () => 'no endpoint has connected',
+    subject.joinMs,
   );
   await Promise.all(running.map((each) => stop(each, 'now')));
   await harness.close();

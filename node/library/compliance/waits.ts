@@ -11,8 +11,8 @@ const WAIT_MS_MAX = 10_000;
 export const sleep = (ms: number): Promise<void> => wait(clock, ms);
 
 /** Waits until a condition holds. `explain` returns the message of the failure. */
-export async function eventually(isTrue: () => boolean, explain: () => string): Promise<void> {
-  for (const untilMs = clock.nowMs() + WAIT_MS_MAX; !isTrue(); await sleep(10)) assert.ok(clock.nowMs() < untilMs, explain());
+export async function eventually(isTrue: () => boolean, explain: () => string, limitMs = WAIT_MS_MAX): Promise<void> {
+  for (const untilMs = clock.nowMs() + limitMs; !isTrue(); await sleep(10)) assert.ok(clock.nowMs() < untilMs, explain());
 }
 
 /** Rejects if the promise does not settle, because not every runner has a timeout. */

@@ -148,9 +148,9 @@ function improvements(better: Summary, worse: Summary): string[] {
 const explain = ({ verdict, delivery, errors }: Summary): string =>
   JSON.stringify({ reasons: verdict.reasons.map(({ message }) => message), delivery, errors: errors.causes.map(({ example }) => example) });
 
-export function degradationSuite(type: EndpointType<unknown>, subject: DegradationSubject): void {
+export function degradationSuite(type: EndpointType<unknown>, subject: DegradationSubject, selected: readonly Failure[] = FAILURES): void {
   const need = needs(...(subject.needs ?? []));
-  const failures = FAILURES.filter((failure) => subject.impossible?.[failure] === undefined);
+  const failures = selected.filter((failure) => subject.impossible?.[failure] === undefined);
   const results = new Map<Failure | null, CellResult>();
   const gains = (better: Failure | null, worse: Failure): string =>
     improvements(results.get(better)!.afterOnset, results.get(worse)!.afterOnset).join('; ');

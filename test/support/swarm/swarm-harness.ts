@@ -107,7 +107,7 @@ function summarizeStatus({ node: author, phase, sinceT0Ms, term, board, nodes }:
 }
 
 /** Environment variable set for every started process, so that it can be found regardless of its name. */
-const HARNESS_VARIABLE = 'QUILT_TEST_KIT';
+export const HARNESS_VARIABLE = 'QUILT_TEST_KIT';
 
 /** Returns the processes started by the harness with this folder, or with the folder in their command line. */
 function processesWith(harnessFolder: string): string[] {

@@ -1,7 +1,7 @@
 // Validates the shipped scenarios, the starters that `new` writes, and the committed JSON Schema against the endpoint
 // types of this build.
 
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +25,12 @@ const shipped = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .sort();
 /** Mocks a machine on which every program is installed. */
-const files = { ...NO_FILES, read: (path: string) => ok(readFileSync(folder + path)), commandExists: () => true };
+const files = {
+  ...NO_FILES,
+  read: (path: string) => ok(readFileSync(folder + path)),
+  fileExists: (path: string) => existsSync(folder + path),
+  commandExists: () => true,
+};
 
 const derived = derivedFilesIn(mkdtempSync(join(tmpdir(), 'quilt-shipped-')));
 

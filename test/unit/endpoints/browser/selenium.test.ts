@@ -1,0 +1,78 @@
+// Tests the parts of Selenium support that need no browser: validation, capabilities, the secret path, and the attribution
+// of a script's failure.
+
+import { expect, it, onTestFinished } from 'vitest';
+import { ok } from '../../../../node/base/errors.ts';
+import { endpointType } from '../../../../node/endpoints/browser/index.ts';
+import { honorCapabilities } from '../../../../node/endpoints/browser/selenium/capabilities.ts';
+import { scriptFailure } from '../../../../node/endpoints/browser/selenium/script-failure.ts';
+import { startWebDriverServer } from '../../../../node/endpoints/browser/selenium/webdriver-server.ts';
+import { TrackDelivery } from '../../../../node/endpoints/browser/track-delivery.ts';
+import { DeliveryAccount } from '../../../../node/stats/delivery-account.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+
+it.each([
+  [{ command: ['node', './join.js'] }, 'file ./join.js does not exist'],
+  [{ command: ['absent'] }, 'program absent was not found'],
+  [{ command: ['node'], chromedriver: 'absent' }, 'absent was not found'],
+  [{ command: ['node'], steps: [{ click: 'a' }] }, 'cannot be combined'],
+  [{ command: ['node'], environment: { SELENIUM_REMOTE_URL: 'http://grid.test/' } }, 'its own WebDriver address'],
+  [{ environment: { ROOM: '1' } }, 'only to a Selenium script'],
+])('reports %j before the run', (overrides, message) => {
+  const options = endpointType.options.parse({ url: 'http://meet.test/', ...overrides });
+  const machine = { fileExists: () => false, commandExists: (name: string) => name !== 'absent', read: () => ok(Buffer.of()) };
+  expect(endpointType.check?.(options, machine)).toMatchObject([{ message: expect.stringContaining(message) }]);
+});
+
+it('ignores the capabilities that would replace the browser, its proxy or its camera', () => {
+  const args = ['--headless=new', 'lang=de', '-proxy-server=user:password@proxy.test', '--use-file-for-fake-video-capture=a.y4m'];
+  const chromeOptions = { args, prefs: { a: 1 }, extensions: [], debuggerAddress: 'browser.test:9222' };
+  const alwaysMatch = { browserName: 'firefox', webSocketUrl: true, timeouts: { implicit: 5 }, acceptInsecureCerts: true };
+  expect(honorCapabilities({ capabilities: { alwaysMatch, firstMatch: [{ 'goog:chromeOptions': chromeOptions }] } }, 9)).toEqual({
+    capabilities: { acceptInsecureCerts: true, timeouts: { implicit: 5, pageLoad: 9 } },
+    chromeOptions: { prefs: { a: 1 } },
+    flags: ['--lang=de'],
+    ignored: ['browserName', '--proxy-server', '--use-file-for-fake-video-capture', 'webSocketUrl', 'debuggerAddress'],
+  });
+  expect(honorCapabilities({ desiredCapabilities: {} }, 9)).toBeNull();
+});
+
+it("serves commands only below the endpoint's own secret path", async () => {
+  const start = () => startWebDriverServer(async ({ path }) => ({ status: 200, value: path }));
+  const [server, other] = await Promise.all([start(), start()]);
+  onTestFinished(server.close);
+  onTestFinished(other.close);
+  for (const path of ['/status', '/wd/hub/status', `/${other.secret}/status`, `/${server.secret}0/status`])
+    expect((await fetch(new URL(path, server.url))).status).toBe(404);
+  for (const path of ['/status', '//status', '/wd/hub/status'])
+    expect(await (await fetch(server.url + path)).json()).toEqual({ value: '/status' });
+  expect((await fetch(`${server.url}/session`, { method: 'POST', body: '{' })).status).toBe(400);
+});
+
+it.each([
+  ['AssertionError', 1, 'loaded', undefined, 'target'],
+  ['selenium.common.exceptions.TimeoutException: Message: \nStacktrace:', 1, 'loaded', 'no such element', 'target'],
+  ['JavascriptError: javascript error: TypeError: x is null', 1, 'loaded', 'javascript error', 'target'],
+  ['Unhandled exception. OpenQA.Selenium.NoSuchElementException: no such element', 134, 'loaded', 'no such element', 'target'],
+  ['the meeting is empty', 3, 'loaded', undefined, 'target'],
+  ['cannot read the configuration', 1, 'none', undefined, 'script-error'],
+  ["E       KeyError: 'ROOM'\n1 failed in 2s", 1, 'loaded', undefined, 'script-error'],
+  ['TypeError: driver.fnd is not a function\n    at join.js:3\n\nNode.js v24', 1, 'loaded', undefined, 'script-error'],
+  ['Exception in thread "main" java.lang.NullPointerException\n\tat Join.main', 1, 'loaded', undefined, 'script-error'],
+  ['', 137, 'loaded', undefined, 'script-error'],
+  ['', 1, 'loaded', 'invalid session id', 'script-error'],
+  ['', 1, 'loaded', 'invalid selector', 'invalid-selector'],
+] as const)('attributes %j with exit code %i, the page %s and the last error %s to %s', (output, code, page, lastError, cause) => {
+  expect(scriptFailure({ isStarted: true, code, description: '', output }, page, lastError).cause ?? 'target').toBe(cause);
+});
+
+it('keeps expecting the tracks of one tab when another navigates', () => {
+  const account = new DeliveryAccount(createStatistics(), () => 0);
+  const owner = { leftAtMs: Number.POSITIVE_INFINITY, impairment: 'none' } as const;
+  const tracks = new TrackDelivery({ expect: (stream, options) => account.expect(owner, null, stream, options) });
+  const [meeting, help] = [{}, {}];
+  tracks.record('a', [{ stream: 'audio-in', mid: '0', ratio: 1 }], meeting);
+  tracks.record('b', [{ stream: 'video-in', mid: '0', ratio: 1 }], help);
+  tracks.closePage(help);
+  expect([...account.open].map(({ totals }) => totals.name)).toEqual(['audio-in']);
+});
