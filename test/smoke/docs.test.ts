@@ -117,7 +117,7 @@ const contents: readonly (readonly [ending: string, text: string])[] = [
 const files = {
   read: (path: string) => ok(Buffer.from(contents.find(([ending]) => path.endsWith(ending))?.[1] ?? '')),
   fileExists: (path: string) =>
-    /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || path === './my-call.xml',
+    /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || ['./my-call.xml', './join.py'].includes(path),
   commandExists: () => true,
 };
 /** Every script of the manual compiles, and declares nothing. Its examples send the built-in clip. */
