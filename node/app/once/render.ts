@@ -9,6 +9,7 @@ import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 const PREFIXES: Partial<Record<TraceProtocol, string>> = {
   websocket: 'WebSocket ',
   sockjs: 'SockJS ',
+  'socket.io': 'Socket.IO ',
   webdriver: 'WebDriver ',
   q931: 'Q.931 ',
   h245: 'H.245 ',
