@@ -34,43 +34,47 @@ const COOKIES_MAX = 180;
 /** If the response has no Date header, an expiry before this date still deletes the cookie. */
 const LONG_PAST_MS = Date.UTC(2000, 0);
 
-export function createCookieJar(): CookieJar {
-  let cookies: Cookie[] = [];
-  return {
-    store(from, fields, nowMs) {
-      const lines = fields['set-cookie'];
-      if (lines === undefined) return;
-      for (const line of typeof lines === 'string' ? [lines] : lines) {
-        const cookie = parseCookie(line, from, fields.date, nowMs);
-        if (cookie === undefined) continue;
-        const at = cookies.findIndex((other) => isSameCookie(other, cookie));
-        if (cookie.expiresMs <= nowMs) {
-          if (at >= 0) cookies = cookies.toSpliced(at, 1);
-        } else if (at >= 0) cookies[at] = cookie;
-        else if (cookies.length < COOKIES_MAX) cookies.push(cookie);
-      }
-    },
-    headerFor({ origin, path }, nowMs) {
-      if (cookies.length === 0) return undefined;
-      const host = hostOf(origin);
-      const isSecureContext = isTrustworthy(origin, host);
-      const matching = cookies.filter(
-        (cookie) =>
-          cookie.expiresMs > nowMs &&
-          (cookie.isHostOnly ? host === cookie.domain : domainMatches(host, cookie.domain)) &&
-          pathMatches(path, cookie.path) &&
-          (isSecureContext || !cookie.isSecure),
-      );
-      if (matching.length === 0) return undefined;
-      // Longer paths first, otherwise in creation order.
-      if (matching.length > 1) matching.sort((one, other) => other.path.length - one.path.length);
-      return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
-    },
-    clear() {
-      cookies = [];
-    },
-  };
+/** A class, so that the jars of a large audience share their methods. */
+class EndpointCookieJar implements CookieJar {
+  #cookies: Cookie[] = [];
+
+  store(from: SplitUrl, fields: CookieFields, nowMs: number): void {
+    const lines = fields['set-cookie'];
+    if (lines === undefined) return;
+    for (const line of typeof lines === 'string' ? [lines] : lines) {
+      const cookie = parseCookie(line, from, fields.date, nowMs);
+      if (cookie === undefined) continue;
+      const at = this.#cookies.findIndex((other) => isSameCookie(other, cookie));
+      if (cookie.expiresMs <= nowMs) {
+        if (at >= 0) this.#cookies = this.#cookies.toSpliced(at, 1);
+      } else if (at >= 0) this.#cookies[at] = cookie;
+      else if (this.#cookies.length < COOKIES_MAX) this.#cookies.push(cookie);
+    }
+  }
+
+  headerFor({ origin, path }: SplitUrl, nowMs: number): string | undefined {
+    if (this.#cookies.length === 0) return undefined;
+    const host = hostOf(origin);
+    const isSecureContext = isTrustworthy(origin, host);
+    const matching = this.#cookies.filter(
+      (cookie) =>
+        cookie.expiresMs > nowMs &&
+        (cookie.isHostOnly ? host === cookie.domain : domainMatches(host, cookie.domain)) &&
+        pathMatches(path, cookie.path) &&
+        (isSecureContext || !cookie.isSecure),
+    );
+    if (matching.length === 0) return undefined;
+    // Longer paths first, otherwise in creation order.
+    if (matching.length > 1) matching.sort((one, other) => other.path.length - one.path.length);
+    return matching.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
+  }
+
+  clear(): void {
+    this.#cookies = [];
+  }
 }
+
+export const createCookieJar = (): CookieJar => new EndpointCookieJar();
 
 const isSameCookie = (one: Cookie, other: Cookie): boolean =>
   one.name === other.name && one.domain === other.domain && one.path === other.path && one.isHostOnly === other.isHostOnly;

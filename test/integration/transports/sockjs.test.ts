@@ -7,6 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import sockjs, { type Connection, type ServerOptions } from 'sockjs';
 import SockJS from 'sockjs-client';
 import { expect, it, onTestFinished } from 'vitest';
+import { POOL_USERS_MAX } from '../../../node/protocols/websocket/transports/transport-client.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, rateOf, startWorkerHarness, type WorkerCondition, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
@@ -228,14 +229,18 @@ it('counts the messages that a lost connection leaves unsent for its transport',
 });
 
 it('leaves a limited number of idle connections behind when many users request /info at once', async () => {
-  const users = 100;
+  const users = POOL_USERS_MAX + 10;
   const waiting: ServerResponse[] = [];
   const service = await startService({
     server: createServer({ keepAliveTimeout: 0 }),
     intercept: (_, response) => waiting.push(response) < users || waiting.map((each) => each.end('{"websocket":true}')),
   });
   const openCount = (): number => waiting.filter(({ req }) => !req.socket.destroyed).length;
-  const harness = await run({ storm: socketOf(service.url) }, () => service.sessions.length === users && openCount() <= 64, users);
+  const harness = await run(
+    { storm: socketOf(service.url) },
+    () => service.sessions.length === users && openCount() <= POOL_USERS_MAX,
+    users,
+  );
   expect(causesOf(harness)).toEqual([]);
 });
 

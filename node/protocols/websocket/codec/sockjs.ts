@@ -33,15 +33,15 @@ const CACHED_BYTES_MAX = 16_384;
 
 /** Thousands of listeners often receive the same frame in a row, so the last one is parsed only once. */
 export class SockJsFrameReader {
-  readonly #bytes = Buffer.allocUnsafeSlow(CACHED_BYTES_MAX);
-  #length = -1;
+  #text: string | null = null;
   #frame = INVALID;
 
   read(data: Buffer): SockJsFrame {
-    if (data.length > CACHED_BYTES_MAX) return parseFrame(data.toString());
-    if (data.length !== this.#length || data.compare(this.#bytes, 0, this.#length) !== 0) {
-      this.#length = data.copy(this.#bytes);
-      this.#frame = parseFrame(data.toString());
+    const text = data.toString();
+    if (data.length > CACHED_BYTES_MAX) return parseFrame(text);
+    if (text !== this.#text) {
+      this.#text = text;
+      this.#frame = parseFrame(text);
     }
     return this.#frame;
   }

@@ -52,7 +52,8 @@ export class SockJsNegotiation {
   /** The address of the latest session, without its transport. */
   sessionUrl = '';
   readonly #group: TransportGroup;
-  readonly #infoClient: TransportClient;
+  /** Only its last stage is kept after the response, because thousands of users can be waiting for a slow server. */
+  #info: TransportClient | { readonly pending: PendingHandshake };
   /** The IDs do not come from the run's seed, because two runs must never share a session. */
   readonly #serverId = createServerId(randomInt);
   #baseUrl: string;
@@ -65,28 +66,29 @@ export class SockJsNegotiation {
     this.init = init.cookies ? init : { ...init, cookies: createCookieJar() };
     this.remaining = [...(init.transports ?? [])];
     this.#baseUrl = init.url;
-    this.#infoClient = new TransportClient(group, this.init, 'pooled');
+    this.#info = new TransportClient(group, this.init, 'pooled');
   }
 
   get pending(): PendingHandshake {
-    return this.#infoClient.pending;
+    return this.#info.pending;
   }
 
   /** Resolves with null if there is a transport to try. Throws for an invalid URL. */
   requestInfo(): Promise<ConnectFailure | null> {
     const url = withTimestamp(withPath(this.#baseUrl, '/info'), this.#group.wallNowMs());
-    return this.#infoClient.send({ name: '/info', method: 'GET', url }, INFO_TIMEOUT_MS).then((failure) => {
-      this.destroy();
-      if (failure === null) return this.#readInfo();
+    const client = this.#info as TransportClient;
+    return client.send({ name: '/info', method: 'GET', url }, INFO_TIMEOUT_MS).then((failure) => {
+      client.destroy();
+      this.#info = { pending: client.pending };
+      if (failure === null) return this.#readInfo(client);
       if (NO_SERVICE_STATUSES.includes(failure.response?.status))
         return { ...failure, ...notSockJs(this.pending.address, failure.example) };
       return failure.cause === 'timeout' ? { ...failure, cause: 'connect-timeout' } : failure;
     });
   }
 
-  #readInfo(): ConnectFailure | null {
+  #readInfo({ response }: TransportClient): ConnectFailure | null {
     const { options, http } = this.#group;
-    const { response } = this.#infoClient;
     const { address } = this.pending;
     const { websocket, base_url: baseUrl } = (parseJson(response.text()) ?? {}) as Record<string, unknown>;
     this.timeoutMs = Math.max(options.transportTimeout ?? 0, Math.round(transportTimeoutMs(response.endMs - response.chainDueMs)));
@@ -119,6 +121,6 @@ export class SockJsNegotiation {
   }
 
   destroy(): void {
-    this.#infoClient.destroy();
+    if (this.#info instanceof TransportClient) this.#info.destroy();
   }
 }

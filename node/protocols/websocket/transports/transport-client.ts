@@ -14,7 +14,7 @@ import { type ChannelRequest, httpRequestOf, type TransportGroup } from './group
 
 const REDIRECTS_MAX = 5;
 /** Further users open their own connection. Otherwise, a reconnection storm would leave an idle one behind for each of them. */
-const POOL_USERS_MAX = 64;
+export const POOL_USERS_MAX = 256;
 const SUCCESS = [[200, 299]] as const;
 
 export class TransportClient {
