@@ -11,7 +11,7 @@ import { seleniumCommand, VISIT } from '../../support/web/selenium-scripts.ts';
 degradationSuite(endpointType as EndpointType<unknown>, browserSubject);
 
 const seleniumSubject: DegradationSubject = {
-  mos: 'webrtc_mos',
+  ...browserSubject,
   async start(degradation, failure) {
     const { viewers } = await browserSubject.start(degradation, failure);
     return { viewers: { ...viewers, behavior: { ...viewers?.behavior, steps: [], command: seleniumCommand(VISIT) } } };
