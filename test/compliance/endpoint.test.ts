@@ -1,4 +1,5 @@
 // Runs the compliance suite for every endpoint type in the registry, so that a new type is tested automatically.
+// endpoint-programs.test.ts runs it for the types that need another program.
 
 import { expect, it } from 'vitest';
 import type { EndpointType } from '../../node/api/endpoint.ts';
@@ -40,5 +41,5 @@ const resolving = (type: EndpointType): EndpointType => ({
 
 for (const [name, type] of types) {
   const sample = samples[name];
-  if (sample !== undefined) endpointCompliance(type.resolve === undefined ? type : resolving(type), sample);
+  if (sample !== undefined && sample.needs === undefined) endpointCompliance(type.resolve === undefined ? type : resolving(type), sample);
 }

@@ -11,7 +11,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { startProgram } from '../../node/base/programs/program.ts';
-import { needs } from '../support/prerequisites.ts';
 import {
   counterOf,
   hasJoined,
@@ -21,6 +20,7 @@ import {
   type WorkerCondition,
   type WorkerHarness,
 } from '../support/swarm/worker-harness.ts';
+import { usePrograms } from '../support/use-programs.ts';
 
 const examples = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -28,9 +28,6 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-const python = needs('python3');
-const curl = needs('curl');
-const supervised = needs('python3', 'sipp');
 const causesOf = (harness: WorkerHarness): string[] => [...new Set(harness.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 async function listen(server: Server): Promise<number> {
@@ -89,7 +86,8 @@ function processesWith(text: string): number[] {
 }
 
 describe('examples', () => {
-  it.skipIf(python.isMissing)(python.title('tcp_echo.py: many endpoints in one process'), async () => {
+  it('tcp_echo.py: many endpoints in one process', async (context) => {
+    usePrograms(context, 'python3');
     const port = await listen(createServer((socket) => socket.on('error', () => {}).pipe(socket)));
     const harness = await run(
       {
@@ -108,13 +106,15 @@ describe('examples', () => {
     expect(harness.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
 
-  it.skipIf(python.isMissing)(python.title('tcp_echo.py: an unreachable target counts as a target error'), async () => {
+  it('tcp_echo.py: an unreachable target counts as a target error', async (context) => {
+    usePrograms(context, 'python3');
     const harness = await run({ command: ['python3', './tcp_echo.py'], settings: { host: '127.0.0.1', port: 1 } });
     expect(causesOf(harness)).toEqual(['target connect-refused']);
     expect(harness.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it.skipIf(curl.isMissing)(curl.title('probe.sh: one endpoint per process'), async () => {
+  it('probe.sh: one endpoint per process', async (context) => {
+    usePrograms(context, 'curl');
     const port = await listen(createHttpServer((_request, response) => response.end('ok')));
     const url = `http://127.0.0.1:${port}/`;
     const metrics = { probe_ms: { kind: 'trend', unit: 'ms' }, probe_ok: { kind: 'rate', unit: 'percent' } };
@@ -127,7 +127,8 @@ describe('examples', () => {
     expect(causesOf(harness)).toEqual([]);
   });
 
-  it.skipIf(supervised.isMissing)(supervised.title('sipp_supervisor.py: calls, failures and individual response times'), async () => {
+  it('sipp_supervisor.py: calls, failures and individual response times', async (context) => {
+    usePrograms(context, 'python3', 'sipp');
     const uas = spawn('sipp', ['-sn', 'uas', '-i', '127.0.0.1', '-p', '15072', '-nostdin'], { stdio: 'ignore' });
     cleanups.push(() => uas.kill('SIGKILL'));
     await expect.poll(() => readFileSync('/proc/net/udp', 'utf8').includes(':3AE0')).toBe(true);

@@ -10,14 +10,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../support/prerequisites.ts';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
 import { findOlderNode } from '../support/swarm/older-node.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
+import { usePrograms } from '../support/use-programs.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const entryPath = join(rootPath, 'node', 'quilt-swarm.mjs');
-const python = needs('python3');
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-smoke-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
@@ -193,7 +192,8 @@ describe.skipIf(olderNodePath === undefined)(
       expect(output()).toContain(`${signal} reached`);
     });
 
-    it.skipIf(python.isMissing)(python.title('keeps the exit code when its terminal is closed'), () => {
+    it('keeps the exit code when its terminal is closed', (context) => {
+      usePrograms(context, 'python3');
       const script = `import os, pty, sys
 pid, terminal = pty.fork()
 if pid == 0: os.execv(sys.argv[1], sys.argv[1:])

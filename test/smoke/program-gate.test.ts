@@ -20,6 +20,8 @@ const GENERATED_TESTS = {
   'b-does-not': `it('undeclared', () => execFileSync('sipp'));
     it('undeclared in a shell', () => execFileSync('sh', ['-c', 'sipp']));
     it('base programs', () => execFileSync('sh', ['-c', 'node --version | grep v']));`,
+  'c-one-test': `it('declared by the test', (context) => { usePrograms(context, 'sipp'); execFileSync('sipp'); });
+    it('declared by an earlier test', () => execFileSync('sipp'));`,
 };
 
 mkdirSync(join(folder, 'bin'));
@@ -27,10 +29,11 @@ writeFileSync(join(folder, 'bin', 'sipp'), '#!/bin/sh\n', { mode: 0o755 });
 symlinkSync(join(rootPath, 'node_modules'), join(folder, 'node_modules'));
 for (const [name, source] of Object.entries(GENERATED_TESTS)) {
   const imports = `import { execFileSync } from 'node:child_process'; import { it } from 'vitest';
-    import { needs } from ${JSON.stringify(join(rootPath, 'test/support/prerequisites.ts'))};`;
+    import { needs } from ${JSON.stringify(join(rootPath, 'test/support/prerequisites.ts'))};
+    import { usePrograms } from ${JSON.stringify(join(rootPath, 'test/support/use-programs.ts'))};`;
   writeFileSync(join(folder, `${name}.test.ts`), `${imports}\n${source}`);
 }
-// One process runs both files, as in the `cpu` project: a declaration must not outlast its file.
+// One process runs all files, as in the `cpu` project: a declaration must not outlast its file.
 const setupFiles = [config.test?.setupFiles ?? []].flat().map((path) => join(rootPath, path));
 writeFileSync(
   join(folder, 'vitest.config.mjs'),
@@ -56,6 +59,8 @@ it('fails a test that starts an installed program which its file did not declare
   expect(await runGeneratedTests({})).toEqual({
     declared: 'passed',
     'not skipped with its program': 'passed',
+    'declared by the test': 'passed',
+    'declared by an earlier test': 'failed',
     undeclared: 'failed',
     'undeclared in a shell': 'failed',
     'base programs': 'passed',
@@ -65,6 +70,7 @@ it('fails a test that starts an installed program which its file did not declare
 it('with --bare, also fails a test that is not skipped when its program is missing', { timeout: 90_000 }, async () => {
   expect(await runGeneratedTests({ QUILT_TEST_BARE: '1', CI: 'true' })).toMatchObject({
     declared: 'skipped',
+    'declared by the test': 'skipped',
     'not skipped with its program': 'failed',
     'base programs': 'passed',
   });

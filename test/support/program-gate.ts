@@ -3,7 +3,7 @@
 // where that program is installed.
 
 import { execFileSync } from 'node:child_process';
-import { accessSync, chmodSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { accessSync, chmodSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 /** Besides Node: npm, and the parts of Debian's essential packages that tests use. The `node:slim` image has them all. */
@@ -83,6 +83,15 @@ export function declarePrograms(...names: string[]): string[] {
   const folder = process.env[DECLARED_FOLDER];
   // Benchmarks share helpers with the tests, and run without the gate.
   return folder === undefined ? names.filter((name) => findOnMachine(name) === undefined) : linkPrograms(folder, names);
+}
+
+/** Returns a function that withdraws the programs that were declared after this call. */
+export function checkpointPrograms(): () => void {
+  const folder = process.env[DECLARED_FOLDER] ?? '';
+  const earlier = readdirSync(folder);
+  return () => {
+    for (const name of readdirSync(folder)) if (!earlier.includes(name)) rmSync(join(folder, name));
+  };
 }
 
 /** For a declared program that starts many others, such as debootstrap. `work` must be synchronous. */
