@@ -13,6 +13,7 @@ import { bootScript } from '../../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
 import { readLocalInstances, signalLocalInstance } from '../../../bootstrap/clouds/local/instance.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
@@ -120,7 +121,7 @@ beforeEach(async () => {
   await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));
   folder = mkdtempSync(join(tmpdir(), 'quilt-launch-'));
   started = [];
-  environment = {};
+  environment = thinRuntimeEnvironment();
 });
 afterEach(async () => {
   for (const child of started) child.kill('SIGKILL');
@@ -137,6 +138,8 @@ afterEach(async () => {
 // Several processes start, form a swarm and exit in sequence, so the timeout is long.
 describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 120_000 }, () => {
   it('forms one swarm across two regions, runs, and cleans up', async () => {
+    // These instances receive the real runtime.
+    environment = {};
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
       'launch',
@@ -264,7 +267,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
   it('continues when its instances have no bucket credentials, and reports the missing artifacts', async () => {
     const harness = await openFauxqsHarness();
     const secret = 's3cr3t-of-the-operator';
-    environment = { AWS_ENDPOINT_URL_S3: harness.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
+    environment = { ...environment, AWS_ENDPOINT_URL_S3: harness.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
     writeFileSync(join(folder, 'short.yaml'), scenario(2));
     const address = `s3://${harness.bucket}`;
     const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;

@@ -3,7 +3,7 @@
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
 import type {
   CloudRow,
@@ -16,12 +16,12 @@ import type {
   ShareView,
   StartedProcessView,
 } from '../../../node/console/protocol.ts';
-import { needs } from '../../support/prerequisites.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+import { usePrograms } from '../../support/use-programs.ts';
 
-const curl = needs('curl');
 let harness: SwarmHarness;
 let consoleProcess: StartedCommand;
 let origin: string;
@@ -66,7 +66,7 @@ async function plan(instances: object): Promise<Extract<PlanView, { ok: true }>>
 
 beforeAll(async () => {
   harness = await createSwarmHarness();
-  Object.assign(harness.environment, {
+  Object.assign(harness.environment, thinRuntimeEnvironment(), {
     QUILT_LOCAL_MACHINES: join(harness.folder, 'machines'),
     QUILT_SSH_HOSTS: join(harness.folder, 'no-hosts.yaml'),
     // Fake credentials and an unreachable endpoint, so that no request can reach AWS.
@@ -158,7 +158,8 @@ describe('before a launch', () => {
   });
 });
 
-describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
+describe('a launch', () => {
+  beforeEach((context) => usePrograms(context, 'curl'));
   const instances = instanceSpec(['local:eu:c1=1', 'local:us:c1=1']);
 
   it('reports its output, is watched, is scaled by group, and ends', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
@@ -298,7 +299,8 @@ it('creates read-only links', async () => {
   expect(await request('share', {}, readerCookie)).toMatchObject({ status: 403 });
 });
 
-it.skipIf(curl.isMissing)(curl.title('a launch continues when its console is killed'), { timeout: SWARM_TIMEOUT_MS }, async () => {
+it('a launch continues when its console is killed', { timeout: SWARM_TIMEOUT_MS }, async (context) => {
+  usePrograms(context, 'curl');
   harness.scenario('mine', { holdS: 1 });
   await until('no process is running', () => started()?.isRunning !== true, SWARM_TIMEOUT_MS);
   const previousFolder = existsSync(join(harness.folder, 'runs')) ? harness.runFolder() : '';

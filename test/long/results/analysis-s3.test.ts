@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { DeleteObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
 import { exitCodeOverBudget } from '../../support/results/verdicts.ts';
@@ -57,6 +58,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       store = `s3://${s3.bucket}/team/shop`;
       const { accessKeyId, secretAccessKey } = await s3.client.config.credentials();
       env = {
+        ...thinRuntimeEnvironment(),
         PATH: process.env.PATH,
         QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
         QUILT_WORKERS: process.env.QUILT_WORKERS,
