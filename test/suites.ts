@@ -8,7 +8,7 @@ export const CPU_BOUND = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/
 export const QUICK = {
   include: [
     ...CPU_BOUND,
-    'test/compliance/{endpoint,fault,metric,saved-files,cloud-gce,cloud-k8s}.test.ts',
+    'test/compliance/{endpoint,endpoint-programs,fault,metric,saved-files,cloud-gce,cloud-k8s}.test.ts',
     'test/integration/{run,exec}.test.ts',
     'test/integration/faults/{agent,proxy}.test.ts',
     'test/integration/script/script.test.ts',
@@ -42,18 +42,37 @@ export const ALONE = [
   'test/long/webrtc/webrtc-chromium.test.ts',
 ];
 
+/**
+ * Files that compute for long and pass however slowly they run. `npm run test:all` gives them the CPU time that the files of
+ * `ALONE` do not use, so they may pause for many seconds. They must not call `lowerTestPriority`.
+ */
+export const BACKGROUND = [
+  'test/sim/*.test.ts',
+  'test/property/{anti-entropy,delivery,importers,load-profile,sdp,sip}.test.ts',
+  'test/unit/{console/page/pure-modules,scenario/import/har}.test.ts',
+  'test/integration/bundle-rebuild.test.ts',
+  'test/smoke/package-archive.test.ts',
+  'test/long/h323/h323-{tables,random-peer}.test.ts',
+  'test/long/faults/impact-noise.test.ts',
+];
+
 /** Files that take minutes or mostly wait. They start first, so that no group ends with one of them on an idle machine. */
 export const FIRST = [
   'test/golden/released.test.ts',
+  'test/unit/runtime/node-artifacts.test.ts',
   'test/sim/*.test.ts',
-  'test/compliance/{endpoint,artifact-store,cloud-aws,cloud-ssh,degradation/*}.test.ts',
+  'test/compliance/{endpoint,endpoint-programs,artifact-store,cloud-{aws,local,openstack,ssh},degradation/*}.test.ts',
   'test/integration/swarm/{kill,control}.test.ts',
   'test/integration/cloud/launch{,-ssh}.test.ts',
   'test/integration/console/*.test.ts',
   'test/integration/results/{*-run,declarations}.test.ts',
-  'test/smoke/package.test.ts',
+  'test/smoke/package{,-archive}.test.ts',
   'test/long/cloud/{three-providers,kubernetes}.test.ts',
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs}.test.ts',
   'test/long/web/differential.test.ts',
+  'test/long/results/size-joined.test.ts',
 ];
+
+/** The files of `ALONE` that use the most CPU time. They come last, when `BACKGROUND` has used what the others leave. */
+export const LAST = ['test/long/cloud/locations.test.ts', 'test/long/web/{recipes,script}.test.ts', 'test/long/media/mixers.test.ts'];

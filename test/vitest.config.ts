@@ -8,13 +8,14 @@
 
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
-import { ALONE, CPU_BOUND, QUICK } from './suites.ts';
+import { ALONE, BACKGROUND, CPU_BOUND, QUICK } from './suites.ts';
 import { LongestFirst } from './support/longest-first.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
     /** Read by tools/run-tests.ts. */
     quickFiles: typeof QUICK;
+    backgroundFiles: typeof BACKGROUND;
   }
 }
 
@@ -43,7 +44,7 @@ export default defineConfig({
     allowOnly: false,
     passWithNoTests: false,
     sequence: { sequencer: LongestFirst },
-    provide: { quickFiles: QUICK },
+    provide: { quickFiles: QUICK, backgroundFiles: BACKGROUND },
     coverage: {
       include: ['{node,bootstrap}/**/*.ts'],
       reporter: ['text-summary', 'html', 'json'],

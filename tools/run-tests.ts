@@ -7,10 +7,11 @@ import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { createVitest, type TestSpecification } from 'vitest/node';
+import { createVitest, type TestSpecification, type TestUserConfig, type Vitest } from 'vitest/node';
 import { isCi } from '../node/adapters/environment.ts';
 import { errLines, out } from '../node/adapters/terminal.ts';
 import { countLine, countReporter, type FileCost, fileLine, skipLines } from './count-reporter.ts';
+import { hasIdleCgroups, moveToIdleCgroup, removeCpuShares } from './cpu-share.ts';
 import { missingForBoots } from './lab/boot/base.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
@@ -43,22 +44,28 @@ const reporter = countReporter({
     if (error !== undefined) vitest.logger.printError(error);
   },
 });
-const vitest = await createVitest('test', {
-  config: join(rootPath, 'test', 'vitest.config.ts'),
-  watch: false,
-  env: options.bare ? { QUILT_TEST_BARE: '1' } : {},
-  reporters: isFiltered ? ['default', reporter] : [reporter],
-  coverage: { enabled: options.coverage },
-});
+const openVitest = ({ env, ...overrides }: TestUserConfig = {}): Promise<Vitest> =>
+  createVitest('test', {
+    config: join(rootPath, 'test', 'vitest.config.ts'),
+    watch: false,
+    env: { ...env, ...(options.bare ? { QUILT_TEST_BARE: '1' } : {}) },
+    reporters: isFiltered ? ['default', reporter] : [reporter],
+    coverage: { enabled: options.coverage },
+    ...overrides,
+  });
+const vitest = await openVitest();
 
 const FAILED_OUTPUT_CHARS = 600;
+/** A test in the background makes no progress while other tests use every core. */
+const BACKGROUND_TIMEOUT_MS = 600_000;
 
 /** Runs a command as one test. Its output is printed in one piece at the end, and only on failure. */
-async function runStep(name: string, command: string, args: readonly string[]): Promise<void> {
+async function runStep(name: string, command: string, args: readonly string[], onSpawn?: (pid: number) => void): Promise<void> {
   let output = '';
   const status = await new Promise<number | string | null>((resolve) => {
     if (!existsSync(command)) return resolve(`${command} does not exist; run npm ci`);
     const child = spawn(command, args, { cwd: rootPath, stdio: ['ignore', 'pipe', 'pipe'] });
+    if (child.pid !== undefined) onSpawn?.(child.pid);
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text));
     child.once('error', (error) => resolve(error.message));
     child.once('close', resolve);
@@ -71,10 +78,10 @@ async function runStep(name: string, command: string, args: readonly string[]): 
   reporter.fail(`${name} (${status}): ${output.replace(/\s+/g, ' ').slice(-FAILED_OUTPUT_CHARS)}`);
 }
 
-async function checkSources(): Promise<void> {
-  await runStep('types', binary('tsc'), ['-p', 'tsconfig.json']);
-  await runStep('console page types', binary('tsc'), ['-p', 'node/console/page']);
-  await runStep('lint', binary('biome'), ['check', '--config-path=.', '--error-on-warnings', '.']);
+async function checkSources(onSpawn?: (pid: number) => void): Promise<void> {
+  await runStep('types', binary('tsc'), ['-p', 'tsconfig.json'], onSpawn);
+  await runStep('console page types', binary('tsc'), ['-p', 'node/console/page'], onSpawn);
+  await runStep('lint', binary('biome'), ['check', '--config-path=.', '--error-on-warnings', '.'], onSpawn);
 }
 
 /** The Debian image is downloaded only if installing is allowed. */
@@ -108,13 +115,47 @@ async function runFiles(files: TestSpecification[]): Promise<void> {
   if (files.length > 0) await vitest.runTestSpecifications(files, !isFiltered);
 }
 
-async function runWithSteps(files: TestSpecification[]): Promise<void> {
-  await checkSources();
-  // The boots mostly wait, for minutes, so they run beside the files that tolerate a busy machine best. Vitest reports the
-  // coverage of one batch, so in that case the files stay together.
-  const early = options.coverage ? [] : files.filter(({ project }) => ['cpu', 'real'].includes(project.name));
+/** Uses only idle CPU time, one file at a time. This takes a second Vitest, because each runs one batch at a time. */
+async function runInBackground(files: readonly TestSpecification[]): Promise<void> {
+  const cgroupPrefix = `quilt-steps-${process.pid}`;
+  await checkSources((pid) => moveToIdleCgroup(cgroupPrefix, pid));
+  removeCpuShares(cgroupPrefix);
+  const second = await openVitest({
+    env: { QUILT_TEST_BACKGROUND: '1' },
+    maxWorkers: 1,
+    testTimeout: BACKGROUND_TIMEOUT_MS,
+    hookTimeout: BACKGROUND_TIMEOUT_MS,
+  });
+  await second.standalone();
+  await second.runTestSpecifications(await second.globTestSpecifications(files.map(({ moduleId }) => moduleId)));
+  await second.close();
+}
+
+async function runInBatches(files: TestSpecification[]): Promise<void> {
+  const backgroundPaths = hasIdleCgroups() ? globSync(vitest.getProvidedContext().backgroundFiles, { cwd: rootPath }) : [];
+  const background = files.filter(({ moduleId }) => backgroundPaths.includes(relative(rootPath, moduleId)));
+  const foreground = files.filter((file) => !background.includes(file));
+  const {
+    early = [],
+    long = [],
+    alone = [],
+  } = Object.groupBy(foreground, ({ project: { name } }) => (name === 'long' || name === 'alone' ? name : 'early'));
+  if (background.length === 0) await checkSources();
+  // The boots mostly wait, for minutes, so they run beside the files that tolerate a busy machine best.
   await Promise.all([runFiles(early), bootMachines()]);
-  await runFiles(files.filter((file) => !early.includes(file)));
+  await runFiles(long);
+  await Promise.all([runFiles(alone), background.length > 0 && runInBackground(background)]);
+}
+
+/** Vitest reports the coverage of one batch. */
+async function runInOneBatch(files: TestSpecification[]): Promise<void> {
+  await checkSources();
+  await bootMachines();
+  await runFiles(files);
+}
+
+async function runWithSteps(files: TestSpecification[]): Promise<void> {
+  await (options.coverage ? runInOneBatch(files) : runInBatches(files));
   if (isCi() && !options.bare) await checkBareMachine([...earlierFiles, ...reporter.files]);
 }
 

@@ -21,11 +21,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/bundle/program-bundle.ts';
 import { serveBundle } from '../../bootstrap/bundle/server.ts';
-import { builtProgram } from '../../node/cli/commands/bundle.ts';
-import { needs } from '../support/prerequisites.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
+import { usePrograms } from '../support/use-programs.ts';
 
-const need = needs('git');
 let folder: string;
 const pathOf = (...names: string[]): string => join(folder, ...names);
 beforeEach(() => {
@@ -77,27 +75,8 @@ describe('the program bundle', () => {
     expect(spawnSync('tar', ['-xzOf', path, './runtime/node'], { maxBuffer: 2 * runtime.length }).stdout.equals(runtime)).toBe(true);
   });
 
-  it('contains the console page and is identical after a rebuild', { timeout: 180_000 }, async () => {
-    const bundles = [];
-    for (const name of ['first', 'second']) {
-      const built = builtProgram(pathOf(name));
-      if (!built.ok) throw new Error(JSON.stringify(built.problems));
-      expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
-      // A node started from the bundle needs this file to launch instances itself.
-      expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
-      const packing = await packProgram({
-        distFolder: built.value,
-        runtimePath: pathOf('runtime'),
-        extras: [],
-        outPath: pathOf(`${name}.tar.gz`),
-      });
-      if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
-      bundles.push(packing.value.sha256);
-    }
-    expect(bundles[1]).toBe(bundles[0]);
-  });
-
-  it.skipIf(need.isMissing)(need.title('unpacks to a working runtime and named extras'), async () => {
+  it('unpacks to a working runtime and named extras', async (context) => {
+    usePrograms(context, 'git');
     mkdirSync(pathOf('sim'));
     writeFileSync(pathOf('sim', 'phone.sh'), 'old\n');
     git('init', '-q');
@@ -126,7 +105,8 @@ describe('the program bundle', () => {
     expect(readFileSync(pathOf('there', 'extras', 'sim', 'link'), 'utf8')).toBe('long\n');
   });
 
-  it.skipIf(need.isMissing)(need.title('keeps the symbolic links of a git revision, also those that point outside it'), async () => {
+  it('keeps the symbolic links of a git revision, also those that point outside it', async (context) => {
+    usePrograms(context, 'git');
     mkdirSync(pathOf('sim'));
     symlinkSync('/usr/share/sounds', pathOf('sim', 'absolute'));
     symlinkSync('../other/data', pathOf('sim', 'relative'));
@@ -147,7 +127,8 @@ describe('the program bundle', () => {
     expect(existsSync(pathOf('none.tar.gz'))).toBe(false);
   });
 
-  it.skipIf(need.isMissing)(need.title('reports the git error for an unknown revision'), async () => {
+  it('reports the git error for an unknown revision', async (context) => {
+    usePrograms(context, 'git');
     mkdirSync(pathOf('sim'));
     git('init', '-q');
     expect(await pack('none.tar.gz', [`sim=${pathOf('sim')}#v9`])).toMatchObject({

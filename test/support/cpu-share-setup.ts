@@ -1,6 +1,7 @@
 // Gives the test file its share of the CPU. Loaded before every test file (test/vitest.config.ts).
 
-import { setCpuShare } from './cpu-share.ts';
+import { moveToIdleCgroup, setCpuShare } from '../../tools/cpu-share.ts';
 import { buildFolder } from './shared-build.ts';
 
-setCpuShare(buildFolder());
+if (process.env.QUILT_TEST_BACKGROUND === undefined) setCpuShare(buildFolder());
+else moveToIdleCgroup(buildFolder());

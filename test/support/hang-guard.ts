@@ -4,8 +4,8 @@
 
 import { Worker } from 'node:worker_threads';
 
-/** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. */
-const stillMsMax = 180_000;
+/** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. Background files also wait for idle cores. */
+const stillMsMax = process.env.QUILT_TEST_BACKGROUND === undefined ? 180_000 : 600_000;
 
 const turns = new Int32Array(new SharedArrayBuffer(4));
 const watchdogSource = `

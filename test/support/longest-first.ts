@@ -3,10 +3,11 @@
 
 import { matchesGlob, relative } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { FIRST } from '../suites.ts';
+import { FIRST, LAST } from '../suites.ts';
 
 function rankOf({ moduleId, project }: TestSpecification): number {
   const path = relative(project.config.root, moduleId);
+  if (LAST.some((pattern) => matchesGlob(path, pattern))) return FIRST.length + 1;
   const index = FIRST.findIndex((pattern) => matchesGlob(path, pattern));
   return index < 0 ? FIRST.length : index;
 }

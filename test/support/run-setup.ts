@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { removeCpuShares } from './cpu-share.ts';
+import { removeCpuShares } from '../../tools/cpu-share.ts';
 import { linkBasePrograms } from './program-gate.ts';
 import { BUILD_FOLDER_VARIABLE, buildPathsOf } from './shared-build.ts';
 

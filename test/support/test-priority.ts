@@ -4,7 +4,7 @@
 
 import { setPriority } from 'node:os';
 import { vi } from 'vitest';
-import { setCpuShare } from './cpu-share.ts';
+import { setCpuShare } from '../../tools/cpu-share.ts';
 import { buildFolder } from './shared-build.ts';
 
 /** A low-priority test can take long, however little it does. */

@@ -4,7 +4,7 @@
 //
 // This needs root and cgroup v1. Under v2, a cgroup that has processes cannot pass its controllers on.
 
-import { accessSync, constants, globSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, globSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 /** The kernel's default for `cpu.shares`. */
@@ -33,6 +33,25 @@ export function setCpuShare(runFolder: string, fraction = 1): boolean {
   writeFileSync(join(own, 'cpu.shares'), String(FULL_SHARE * fraction));
   if (own !== current) writeFileSync(join(own, 'cgroup.procs'), String(process.pid));
   return true;
+}
+
+/** Linux 5.15 added idle cgroups. */
+export function hasIdleCgroups(): boolean {
+  const current = writableCgroup();
+  return current !== null && existsSync(join(current, 'cpu.idle'));
+}
+
+/**
+ * Limits this process or a child, and its future children, to the CPU time that nothing else wants. Unlike a small share,
+ * this also gives the core to any other process as soon as that wakes (SCHED_IDLE, sched(7)). Needs `hasIdleCgroups`.
+ */
+export function moveToIdleCgroup(runFolder: string, pid = process.pid): void {
+  const current = writableCgroup();
+  const name = `${basename(runFolder)}-idle`;
+  if (current === null || basename(current) === name) return;
+  mkdirSync(join(current, name), { recursive: true });
+  writeFileSync(join(current, name, 'cpu.idle'), '1');
+  writeFileSync(join(current, name, 'cgroup.procs'), String(pid));
 }
 
 /** Removes the cgroups of a test run. A process that is still exiting moves to the parent cgroup first. */

@@ -1,0 +1,115 @@
+// Tests which files `npm pack` puts into the archive, and its installation globally, through npx and from git. No test here
+// may generate load, because this file runs in the background (test/suites.ts). package.test.ts uses an installation.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { linkedFiles, read } from '../support/docs/pages.ts';
+import {
+  copyTree,
+  install,
+  isRequested,
+  LEGAL_FILES,
+  olderNodePath,
+  onRequest,
+  type Packed,
+  pack,
+  pathTo,
+  rootPath,
+  run,
+  TIMEOUT_MS,
+  version,
+} from '../support/npm-package.ts';
+import { usePrograms } from '../support/use-programs.ts';
+
+let packed: Packed;
+let archive: string;
+const packedPaths = (): string[] => packed.files.map(({ path }) => path);
+
+beforeAll(async () => {
+  packed = await pack({ isBuilding: isRequested });
+  archive = pathTo('tree', packed.filename);
+}, TIMEOUT_MS);
+
+describe('the archive', () => {
+  it('contains only the program and its manual', () => {
+    const allowedPaths = [
+      /^dist\//,
+      /^(package\.json|LICENSE|(README|CHANGELOG|SECURITY)\.md|bootstrap\/Dockerfile)$/,
+      /^node\/(quilt-swarm\.mjs|endpoints\/examples\/\w+\.(sh|py))$/,
+      /^scenarios\/((scouts\/)?[\w.-]+\.(yaml|json|csv)|(scripts|plugins|k6)\/[\w-]+\.([jt]s|py))$/,
+      /^docs\/(?!develop\/)([\w/-]+\.md|scoreboard\.png|peers\.svg)$/,
+    ];
+    const paths = packedPaths();
+    expect(paths.filter((path) => !allowedPaths.some((allowed) => allowed.test(path)))).toEqual([]);
+    expect(paths).toEqual(
+      expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
+    );
+    expect(paths).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/README.md', 'docs/endpoints/http.md', 'docs/scoreboard.png']));
+    expect(packed.size).toBeLessThan(11e6);
+  });
+
+  it('contains the licenses and the SBOM', () => {
+    expect(packedPaths()).toEqual(expect.arrayContaining(['LICENSE', ...LEGAL_FILES]));
+  });
+
+  it('contains every file that its manual links to, and every example that it names', () => {
+    const paths = packedPaths();
+    const isPacked = (target: string): boolean => paths.some((path) => `${path}/`.startsWith(join(target, '/')));
+    for (const page of paths.filter((path) => path.endsWith('.md') && !path.startsWith('dist/'))) {
+      const named = read(page).match(/\b(scenarios|node\/endpoints)\/[\w./-]*\w/g) ?? [];
+      const targets = [...linkedFiles(page), ...named.filter((path) => existsSync(join(rootPath, path)))];
+      expect(
+        targets.filter((target) => target !== '.' && !isPacked(target)),
+        page,
+      ).toEqual([]);
+    }
+  });
+});
+
+describe('installed in other ways', { timeout: TIMEOUT_MS }, () => {
+  it.runIf(isRequested)(onRequest.title('a global installation provides the command'), async () => {
+    await run(process.execPath, pathTo('global'), 'npm', 'install', '--global', '--prefix', pathTo('global'), '--omit=optional', archive);
+    const quilt = (...args: string[]) => run(process.execPath, pathTo('global'), pathTo('global', 'bin', 'quilt-swarm'), ...args);
+    expect((await quilt('--version')).stdout).toBe(`${version}\n`);
+    await quilt('new', 'mine.yaml');
+    await quilt('validate', 'mine.yaml');
+  });
+
+  it.runIf(isRequested)(onRequest.title('npx runs it without an installation'), async () => {
+    const { stdout } = await run(
+      process.execPath,
+      pathTo('npx'),
+      'npx',
+      '--yes',
+      '--omit=optional',
+      '--cache',
+      pathTo('cache'),
+      '--package',
+      archive,
+      'quilt-swarm',
+      '--version',
+    );
+    expect(stdout).toBe(`${version}\n`);
+  });
+
+  // This installs all build dependencies, which takes as long as all the tests above.
+  it.runIf(isRequested)(onRequest.title("is installed from a git URL, on the system's Node"), async (context) => {
+    usePrograms(context, 'git');
+    copyTree(pathTo('repository'));
+    const git = (...args: string[]) =>
+      run(process.execPath, pathTo('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
+    await git('init', '--quiet');
+    await git('add', '.');
+    await git('commit', '--quiet', '--message', 'all');
+    const node = olderNodePath ?? process.execPath;
+    await install(node, pathTo('git'), `git+file://${pathTo('repository')}`);
+    const { stdout } = await run(node, pathTo('git'), pathTo('git', 'node_modules', '.bin', 'quilt-swarm'), '--version');
+    expect(stdout).toBe(`${version}\n`);
+    const files = readdirSync(pathTo('git', 'node_modules', 'quilt-swarm'), { recursive: true, encoding: 'utf8' });
+    // The names of page assets and bundle chunks contain a hash that depends on the build location.
+    const withoutHash = (path: string): string => path.replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
+    const gitFiles = new Set(files.map(withoutHash));
+    expect(packed.files.map(({ path }) => withoutHash(path)).filter((path) => !gitFiles.has(path))).toEqual([]);
+  });
+});
