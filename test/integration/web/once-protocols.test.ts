@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findFreePort } from '../../../node/base/programs/free-port.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { usePrograms } from '../../support/use-programs.ts';
 import { groupOf, runOnce } from '../../support/web/once-helpers.ts';
 
 let harness: SwarmHarness;
@@ -216,8 +216,8 @@ for await (const line of createInterface(process.stdin)) {
   expect(run.code).toBe(0);
 });
 
-const sipp = needs('sipp');
-test.skipIf(sipp.isMissing)(sipp.title('SIPp: makes one call and prints its messages'), async () => {
+test('SIPp: makes one call and prints its messages', async (context) => {
+  usePrograms(context, 'sipp');
   const { target, runGroups } = await start();
   const run = await runGroups({
     calls: groupOf('sipp', { server: `127.0.0.1:${target.sipPort}`, user: '${meeting.id}', calls: { rate: 100 } }, IN_MEETING),
