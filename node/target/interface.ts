@@ -174,7 +174,8 @@ export const TARGET_INTERFACE: readonly InterfaceSection[] = [
       "Call `echo`, or a meeting's `sipUri` or `h323Uri`. The SIP settings for the PIN, media and faults apply to " +
       'both protocols, but not to RAS. Set `--max-sip-ports` to at least the number of streams, because a call ' +
       'that would share a port with another from the same address ends with `no-port`. H.239 content is forwarded ' +
-      "to the meeting's other H.323 callers unless `sipMedia` is `none`.",
+      "to the meeting's other H.323 callers unless `sipMedia` is `none`. WebRTC callers use SIP over WebSocket at " +
+      '`ws://HOST/sip`. They must offer Opus in the INVITE, and get their echo also with `forward` and `tone`.',
     tables: [],
   },
   {

@@ -1,6 +1,8 @@
 // The state of the running target, and the two operations that affect meetings, rooms, calls and counters together.
 // Handlers depend only on this object, so tests can build one without listening.
 
+import type { Socket } from 'node:net';
+import type { WebSocket } from 'ws';
 import { bracketed } from '../protocols/sip/codec/text.ts';
 import type { Caller } from './calls/seat.ts';
 import type { TargetClock } from './clock.ts';
@@ -40,6 +42,8 @@ export interface TargetService {
   readonly ports: Record<'sip' | 'h323' | 'gatekeeper', number | null>;
   /** Null until the target is listening. */
   webcasts: Webcasts | null;
+  /** Takes a WebSocket and its TCP connection. Null if SIP is off. */
+  acceptSipSocket: ((webSocket: WebSocket, socket: Socket) => void) | null;
   /** Null until a request needs it; see `webrtcOf`. */
   webrtc: Promise<WebrtcServer | null> | null;
   /** Returns the next viewer number for webcasts and streams. */
@@ -63,6 +67,7 @@ export function createTargetService(options: TargetOptions, clock: TargetClock):
     callers: { byMeeting: new WeakMap(), byParticipant: new Map() },
     ports: { sip: null, h323: null, gatekeeper: null },
     webcasts: null,
+    acceptSipSocket: null,
     webrtc: null,
     nextViewer: () => {
       viewerCount += 1;

@@ -1,6 +1,6 @@
 // Handles WebSocket upgrades (RFC 6455, section 4.2). ws://HOST/rooms/MEETING?token=TOKEN joins a room, or is rejected
 // with 404 (unknown meeting), 401 (missing or wrong token) or 400 (invalid handshake). ws://HOST/ is an open echo
-// service, ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM is for WebRTC (webrtc/),
+// service, ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM is for WebRTC (webrtc/), ws://HOST/sip for SIP (sip/),
 // ws://HOST/socket.io/ is a card board (board.ts), and ws://HOST/sockjs/ has channels (sockjs/). An upgrade counts as
 // load like any request, so it passes the same gate and gets the same injected faults.
 
@@ -20,12 +20,14 @@ import { webrtcOf } from './webrtc/routes.ts';
 const ROOMS = 'GET /rooms/:meetingId';
 const WEBCASTS = 'GET /webcasts/:webcastId';
 const BOARD = 'GET /socket.io/';
+const SIP = 'GET /sip';
 const SFU = 'GET /sfu/:room';
 const SOCKJS = 'GET /sockjs/:channel/:server/:session/websocket';
 const SOCKJS_PATH = /^\/sockjs\/([^/?]+)\/[^/?]+\/[^/?]+\/websocket(\?|$)/;
 
 function routeOf({ url = '' }: IncomingMessage): string {
   if (url.startsWith('/webcasts/')) return WEBCASTS;
+  if (/^\/sip(\?|$)/.test(url)) return SIP;
   if (url.startsWith('/sfu/')) return SFU;
   if (url.startsWith('/socket.io/')) return BOARD;
   return SOCKJS_PATH.test(url) ? SOCKJS : ROOMS;
@@ -138,6 +140,12 @@ function upgrade(sockets: WebSocketServer, pending: PendingUpgrade): void {
     return sockets.handleUpgrade(request, socket, head, (webSocket) => {
       endRequest(service.counters, SOCKJS, '101');
       joinOverWebSocket(service, decodeOrKeep(channel), webSocket);
+    });
+  const { acceptSipSocket } = service;
+  if (!socket.destroyed && routeOf(request) === SIP && acceptSipSocket !== null)
+    return sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      endRequest(service.counters, SIP, '101');
+      acceptSipSocket(webSocket.on('error', noop), request.socket);
     });
   if (routeOf(request) === SFU) return void upgradeSfu(sockets, pending);
   const admission = admissionOf(service, request.url ?? '/');

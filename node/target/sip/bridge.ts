@@ -69,7 +69,7 @@ export function nextTag(bridge: SipBridge): string {
 }
 
 export const contactOf = ({ localHost, localPort, transport }: BridgeFlow): string =>
-  `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'TCP' ? ';transport=tcp' : ''}>`;
+  `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'UDP' ? '' : `;transport=${transport.toLowerCase()}`}>`;
 
 /** Builds a Warning header that explains a rejection (RFC 3261, 20.43). */
 export const warningHeader = (code: number, text: string): SipHeader => ({

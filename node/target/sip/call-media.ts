@@ -88,6 +88,7 @@ export function applyCallerAnswer(bridge: SipBridge, call: SipBridgeCall, answer
 
 /** Returns the local session description, and increments its version if it has changed (RFC 3264, 8). */
 export function describeCall(call: SipBridgeCall): string {
+  if (call.webrtc !== null) return call.webrtc.describe();
   const media = call.lines.map((line) => line.media);
   const write = (version: number): string => writeSdp(sessionDescriptionOf(media, call.invite.from.localHost, call.sdp.sessionId, version));
   const text = write(0);

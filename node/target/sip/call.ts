@@ -12,6 +12,7 @@ import type { TargetMediaStream } from '../calls/media-stream.ts';
 import { Seat } from '../calls/seat.ts';
 import { countEnd, countStart, incrementCount } from '../counters.ts';
 import type { TargetMeeting } from '../meetings.ts';
+import type { WebrtcCall } from '../webrtc/call.ts';
 import { contactOf, nextTag, type SipBridge } from './bridge.ts';
 import type { BridgeFlow } from './flow.ts';
 import type { TargetServerTransaction } from './transactions.ts';
@@ -30,6 +31,7 @@ export const END_REASONS = {
   full: { cause: 486, text: 'the meeting is full' },
   'no-ack': { cause: 408, text: 'no ACK in time' },
   'no-media': { cause: 488, text: 'no media agreed on' },
+  'media-lost': { cause: 408, text: 'the peer connection has ended' },
   expired: { cause: 408, text: 'the session was not refreshed' },
   stopped: { cause: 503, text: 'the server is stopping' },
 } as const;
@@ -58,6 +60,8 @@ export interface SipBridgeCall {
   /** Answers the call. Called when the last precondition is met. */
   onReady: () => void;
   lines: CallLine[];
+  /** Takes the place of `lines` in a call over WebSocket. */
+  webrtc: WebrtcCall | null;
   /** The last local description, with its version stored separately. */
   sdp: { readonly sessionId: number; text: string; version: number };
   /** Whether a re-INVITE or UPDATE is in progress. */
@@ -89,6 +93,7 @@ export function createCall(
     seat: new Seat(bridge.service, meeting, request.callId, {
       stats: bridge.service.counters.sip,
       join() {
+        call.webrtc?.join();
         for (const { stream } of call.lines) if (stream !== null) bridge.media.join(stream);
       },
       hangUp: (why) => hangUp(bridge, call, why),
@@ -100,6 +105,7 @@ export function createCall(
     awaited: new Set(),
     onReady: () => {},
     lines: [],
+    webrtc: null,
     sdp: { sessionId: bridge.tags, text: '', version: 0 },
     isChanging: false,
     unacknowledged: null,
@@ -133,9 +139,9 @@ export function meetPrecondition(call: SipBridgeCall, precondition: AnswerPrecon
   if (call.state === 'ringing' && call.awaited.delete(precondition) && call.awaited.size === 0) call.onReady();
 }
 
-/** Returns the flow for in-dialog requests: the next hop's address for UDP, or the caller's connection for TCP. */
+/** Returns the flow for in-dialog requests: the next hop's address for UDP, or else the caller's connection. */
 function flowTo(bridge: SipBridge, call: SipBridgeCall, nextHop: string): BridgeFlow {
-  if (call.flow.transport === 'TCP') return call.flow;
+  if (call.flow.transport !== 'UDP') return call.flow;
   const uri = extractSipUri(`<${nextHop}>`);
   // Host names are not resolved. Requests to such a caller go to the source address of its requests.
   return (uri === null ? null : bridge.flows.udpTo(uri.host, uri.port ?? 5060)) ?? call.flow;
@@ -173,6 +179,7 @@ function finish(bridge: SipBridge, call: SipBridgeCall): void {
   for (const name of [...call.timers.keys()]) clearTimer(call, name);
   for (const { stream } of call.lines) if (stream !== null) media.close(stream);
   call.lines = [];
+  call.webrtc?.close();
   countEnd(service.counters.sip.calls);
   call.seat.leave();
 }

@@ -1,8 +1,8 @@
-// A flow to a SIP peer, over which messages arrive and are sent. A TCP flow is a connection and can close; a UDP flow
-// is only an address. listener.ts opens and closes flows.
+// A flow to a SIP peer, over which messages arrive and are sent. A TCP or WebSocket flow is a connection and can close;
+// a UDP flow is only an address. listener.ts opens and closes flows.
 
 export interface BridgeFlow {
-  readonly transport: 'UDP' | 'TCP';
+  readonly transport: 'UDP' | 'TCP' | 'WS';
   /** The peer's address. */
   readonly host: string;
   readonly port: number;

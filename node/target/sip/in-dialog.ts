@@ -34,8 +34,10 @@ async function changeMedia(bridge: SipBridge, call: SipBridgeCall, transaction: 
   if (call.state === 'ringing' || call.isChanging || (!isInvite && call.unacknowledged?.isOffer === true)) {
     return respond(bridge, transaction, 500, [{ name: 'retry-after', value: '1' }]);
   }
-  const lines = session === 'none' ? null : bridgeMediaLines(call, session);
-  if (session !== 'none' && lines === null) return respond(bridge, transaction, 488);
+  const { webrtc } = call;
+  const lines = session === 'none' || webrtc !== null ? null : bridgeMediaLines(call, session);
+  const isRefused = webrtc === null ? session !== 'none' && lines === null : !webrtc.applyLaterOffer(request.bodyText);
+  if (isRefused) return respond(bridge, transaction, 488);
   refreshTarget(call, request);
   call.isChanging = true;
   const problem = lines === null ? null : await applyLines(bridge, call, lines);

@@ -7,9 +7,10 @@ import { contactsOf as contactsIn, tokenList } from '../../protocols/sip/codec/h
 import type { SipHeader } from '../../protocols/sip/codec/message.ts';
 import { dialedMeeting } from '../calls/seat.ts';
 import type { TargetMeeting } from '../meetings.ts';
+import { webrtcOf } from '../webrtc/routes.ts';
 import { answerCall } from './answering.ts';
 import { contactOf, reply, type SipBridge, warningHeader } from './bridge.ts';
-import { createCall, meetPrecondition, rejectCall, type SipBridgeCall, setTimer } from './call.ts';
+import { createCall, hangUp, meetPrecondition, rejectCall, type SipBridgeCall, setTimer } from './call.ts';
 import { applyLines, bridgeMediaLines, sessionOf } from './call-media.ts';
 import type { BridgeMediaLine } from './offer-answer.ts';
 import { contactHeaders, userOf } from './register.ts';
@@ -33,7 +34,7 @@ interface InviteRejection {
 }
 
 /** RFC 3261, 13.3.1. The checks of section 8.2 for all requests have already been made. */
-function evaluateInvite(bridge: SipBridge, { request }: TargetServerTransaction): AcceptedInvite | InviteRejection {
+function evaluateInvite(bridge: SipBridge, { request, from }: TargetServerTransaction): AcceptedInvite | InviteRejection {
   const { service, registrar, calls } = bridge;
   const contacts = contactsIn(request);
   const remoteTarget = typeof contacts === 'object' ? contacts?.[0]?.uri : undefined;
@@ -49,7 +50,7 @@ function evaluateInvite(bridge: SipBridge, { request }: TargetServerTransaction)
   const session = sessionOf(bridge, request);
   if (session === 400) return { status: 400 };
   const offer = session === 'none' ? null : session;
-  const lines = bridgeMediaLines(null, offer);
+  const lines = from.transport === 'WS' ? [] : bridgeMediaLines(null, offer);
   if (lines === null) return { status: 488, headers: [warningHeader(305, 'no media line that this bridge speaks')] };
   if (calls.size >= service.options.sipCallsMax) return { status: 503, headers: [{ name: 'retry-after', value: '1' }] };
   const isFull = meeting.participants.size >= service.options.participantsMax;
@@ -81,6 +82,26 @@ async function openPorts(bridge: SipBridge, call: SipBridgeCall, lines: readonly
   else rejectCall(bridge, call, 503, [{ name: 'retry-after', value: '1' }, warningHeader(399, problem)]);
 }
 
+async function openPeerConnection(bridge: SipBridge, call: SipBridgeCall): Promise<void> {
+  const { service } = bridge;
+  const server = await webrtcOf(service);
+  if (call.state !== 'ringing') return;
+  call.webrtc =
+    server?.createCall({
+      meetingId: call.meetingId,
+      onDigit(digit) {
+        service.counters.sip.digits.event += 1;
+        call.seat.receiveDigit(digit);
+      },
+      onClosed: () => hangUp(bridge, call, 'media-lost'),
+    }) ?? null;
+  if (call.webrtc === null) return rejectCall(bridge, call, 503, [{ name: 'retry-after', value: '1' }]);
+  const problem = await call.webrtc.open(call.invite.request.bodyText, call.flow.host);
+  if (call.state !== 'ringing') return;
+  if (problem === null) meetPrecondition(call, 'ports');
+  else rejectCall(bridge, call, 488, [warningHeader(305, problem)]);
+}
+
 function ring(bridge: SipBridge, call: SipBridgeCall, accepted: AcceptedInvite): void {
   const { service } = bridge;
   const isReliable = tokenList(call.invite.request, 'require').has('100rel');
@@ -97,7 +118,8 @@ function ring(bridge: SipBridge, call: SipBridgeCall, accepted: AcceptedInvite):
     'answer',
     service.clock.after(service.settings.sipAnswerDelayMs, () => meetPrecondition(call, 'delay')),
   );
-  void openPorts(bridge, call, accepted.lines);
+  if (call.flow.transport === 'WS') void openPeerConnection(bridge, call);
+  else void openPorts(bridge, call, accepted.lines);
 }
 
 export function receiveInvite(bridge: SipBridge, transaction: TargetServerTransaction): void {

@@ -3,6 +3,7 @@
 // unsent data, and how long they may pause within a message. The messages are interpreted in agent.ts.
 
 import { createServer, type Server, type Socket } from 'node:net';
+import type { WebSocket } from 'ws';
 import type { NetAddress, UdpNetwork, UdpSocket } from '../../protocols/media/udp/udp.ts';
 import { createSipFramer } from '../../protocols/sip/codec/framing.ts';
 import type { SipMessage, SipParseFailure } from '../../protocols/sip/codec/message.ts';
@@ -34,6 +35,8 @@ const UNSENT_BYTES_MAX = 1_048_576;
  * timeout of 64 * T1 is used.
  */
 const PARTIAL_MESSAGE_TIMEOUT_MS = 32_000;
+const PING = Buffer.from('\r\n\r\n');
+const PONG = Buffer.from('\r\n');
 const BIND_ATTEMPTS = 20;
 
 function rejectMalformed(service: TargetService, failure: SipParseFailure, from: BridgeFlow): void {
@@ -45,11 +48,35 @@ function rejectMalformed(service: TargetService, failure: SipParseFailure, from:
   from.send(writeResponse(partial, { status: responseStatus, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
 }
 
+const unmapIpv4 = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+
+/** Serves one WebSocket (RFC 7118), on which each message is one SIP message. `socket` is its TCP connection. */
+export function serveWebSocket({ service, onMessage }: TargetSipListenerInit, webSocket: WebSocket, socket: Socket): void {
+  const flow: BridgeFlow = {
+    transport: 'WS',
+    host: unmapIpv4(socket.remoteAddress ?? ''),
+    port: socket.remotePort ?? 0,
+    localHost: unmapIpv4(socket.localAddress ?? ''),
+    localPort: socket.localPort ?? 0,
+    send(bytes) {
+      if (webSocket.bufferedAmount > UNSENT_BYTES_MAX) webSocket.terminate();
+      if (webSocket.readyState !== webSocket.OPEN) return false;
+      webSocket.send(Buffer.from(bytes).toString());
+      return true;
+    },
+  };
+  webSocket.on('message', (bytes: Buffer) => {
+    if (bytes.equals(PING)) return void flow.send(PONG);
+    const parsed = parseSip(bytes);
+    if (parsed.ok) onMessage(parsed.message, flow);
+    else rejectMalformed(service, parsed.failure, flow);
+  });
+}
+
 /** Serves one TCP connection, with its flow and its framer. */
 function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, port: number): void {
   const { remoteAddress, remotePort, localAddress } = socket;
   if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
-  const unmapIpv4 = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
   const flow: BridgeFlow = {
     transport: 'TCP',
     host: unmapIpv4(remoteAddress),
@@ -69,7 +96,7 @@ function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, po
       rejectMalformed(service, failure, flow);
       if (isDead) socket.end();
     },
-    onPing: () => socket.write('\r\n'),
+    onPing: () => socket.write(PONG),
   });
   socket.setNoDelay(true);
   socket.setTimeout(PARTIAL_MESSAGE_TIMEOUT_MS, () => {

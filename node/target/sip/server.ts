@@ -6,7 +6,7 @@ import type { CallComponents, CallServer } from '../dial-in.ts';
 import { receiveMessage } from './agent.ts';
 import { createSipBridge } from './bridge.ts';
 import { hangUp } from './call.ts';
-import { openTargetSipListener, type TargetSipListenerInit } from './listener.ts';
+import { openTargetSipListener, serveWebSocket, type TargetSipListenerInit } from './listener.ts';
 import { sweepRegistrar } from './registrar.ts';
 
 const SWEEP_MS = 1_000;
@@ -15,7 +15,9 @@ const SWEEP_MS = 1_000;
 export async function startSip({ service, network, media, host }: CallComponents): Promise<CallServer> {
   const { clock, options } = service;
   const onMessage: TargetSipListenerInit['onMessage'] = (message, from) => receiveMessage(bridge, message, from);
-  const listener = await openTargetSipListener({ service, network, host, onMessage });
+  const init = { service, network, host, onMessage };
+  const listener = await openTargetSipListener(init);
+  service.acceptSipSocket = (webSocket, socket) => serveWebSocket(init, webSocket, socket);
   service.ports.sip = listener.port;
   const bridge = createSipBridge({ service, flows: listener, media });
   const stopSweeping = clock.every(SWEEP_MS, () => {

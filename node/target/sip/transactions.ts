@@ -60,7 +60,7 @@ export function transactionKey(request: SipRequest, method = request.method): st
  * given by `rport` or Via.
  */
 function responseFlow({ via }: SipRequest, from: BridgeFlow, flows: BridgeFlows): BridgeFlow {
-  if (from.transport === 'TCP' || via.rport !== undefined) return from;
+  if (from.transport !== 'UDP' || via.rport !== undefined) return from;
   return flows.udpTo(from.host, via.port ?? 5060) ?? from;
 }
 
@@ -80,7 +80,7 @@ export function createTargetTransactions(service: TargetService, flows: BridgeFl
   function scheduleRemoval(transaction: TargetServerTransaction): void {
     const { method } = transaction.request;
     // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
-    if (transaction.from.transport === 'TCP' && method !== 'INVITE') servers.delete(transaction.key);
+    if (transaction.from.transport !== 'UDP' && method !== 'INVITE') servers.delete(transaction.key);
     else ended.push({ transaction, atMs: clock.nowMs() });
   }
 

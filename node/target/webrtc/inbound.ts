@@ -3,6 +3,7 @@
 // accumulates the audio level.
 
 import { read16, read32 } from '../../base/binary/big-endian.ts';
+import type { DtmfDetector } from '../../protocols/media/codec/dtmf.ts';
 import type { ReportBlock, SenderReport } from '../../protocols/media/codec/rtcp.ts';
 import { writeNacks, writePli } from '../../protocols/media/codec/rtcp-feedback.ts';
 import { extensionAt, extensionText } from '../../protocols/media/codec/rtp-extensions.ts';
@@ -22,6 +23,8 @@ const SPEECH_LEVEL = 60;
 export class InboundStream {
   readonly feed: MediaFeed;
   readonly line: MediaLine;
+  /** Receives the telephone-events that the line has negotiated. */
+  dtmf: DtmfDetector | null = null;
   readonly #service: TargetService;
   readonly #nackTracker = new NackTracker();
   readonly #reception = createReception();
@@ -29,6 +32,8 @@ export class InboundStream {
   /** Learned from the first packets. */
   readonly #ssrcs: Record<'rid' | 'repairedRid', number | null> = { rid: null, repairedRid: null };
   #loudness = 0;
+  /** Events are not forwarded, and their sequence numbers must not look like loss. */
+  #eventPackets = 0;
 
   constructor(line: MediaLine, service: TargetService) {
     this.feed = new MediaFeed(line.kind, service.options);
@@ -41,7 +46,8 @@ export class InboundStream {
     const { codecs, extensions, kind } = this.line;
     const markerAndType = bytes[start + 1] as number;
     const isRepair = (markerAndType & 0x7f) === codecs[0].repairType;
-    if (!isRepair && (markerAndType & 0x7f) !== codecs[0].payloadType) return;
+    const isEvent = (markerAndType & 0x7f) === this.line.dtmf?.[0]?.payloadType;
+    if (!isRepair && !isEvent && (markerAndType & 0x7f) !== codecs[0].payloadType) return;
     const payloadAt = isRepair ? from + 2 : from;
     if (
       !this.#isSelectedLayer(bytes, start, from, isRepair ? 'repairedRid' : 'rid') ||
@@ -52,10 +58,14 @@ export class InboundStream {
     const sequence = this.#nackTracker.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
     const timestamp = read32(bytes, start + 4);
+    if (isEvent) {
+      this.#eventPackets += 1;
+      return void this.dtmf?.packet(bytes.subarray(from, to), timestamp);
+    }
     if (!isRepair) recordPacket(this.#reception, read32(bytes, start + 8), sequence, timestamp, atMs * TICKS_PER_MS[kind]);
     const levelAt = extensionAt(bytes, start, from, extensions.level, 1);
     if (levelAt >= 0) this.#loudness += Math.max(0, SPEECH_LEVEL - ((bytes[levelAt] as number) & 0x7f));
-    const packet = this.feed.claim(sequence, timestamp, markerAndType >= 0x80);
+    const packet = this.feed.claim(sequence - this.#eventPackets, timestamp, markerAndType >= 0x80);
     this.feed.publish(packet, Buffer.prototype.copy.call(bytes, packet.bytes, 0, payloadAt, to), atMs);
   }
 

@@ -1,7 +1,7 @@
 // Connects the audio of a WebRTC participant to the mixer of its meeting.
 
 import type { TargetService } from '../service.ts';
-import { MediaFeed, TICKS_PER_MS } from './feed.ts';
+import { type FeedSubscriber, MediaFeed, TICKS_PER_MS } from './feed.ts';
 import type { OutboundStream } from './outbound.ts';
 
 /** Mixes what is published on `microphone`, and plays the mix on `playback`. Returns a function that disconnects both. */
@@ -23,9 +23,13 @@ export function connectToMixer(
       mix.publish(packet, payload.length, frameMs);
     },
   });
-  microphone?.subscribers.add({
+  const subscriber: FeedSubscriber = {
     pass: ({ bytes, start, end, timestamp }, atMs) => channel.receive(bytes.subarray(start, end), timestamp, atMs),
-  });
+  };
+  microphone?.subscribers.add(subscriber);
   playback?.follow(mix);
-  return () => mixer.leave(channel);
+  return () => {
+    microphone?.subscribers.delete(subscriber);
+    mixer.leave(channel);
+  };
 }

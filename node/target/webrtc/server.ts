@@ -7,6 +7,7 @@ import { createUdpNetwork } from '../../protocols/media/udp/network.ts';
 import { createLinks } from '../../protocols/webrtc/link/links.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
 import { isMixed, type TargetService } from '../service.ts';
+import { WebrtcCall, type WebrtcCallInit } from './call.ts';
 import { isFull } from './connection.ts';
 import { rejectSocket, SfuMember } from './member.ts';
 import { SfuRoom } from './room.ts';
@@ -23,6 +24,8 @@ export interface WebrtcServer {
   readonly whipSessions: WhipSessions;
   /** Accepts a WebSocket for /sfu/ROOM. `address` is the client's address. */
   join(socket: WebSocket, address: string, url: URL): void;
+  /** Returns null at the limit of peer connections. */
+  createCall(init: WebrtcCallInit): WebrtcCall | null;
   stop(): void;
 }
 
@@ -64,5 +67,5 @@ export function startWebrtc(service: TargetService): WebrtcServer {
     clock.close();
   }
 
-  return { whipSessions, join, stop };
+  return { whipSessions, join, createCall: (init) => (isFull(service) ? null : new WebrtcCall(service, links, init)), stop };
 }
