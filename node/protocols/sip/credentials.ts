@@ -23,15 +23,21 @@ const CHALLENGES_MAX = 4;
 export class AgentCredentials {
   readonly #auth: SipAgentInit['auth'];
   readonly #random: () => number;
+  readonly #reusesNonces: boolean;
+  /** The next request is the retry after a challenge. */
+  #isRetryDue = false;
   #challenges: readonly KnownChallenge[] = [];
 
-  constructor(auth: SipAgentInit['auth'], random: () => number) {
+  constructor(auth: SipAgentInit['auth'], random: () => number, reusesNonces = true) {
+    this.#reusesNonces = reusesNonces;
     this.#auth = auth;
     this.#random = random;
   }
 
   /** Returns the authorization header lines for a request, or '' before any challenge. */
   lines(method: string, uri: string, body: string): string {
+    if (!this.#reusesNonces && !this.#isRetryDue) this.#challenges = [];
+    this.#isRetryDue = false;
     let text = '';
     for (const { header, isForRegister, client } of this.#challenges) {
       if (header === 'Authorization' && isForRegister !== (method === 'REGISTER')) continue;
@@ -50,7 +56,8 @@ export class AgentCredentials {
     const isForRegister = request.method === 'REGISTER';
     const isSameRealm = (known: KnownChallenge): boolean =>
       known.header === header && known.realm === challenge.realm && (isProxy || known.isForRegister === isForRegister);
-    const previous = this.#challenges.find(isSameRealm);
+    const mayHaveHadCredentials = this.#reusesNonces || request.challenges > 0;
+    const previous = mayHaveHadCredentials ? this.#challenges.find(isSameRealm) : undefined;
     // Servers with single-use nonces challenge a repeated request with a new nonce.
     if (previous !== undefined && !challenge.isStale && (request.challenges > 1 || previous.nonce === challenge.nonce)) return false;
     const { user: username, password } = this.#auth;
@@ -58,6 +65,7 @@ export class AgentCredentials {
     const { realm, nonce } = challenge;
     this.#challenges = [...this.#challenges.filter((known) => !isSameRealm(known)), { header, realm, nonce, isForRegister, client }];
     request.challenges++;
+    this.#isRetryDue = true;
     return true;
   }
 

@@ -68,7 +68,7 @@ export class AgentIdentity implements ClientTransactionOwner {
     this.core = core;
     this.port = port;
     this.init = init;
-    this.#credentials = new AgentCredentials(init.auth, core.random);
+    this.#credentials = new AgentCredentials(init.auth, core.random, init.reusesNonces);
     const { local, flow } = port;
     const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
     // The parameter is `ws` for a secure WebSocket too (RFC 7118, 5.2).

@@ -123,6 +123,8 @@ export interface SipAgentInit {
   readonly contactUser: string;
   readonly displayName?: string;
   readonly auth: { readonly user: string; readonly password: string; readonly realm?: string } | null;
+  /** If false, only the retry after a challenge has credentials. By default, later requests reuse its nonce. */
+  readonly reusesNonces?: boolean;
   /** URI of the proxy for all out-of-dialog requests, e.g. sip:10.0.0.1:5060;lr. */
   readonly outboundProxy: string | null;
   readonly localSocket: 'shared' | 'own';

@@ -2,7 +2,7 @@
 // on hold (RFC 3264, 8.4).
 
 import type { DtmfFormat, RtcSection } from '../media/sdp/sdp-webrtc.ts';
-import { isRtcMediaKind, sourceOf } from './negotiation.ts';
+import { isRtcMediaKind, type NegotiatedMedia, sourceOf } from './negotiation.ts';
 import type { LocalParty, PeerInit } from './types.ts';
 
 /** The payload types are Chromium's. */
@@ -34,4 +34,11 @@ export function callAnswer(answer: readonly RtcSection[], offer: readonly RtcSec
     if (!isRtcMediaKind(kind) || codecs.length === 0) return section;
     return { ...section, receives: receives && wanted[kind] > 0, dtmf: offer[index]?.dtmf };
   });
+}
+
+/** A bridge that adds an m-line for each forwarded video leaves the caller's own one `sendrecv`, but sends nothing on it. */
+export function withSpareVideo(negotiated: NegotiatedMedia, sections: readonly RtcSection[]): NegotiatedMedia {
+  const [own, added] = sections.filter(({ kind }) => kind === 'video');
+  if (added === undefined) return negotiated;
+  return { ...negotiated, receiving: negotiated.receiving.map((line) => (line.mid === own?.mid ? { ...line, isSpare: true } : line)) };
 }

@@ -6,7 +6,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
-import { callAnswer, callOffer, withDtmf } from './call-sections.ts';
+import { callAnswer, callOffer, withDtmf, withSpareVideo } from './call-sections.ts';
 import { type IceTransport, isTcpTransport } from './link/candidate.ts';
 import type {
   DataChannel,
@@ -303,7 +303,8 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
-    const negotiated = this.#isHeld ? NOTHING_NEGOTIATED : negotiateMedia(this.party, ours, theirs.sections);
+    const agreed = this.#isHeld ? NOTHING_NEGOTIATED : negotiateMedia(this.party, ours, theirs.sections);
+    const negotiated = this.#init.isCall ? withSpareVideo(agreed, ours) : agreed;
     if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;
     this.#negotiated = negotiated;

@@ -109,8 +109,8 @@ export class MediaPublisher implements FeedbackListener {
     this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
     this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
     this.#microphone?.setSending(audio);
-    if (audio !== null && this.#audioTrack !== null) this.#audioTrack.wasAccepted = true;
-    if (video !== null && this.#videoTrack !== null) this.#videoTrack.wasAccepted = true;
+    this.#audioTrack?.setNegotiated(audio !== null, nowMs);
+    this.#videoTrack?.setNegotiated(video !== null, nowMs);
     const layers = this.#profile.video?.layers ?? [];
     // A peer without simulcast gets only the largest layer.
     const isSingle = video?.rids.length === 0;
@@ -209,9 +209,9 @@ export class MediaPublisher implements FeedbackListener {
   /** Called once a second. */
   measureDelivery(nowMs: number): void {
     const isAcknowledged = this.#hasArrivals && !this.#sources.some(({ isKnown }) => isKnown);
+    this.#audioTrack?.measure(nowMs, isAcknowledged, this.#hasArrivals);
+    this.#videoTrack?.measure(nowMs, isAcknowledged, this.#hasArrivals);
     this.#hasArrivals = false;
-    this.#audioTrack?.measure(nowMs, isAcknowledged);
-    this.#videoTrack?.measure(nowMs, isAcknowledged);
   }
 
   reports(kind: RtcMediaKind, nowMs: number): SenderReport[] {

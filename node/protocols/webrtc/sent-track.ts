@@ -151,9 +151,10 @@ export class SentTrack {
   readonly #kind: RtcMediaKind;
   readonly #layers: readonly ReportedSource[];
   readonly #peer: PeerInit;
-  readonly #sinceMs: number;
+  #sinceMs: number;
   #expectation: Expectation | undefined;
   #hasProblem = false;
+  #isNegotiated = false;
 
   constructor(kind: RtcMediaKind, sources: readonly LocalSource[], peer: PeerInit, nowMs: number) {
     this.#kind = kind;
@@ -170,6 +171,16 @@ export class SentTrack {
     return layer?.source;
   }
 
+  /** A peer may stop its report timer during a hold, so the timeouts start again after it. */
+  setNegotiated(isNegotiated: boolean, nowMs: number): void {
+    const hasResumed = isNegotiated && !this.#isNegotiated;
+    this.#isNegotiated = isNegotiated;
+    if (!hasResumed) return;
+    this.wasAccepted = true;
+    this.#sinceMs = nowMs;
+    for (const layer of this.#layers) layer.restartTimeouts(nowMs);
+  }
+
   /** The track has ended as intended. */
   close(): void {
     if (this.#expectation !== undefined) this.#peer.expectations?.close(this.#expectation);
@@ -182,9 +193,10 @@ export class SentTrack {
   /**
    * Called once a second. `isAcknowledged` means that packets arrive, by the only evidence from a peer that sends no
    * receiver reports. The worst layer counts. A peer may ignore all layers but one, but if it reports on two, it uses all.
+   * `hasArrivals` means that packets of any track arrive.
    */
-  measure(nowMs: number, isAcknowledged: boolean): void {
-    const sending = this.#layers.filter((layer) => layer.observe(nowMs));
+  measure(nowMs: number, isAcknowledged: boolean, hasArrivals: boolean): void {
+    const sending = this.#layers.filter((layer) => layer.observe(nowMs) && this.#isNegotiated);
     const reported = sending.filter(({ reports }) => reports > 0);
     if (reported.length === 0 && !isAcknowledged && this.wasAccepted && this.#peer.expectsReports === false)
       return this.#expectation?.suspend();
@@ -199,6 +211,8 @@ export class SentTrack {
       this.isLost = false;
       return this.#expectation?.measure(1);
     }
+    // The first report about audio can come seconds after that about video.
+    if (reported.length === 0 && hasArrivals && nowMs - this.#sinceMs < FIRST_REPORTS_MS) return this.#expectation?.suspend();
     const judged = reported.length > 1 ? sending : [...reported, ...sending].slice(0, 1);
     const hasTimedOut = judged.filter((layer) => layer.checkTimeout(nowMs)).length > 0;
     const arrivedRatios = judged.map(({ lossRatio, backlogRatio }) => (1 - lossRatio) * (1 - backlogRatio));

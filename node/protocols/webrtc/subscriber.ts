@@ -60,8 +60,11 @@ export class MediaSubscriber {
       const existing = this.#tracks.find(
         ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
       );
+      // A call that resumes signals the SSRC that ended with its hold.
+      if (existing === undefined && line.source !== null) this.#endedMs.delete(line.source.ssrc | 0);
       if (existing === undefined || !obsolete.delete(existing)) return new RemoteTrack(line, this.#init.series, this.#init.path, nowMs);
       existing.line = line;
+      if (line.isSpare && existing.ssrc === null) existing.isOverdue = false;
       return existing;
     });
     for (const track of obsolete) {
@@ -244,7 +247,8 @@ export class MediaSubscriber {
   }
 
   /** An m-line with neither a publisher nor an SSRC may be an unused slot, unless the connection has no media at all. */
-  #isAnnounced({ line: { mid, source } }: RemoteTrack): boolean {
+  #isAnnounced({ line: { mid, source, isSpare } }: RemoteTrack): boolean {
+    if (isSpare) return false;
     const { publishers } = this.#init;
     return publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
   }

@@ -77,6 +77,8 @@ export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | '
   readonly kind: RtcMediaKind;
   /** Only packets with the signaled SSRCs belong to it. */
   readonly isSourceFixed?: boolean;
+  /** The server may leave it unused, although it has signaled an SSRC. */
+  readonly isSpare?: boolean;
 }
 
 export interface PeerInit

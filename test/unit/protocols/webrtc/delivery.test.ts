@@ -68,6 +68,18 @@ describe('everything is delivered', () => {
     expect(end()).toEqual(ALL_COMPLETE);
   });
 
+  it('to a server that reports on the audio seconds after the video', async () => {
+    const { play, control, publisher, end } = await connected();
+    const isAudioReport = (packet: Buffer) => packet.length >= 12 && packet.readUInt32BE(8) === publisher.peer.party.ssrc;
+    control.isDropped = (packet) => packet[1] === RECEIVER_REPORT;
+    play(2_000);
+    control.isDropped = (packet) => packet[1] === RECEIVER_REPORT && isAudioReport(packet);
+    play(3_000);
+    control.isDropped = () => false;
+    play(10_000);
+    expect(end()).toEqual(ALL_COMPLETE);
+  });
+
   it('to a viewer whose publisher has left', async () => {
     const { play, publisher, end } = await connected();
     play(4_000);

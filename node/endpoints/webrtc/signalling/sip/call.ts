@@ -211,6 +211,20 @@ export class WebrtcSipCall implements CallActions {
     return new Promise((resolve) => {
       this.#request = { name, sentMs: this.#group.clock.nowMs(), resolve };
       transmit(call);
+      if (name === 're-INVITE') this.#watchReinvite(call);
+    });
+  }
+
+  /** A provisional response stops the timer of an INVITE transaction, which could then wait forever. */
+  #watchReinvite(call: SipCall): void {
+    const { clock, timeoutMs } = this.#group;
+    const request = this.#request;
+    const sentMs = call.pendingOfferSentMs();
+    this.#host.client.at((sentMs ?? clock.nowMs()) + timeoutMs, () => {
+      if (request !== this.#request) return;
+      if (sentMs === null || sentMs !== call.pendingOfferSentMs()) return this.#watchReinvite(call);
+      const timing = { atMs: clock.nowMs(), responseMs: timeoutMs };
+      this.#onResponse({ kind: 'response', method: 'INVITE', status: null, cause: 'timeout', sdp: null, ...timing });
     });
   }
 
@@ -220,7 +234,7 @@ export class WebrtcSipCall implements CallActions {
     const { name, resolve } = this.#request;
     this.#request = null;
     series.requestFailed(name).add(!isAccepted(response));
-    if (response.status === null) throw visitTargetError(rejectionCauseOf(response), `no response to ${name}`);
+    if (response.status === null) throw visitTargetError(rejectionCauseOf(response), `no final response to ${name}`);
     if (isAccepted(response)) {
       (name === 'INFO' ? series.requestDuration(name) : series.reinviteDuration).record(response.responseMs);
       if (name === 're-INVITE') this.#applyAnswer(response.sdp);

@@ -71,6 +71,8 @@ export class SipSession implements SignalingSession {
         contactUser: instanceId.split('-', 2).join(''),
         displayName: client.render(account.displayName),
         auth: auth && { user: client.render(auth.user), password: client.render(auth.password) },
+        // As with JsSIP, each refresh costs the server a new challenge.
+        reusesNonces: false,
         userAgentName: options.userAgent,
         sessionTimer: sessionTimerOf(options.sessionExpires),
         onInvite: (call) => call.reject(486),
