@@ -12,8 +12,13 @@ import { INSTALL_FOLDER, installPackages, linkIntoPath, type Packages } from '..
 import { ASTERISK_IMAGE, canRunAsterisk } from './lab/asterisk.ts';
 import { baseDebian, missingForBoots } from './lab/boot/base.ts';
 import { cachedDebian } from './lab/boot/debian.ts';
+import { hasKamailioWebSocket } from './lab/kamailio-modules.ts';
 
-type Counterpart = Packages & { readonly programs: readonly string[] };
+type Counterpart = Packages & {
+  readonly programs: readonly string[];
+  /** For a package without an executable. */
+  readonly isInstalled?: () => boolean;
+};
 
 /** Nobody packages the worker, so it is compiled with these packages. */
 const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 'g++ libssl-dev libsrtp2-dev' };
@@ -21,6 +26,7 @@ const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 
 const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['redis-server', 'redis-cli'], debianPackage: 'redis-server' },
   { programs: ['haproxy'], debianPackage: 'haproxy' },
+  { programs: ["Kamailio's WebSocket module"], debianPackage: 'kamailio-websocket-modules', isInstalled: hasKamailioWebSocket },
   { programs: ['pg_ctlcluster'], debianPackage: 'postgresql' },
   { programs: ['podman', 'runc', 'busybox'], debianPackage: 'podman runc busybox-static' },
   { programs: ['atop', 'prometheus-node-exporter'], debianPackage: 'atop prometheus-node-exporter' },
@@ -40,7 +46,9 @@ async function findMissing(): Promise<Counterpart[]> {
   const installable = failedChecks.filter(({ debianPackage, condaPackage }) => (debianPackage ?? condaPackage) !== undefined);
   return [
     ...installable.map((check) => ({ ...check, programs: [check.name] })),
-    ...COUNTERPARTS.filter(({ programs }) => programs.some((name) => findExecutable(name) === undefined)),
+    ...COUNTERPARTS.filter(
+      ({ programs, isInstalled }) => !(isInstalled?.() ?? programs.every((name) => findExecutable(name) !== undefined)),
+    ),
   ];
 }
 

@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import { type MisbehavingServer, openMisbehavingServer } from '../../node/library/compliance/misbehaving-server.ts';
+import { WebSocketCallee } from '../support/sip/websocket-callee.ts';
 import { openServerPeers, type ServerPeers } from '../support/webrtc/webrtc-server.ts';
 import { answerH323, isH323 } from './misbehaving-h323.ts';
 import { sipResponses } from './misbehaving-sip.ts';
@@ -31,7 +32,11 @@ export async function startMisbehavingServer(): Promise<MisbehavingServer> {
     request.on('end', () => response.writeHead(200, { 'content-type': type }).end(isStream ? PLAYLIST : '{"ok":true}'));
   });
   const rooms = new WebSocketServer({ server: http });
-  rooms.on('connection', (socket) => socket.on('message', (data) => socket.send(String(data))));
+  rooms.on('connection', (socket) => {
+    if (socket.protocol !== 'sip') return socket.on('message', (data) => socket.send(String(data)));
+    peers ??= openServerPeers();
+    return new WebSocketCallee(socket, peers);
+  });
   const answer = (socket: Socket, data: Buffer): void => {
     if (isH323(data)) void answerH323(socket, data, self.port);
     else if (/^[A-Z]+ \S+ HTTP\//.test(data.toString('latin1'))) {

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
+import { WebSocket, WebSocketServer } from 'ws';
 import { startTarget } from '../../../node/target/target.ts';
 import { answerH323 } from '../misbehaving-h323.ts';
 import { sipResponses } from '../misbehaving-sip.ts';
@@ -183,6 +184,38 @@ async function startWebrtc(degradation: Degradation): Promise<string> {
   });
   return `http://${HOST}:${await listenTcp(proxy, degradation)}`;
 }
+
+/** Returns the URL of a proxy for SIP over WebSocket that routes the media through relays. */
+async function startWebrtcSip(degradation: Degradation): Promise<string> {
+  const target = await startTarget();
+  degradation.onEnd(() => target.stop());
+  onEarlyEnd(degradation, () => fetch(`${target.url}/api/meetings/echo`, { method: 'DELETE' }));
+  let callers = 0;
+  const server = createHttpServer();
+  new WebSocketServer({ server }).on('connection', (client) => {
+    const endpoint = callers++;
+    const upstream = new WebSocket(`${target.url}/sip`, 'sip').on('error', () => {});
+    const opened = new Promise((resolve) => upstream.once('open', resolve));
+    client.on('message', (data) => void opened.then(() => upstream.send(String(data)))).on('close', () => upstream.terminate());
+    upstream.on('message', async (data) => {
+      const message = String(data).replace(/^content-length:.*\r\n/im, '');
+      const serverPort = /^a=candidate:(?:\S+ ){5}(\d+)/m.exec(message)?.[1];
+      if (serverPort === undefined) return client.send(message);
+      const port = await startRelay(degradation, Number(serverPort), () => degradation.of(endpoint));
+      client.send(message.replaceAll(` ${serverPort} `, ` ${port} `));
+    });
+  });
+  return `ws://${HOST}:${await listenTcp(server, degradation)}`;
+}
+
+export const webrtcSipSubject: DegradationSubject = {
+  async start(degradation, failure) {
+    const sip = { url: await startWebrtcSip(degradation), call: `sip:echo@${HOST}` };
+    const behavior = { sip, publish: { video: { rate: '100kbit', frameRate: 15, adaptive: false } } };
+    return { callers: { behavior, endpoints: failure === 'one endpoint in five' ? 5 : 2 } };
+  },
+  mos: 'webrtc_mos',
+};
 
 export const mediaSubjects: Readonly<Record<string, DegradationSubject>> = {
   rtp: {

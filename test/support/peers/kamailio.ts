@@ -63,11 +63,16 @@ export interface KamailioOptions {
 
 export async function startKamailio({ isDigest = false, children = 1, port: wanted }: KamailioOptions = {}): Promise<Kamailio> {
   const port = wanted ?? (await freePort());
+  return startKamailioWith(configuration(port, children), port, isDigest ? ['-A', 'DIGEST'] : []);
+}
+
+/** `text` is a configuration that listens on the UDP port. */
+export async function startKamailioWith(text: string, port: number, moreFlags: readonly string[] = []): Promise<Kamailio> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-kamailio-'));
   const file = join(folder, 'kamailio.cfg');
-  writeFileSync(file, configuration(port, children));
+  writeFileSync(file, text);
   const flags = ['-f', file, '-DD', '-E', '-m', '256', '-M', '8', '-w', folder, '-P', join(folder, 'pid')];
-  const daemon = startDaemon('kamailio', isDigest ? [...flags, '-A', 'DIGEST'] : flags);
+  const daemon = startDaemon('kamailio', [...flags, ...moreFlags]);
   await whenReady(daemon, () => isUdpPortTaken(port));
   return { ...daemon, port };
 }
