@@ -199,6 +199,17 @@ test('WebRTC and HLS: the publisher starts first and leaves last, and segments a
   expect(responses.find(({ bodyHex }) => bodyHex !== undefined)?.bodyHex).toMatch(/^47/);
 });
 
+test('SIP over WebSocket: prints SIP instead of frames, masks the PIN and hangs up after the steps', async () => {
+  const { target, runGroups } = await start();
+  const sip = { url: `${target.url.replace('http', 'ws')}/sip`, call: 'sip:echo@pbx.test', dtmf: 'info', pin: { digits: '7' } };
+  const run = await runGroups({ caller: groupOf('webrtc', { sip }) });
+  expect(run.results).toEqual({ caller: 'passed' });
+  const sent = run.ofKind('message', 'caller').filter(({ direction }) => direction === 'sent');
+  // A stalled process can cause a second 200, and so a second ACK.
+  expect([...new Set(sent.map(({ summary }) => summary.split(' ')[0]))]).toEqual(['GET', 'INVITE', 'ACK', 'INFO', 'BYE', 'close']);
+  expect(run.text).not.toMatch(/Signal=7|ice-pwd:[^*]/);
+});
+
 test('exec: prints the lines of a program', async () => {
   const program = `import { createInterface } from 'node:readline';
 const replies = { setup: { type: 'ready' }, start: { type: 'joined', endpoint: 0 }, stop: { type: 'done', endpoint: 0 } };

@@ -29,6 +29,9 @@ const ECHO = 'janus: { url: ws://a/, plugin: echotest }';
 it.each([
   ['publish: audio', 'one signaling protocol: custom, janus, livekit, ortc, sip, whep, whip'],
   [`${WHIP}, ${ECHO}`, 'exactly one signaling protocol:'],
+  ['sip: { url: ws://a/, call: room }', 'not a SIP URI: room'],
+  ["sip: { url: 'sip:a', call: 'sip:room@a' }", 'expected a ws:// or wss:// URL'],
+  ["sip: { url: ws://a/, call: 'sip:room@a' }, ice: { trickle: true }", 'a SIP call does not support trickle ICE'],
   [`${WHIP}, publish: camera-360`, 'camera-360p'],
   [`${WHIP}, publish: { video: { fps: 3 } }`, 'fps'],
   [`${WHIP}, publish: viewer`, 'whip requires the endpoint to publish'],
