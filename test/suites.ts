@@ -37,7 +37,7 @@ export const ALONE = [
   'test/integration/web/hls-oracle.test.ts',
   'test/long/cloud/locations.test.ts',
   'test/long/faults/{command-labels,network-queues}.test.ts',
-  'test/long/media/{meeting-members,mixers}.test.ts',
+  'test/long/media/{hybrid-meeting,meeting-members,mixers}.test.ts',
   'test/long/web/{browser-degradation,recipes,script}.test.ts',
   'test/long/webrtc/webrtc-chromium.test.ts',
 ];

@@ -1,6 +1,7 @@
 // Asterisk ConfBridge on loopback, for SIP (G.711, G.722 and Opus), H.323 and WebRTC callers. The first two digits of a number
 // select a healthy or broken behavior, and the other digits are the room.
 
+import { randomUUID } from 'node:crypto';
 import { ASTERISK_IMAGE, type AsteriskProcess, runAsterisk } from '../asterisk.ts';
 import { debianFolder } from '../boot/debian.ts';
 import { freePort } from '../ports.ts';
@@ -33,11 +34,19 @@ export const CONFBRIDGE_MODES = {
 
 export type ConfBridgeMode = keyof typeof CONFBRIDGE_MODES;
 
+/** An account that may read the events of calls from the Asterisk Manager Interface. */
+export interface ManagerAccount {
+  readonly port: number;
+  readonly user: string;
+  readonly secret: string;
+}
+
 export interface ConfBridge extends AsteriskProcess {
   readonly sipPort: number;
   readonly h323Port: number;
   /** For SIP over WebSocket. */
   readonly webSocketUrl: string;
+  readonly manager: ManagerAccount;
 }
 
 const MODULES = [
@@ -77,6 +86,7 @@ export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [num
   const sipPort = await freePort();
   const h323Port = await freePort();
   const httpPort = await freePort();
+  const manager = { port: await freePort(), user: 'events', secret: randomUUID() };
   const answer = [`Set(CHANNEL(language)=${VOICE})`, 'Answer()'];
   const asterisk = await runAsterisk({
     modules: MODULES,
@@ -87,6 +97,10 @@ export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [num
       // The image has no music, so callers on hold hear its recorded announcements.
       musiconhold: ['[default]', 'mode=files', `directory=${debianFolder(ASTERISK_IMAGE)}/usr/share/asterisk/sounds/${VOICE}`],
       http: ['[general]', 'enabled=yes', 'bindaddr=127.0.0.1', `bindport=${httpPort}`, 'sessionlimit=1000'],
+      manager: [
+        ['[general]', 'enabled=yes', 'bindaddr=127.0.0.1', `port=${manager.port}`],
+        [`[${manager.user}]`, `secret=${manager.secret}`, 'read=call'],
+      ].flat(),
       rtp: ['[general]', `rtpstart=${firstRtpPort}`, `rtpend=${lastRtpPort}`],
       pjsip: [
         ['[udp]', 'type=transport', 'protocol=udp', `bind=127.0.0.1:${sipPort}`],
@@ -95,5 +109,5 @@ export async function startConfBridge([firstRtpPort, lastRtpPort]: readonly [num
       ].flat(),
     },
   });
-  return { ...asterisk, sipPort, h323Port, webSocketUrl: `ws://127.0.0.1:${httpPort}/ws` };
+  return { ...asterisk, sipPort, h323Port, manager, webSocketUrl: `ws://127.0.0.1:${httpPort}/ws` };
 }
