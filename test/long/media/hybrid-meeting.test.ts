@@ -23,7 +23,7 @@ test.skipIf(asterisk.isMissing)(
     expectPassed(code, out(), err());
     const summary = JSON.parse(out()) as Summary;
     expect(summary.errors.causes).toEqual([]);
-    expect(summary.nodes.filter(({ started }) => started > 0)).toHaveLength(2);
+    expect(summary.nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);
 
     const speakersRows = summary.delivery!.filter(({ stream }) => stream === SPEAKERS_STREAM);
     const verifiedByGroup = Object.fromEntries(speakersRows.map(({ group, delivered }) => [group, delivered]));
