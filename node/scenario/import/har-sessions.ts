@@ -95,6 +95,13 @@ function withoutCookies(headers: readonly RecordedHeader[], cookies: ReadonlySet
   });
 }
 
+function replacementNotes(requests: readonly SessionRequest[]): string[] {
+  return requests.flatMap(({ entry, transport }) => {
+    const recorded = /\/(eventsource|htmlfile|jsonp)$/.exec(pathUrlOf(entry))?.[1];
+    return recorded === undefined ? [] : `not imported: the SockJS transport ${recorded}; ${transport} takes its place`;
+  });
+}
+
 /** The last session that sent anything stands for the service, because earlier ones failed or preceded a login. */
 function socketOf(requests: readonly SessionRequest[]): HarEntry {
   const ofSessions = requests.filter(({ session, transport }) => session !== null || transport !== undefined);
@@ -119,6 +126,7 @@ function socketOf(requests: readonly SessionRequest[]): HarEntry {
     protocol,
     // By default, SockJS begins with WebSocket and falls back by itself.
     transports: protocol === 'sockjs' && transports[0] === 'websocket' ? undefined : transports,
+    notes: protocol === 'sockjs' ? replacementNotes(own) : [],
     openingMessages: opening.flatMap(({ messages }) => messages).slice(0, OPENING_MESSAGES_MAX),
   };
 }

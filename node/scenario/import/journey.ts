@@ -181,6 +181,7 @@ function socketNotes(sockets: readonly RecordedSocket[], behaviors: readonly (Im
     ...(skippedUrls.length < sockets.length
       ? ['each WebSocket is a separate group: add what it does after its opening messages (send, replies)']
       : []),
+    ...new Set(sockets.flatMap(({ notes = [] }, index) => (behaviors[index] === null ? [] : notes))),
     ...(skippedUrls.length > 0
       ? [`not imported: WebSocket ${skippedUrls.join(', ')}; create a scenario for it with quilt-swarm new URL`]
       : []),

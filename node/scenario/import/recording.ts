@@ -54,6 +54,8 @@ export interface RecordedSocket {
   /** Set for a session, whose `url` is that of its service. */
   readonly protocol?: 'sockjs' | 'socket.io';
   readonly transports?: readonly string[] | undefined;
+  /** Says where the imported session differs from the recorded one. */
+  readonly notes?: readonly string[];
   /** Text messages sent right after the connection opened. */
   readonly openingMessages: readonly string[];
 }

@@ -77,6 +77,13 @@ describe('a WebSocket', () => {
       { behavior: { url: `${SITE}/events`, protocol: 'sockjs', onOpen: [{ text: 'one' }, { text: 'two' }] } },
     ]);
   });
+  it('has a note if its SockJS transport is replaced', () => {
+    const { scenario, notes } = importHar(
+      ['', 'events/info?t=1767225600000', 'events/123/aaaaaaaa/eventsource'].map((path) => ({ url: `${SITE}/${path}` })),
+    );
+    expect(scenario.groups[1]?.behavior).toMatchObject({ transports: ['xhr-streaming'] });
+    expect(notes).toContain('not imported: the SockJS transport eventsource; xhr-streaming takes its place');
+  });
   it('is not SockJS only because of its path', () => {
     const url = 'wss://shop.example.com/api/rooms/7/websocket';
     expect(behaviorOf([{ url: `${SITE}/api/info`, response: {} }, open(url, [])])).toMatchObject({ url });
