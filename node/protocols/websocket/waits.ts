@@ -207,8 +207,10 @@ export class MessageWaits<Message extends { readonly text: string }> {
 
   /** Counts the error of a wait, with what arrived instead, and returns its example. */
   #report({ wait: { name, isReply }, receivedBefore }: PendingWait<Message>, cause: string, waited: string): string {
-    const count = this.#received - receivedBefore;
-    const last = excerpt(this.#last?.text.slice(0, EXCERPT_SOURCE_BYTES) ?? '', [], this.#init.redactor);
+    const arrived = this.#received - receivedBefore;
+    const queued = isReply || arrived > 0 ? [] : this.inbox.items;
+    const count = arrived + queued.length;
+    const last = excerpt((queued.at(-1) ?? this.#last)?.text.slice(0, EXCERPT_SOURCE_BYTES) ?? '', [], this.#init.redactor);
     const instead = count === 0 ? 'no message arrived' : `${count === 1 ? 'the only message was' : `the last of ${count} was`}: ${last}`;
     const dropped = isReply || this.inbox.dropped === 0 ? '' : `${this.inbox.dropped} unread messages were dropped; `;
     const example = `${name === undefined ? '' : `${name}: `}no matching message ${waited}; ${dropped}${instead}`;
