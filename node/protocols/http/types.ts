@@ -20,6 +20,11 @@ export interface HttpRequest extends SplitUrl {
   /** Alternating lowercase names and values. `host` and `content-length` are added automatically. */
   readonly headers: readonly string[];
   readonly body: RequestBody | undefined;
+  /**
+   * As in browsers, the request is sent again, whatever its method, if a reused connection is reset at once. This is for
+   * requests whose failure would end a session that a real user keeps.
+   */
+  readonly isResentAfterReset?: boolean;
 }
 
 export interface HttpSendOptions {

@@ -21,7 +21,7 @@ import {
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
-import { type TransportSelection, transportsOf } from './transports/selection.ts';
+import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
   readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
@@ -91,6 +91,15 @@ export class ConnectionAttempt implements WebSocketListener {
     return this.#group.series.over(this.#connection?.transport);
   }
 
+  get #connectSeries(): WebsocketSeries {
+    return this.#group.series.over(this.#transports?.[0]);
+  }
+
+  get #transports(): readonly TransportName[] | undefined {
+    const { selection } = this.#group;
+    return selection === null ? undefined : transportsOf(selection, this.#init.context.endpointIndex);
+  }
+
   get hasOpened(): boolean {
     return this.#session !== null;
   }
@@ -144,14 +153,14 @@ export class ConnectionAttempt implements WebSocketListener {
   onRefused({ cause, example, fields, side, response, isRejection, retryAfterMs = 0 }: ConnectFailure): void {
     this.isRejected = isRejection ?? (response !== undefined && response.status < 500 && response.status !== 429);
     this.retryAfterMs = retryAfterMs;
-    this.#series.connectFailed.add(true);
+    this.#connectSeries.connectFailed.add(true);
     this.#fail(cause, example, fields, side);
     this.#end('refused');
   }
 
   onOpen(atMs: number, response: CookieFields): void {
     const { compiled, options, clock } = this.#group;
-    const series = this.#series;
+    const series = this.#connectSeries;
     const { dueMs, listener } = this.#init;
     const connection = this.#connection as WebSocketConnection;
     series.connectFailed.add(false);
@@ -240,6 +249,8 @@ export class ConnectionAttempt implements WebSocketListener {
     if (this.#silence !== null) this.#group.clock.cancel(this.#silence.timer);
     if (this.#drain?.timer) this.#group.clock.cancel(this.#drain.timer);
     this.#drain = null;
+    const overdue = end === 'left' ? this.#connection?.overdueSend : undefined;
+    if (overdue !== undefined) this.#fail(overdue.cause, overdue.example, overdue.fields);
     this.#connection?.destroy();
     this.#session?.close(end === 'left', end === 'over');
     this.#owner.onAttemptEnd(end);
@@ -260,7 +271,7 @@ export class ConnectionAttempt implements WebSocketListener {
     try {
       admitTarget(url);
       this.#url = url;
-      const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
+      const transports = this.#transports;
       // The requests of a transport store their cookies themselves, so they need the jar from the start.
       const cookies = selection === null ? this.#init.cookies : this.#owner.cookieJar();
       return connect(

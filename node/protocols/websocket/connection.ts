@@ -98,6 +98,8 @@ export interface WebSocketConnection {
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;
+  /** Over HTTP: the failure to count if the endpoint stops now, because the server has not accepted its messages. */
+  readonly overdueSend?: ConnectFailure | undefined;
   /** Bytes queued for sending that the network has not accepted yet. */
   readonly bufferedBytes: number;
   /** Sends a string as a text message, or a buffer as a binary message. */

@@ -13,12 +13,19 @@ const declarations = [
     kind: 'trend',
     unit: 'ms',
     help: 'time from the scheduled start of a connection until it was open',
-    // The row is not split by transport, because one attempt can try them all.
-    requests: { name: 'connect', failed: 'ws_connect_failed' },
+    // By the last transport tried, all failures would be those of polling.
+    details: 'Here and in `ws_connect_failed`, `transport` is the one that the user tried first.',
+    requests: { name: 'connect', split: 'transport', failed: 'ws_connect_failed' },
   },
   { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
-  { name: 'ws_fallbacks', kind: 'counter', unit: 'count', help: 'times that a connection gave up this transport for the next one' },
+  {
+    name: 'ws_fallbacks',
+    kind: 'counter',
+    unit: 'count',
+    help: 'times that a connection gave up this transport for the next one',
+    tags: ['cause'],
+  },
   { name: 'ws_upgrades', kind: 'counter', unit: 'count', help: 'Socket.IO sessions that moved from long polling to this transport' },
   { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
   {
@@ -137,7 +144,7 @@ const STEP_NAMES_MAX = 500;
 export interface WebsocketSeries {
   /** Returns the same series with the tag `transport`, or these for a plain WebSocket. */
   readonly over: (transport: TransportName | undefined) => WebsocketSeries;
-  readonly countFallback: (from: TransportName) => void;
+  readonly countFallback: (from: TransportName, cause: string) => void;
   readonly countUpgrade: (to: TransportName) => void;
   readonly step: (name: string) => StepSeries;
   readonly interrupted: (attempt: 'handshake' | 'round-trip') => Counter;
@@ -185,7 +192,7 @@ export function createWebsocketSeries(recorder: SeriesRecorder): WebsocketSeries
       byTransport[transport] ??= createWebsocketSeries(withTransportTag(recorder, transport));
       return byTransport[transport];
     },
-    countFallback: (transport) => recorder.counter('ws_fallbacks', { transport }).add(1),
+    countFallback: (transport, cause) => recorder.counter('ws_fallbacks', { transport, cause }).add(1),
     countUpgrade: (transport) => recorder.counter('ws_upgrades', { transport }).add(1),
     step(name) {
       const key = steps.has(name) || steps.size < STEP_NAMES_MAX ? name : null;

@@ -161,7 +161,7 @@ export const connectionFields = {
     .optional()
     .describe(
       'Minimum time that each SockJS transport has to open, like the option `timeout` of sockjs-client. ' +
-        'The time is otherwise derived from the duration of `/info`, and is at least 600 ms.',
+        'The time is otherwise derived from the duration of `/info`, and is at least 600 ms and at most `connectTimeout`.',
     ),
   heartbeatTimeout: durationSchema
     .optional()

@@ -1,5 +1,5 @@
-// Builds the summary note on the transports that a group's sockets opened, for protocols such as SockJS. Their messages
-// are broken down in the table of requests.
+// Builds the summary note on sockets that fell back to another transport. They work, but load the target in another way
+// than the scenario intends.
 
 import { formatCount } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -7,14 +7,14 @@ import { selectMetric } from '../aggregate/aggregate-query.ts';
 import { tagValuesOf } from './redirect-notes.ts';
 
 export function transportNotes(aggregate: Aggregate, group: string): string[] {
-  const countsOf = (metric: string, preposition: string): string[] =>
-    tagValuesOf(aggregate, metric, 'transport', { group })
-      .sort()
-      .flatMap((transport) => {
-        const found = selectMetric(aggregate, metric, { group, transport });
-        return found?.kind === 'counter' && found.sum > 0 ? `${formatCount(found.sum)} ${preposition} ${transport}` : [];
-      });
-  const sessions = countsOf('ws_sessions', 'opened over');
-  const counts = [...sessions, ...countsOf('ws_fallbacks', 'fell back from'), ...countsOf('ws_upgrades', 'upgraded to')];
-  return sessions.length === 0 ? [] : [`connections: ${counts.join(', ')} (${group})`];
+  const fallbacks = tagValuesOf(aggregate, 'ws_fallbacks', 'transport', { group })
+    .sort()
+    .flatMap((transport) => {
+      const found = selectMetric(aggregate, 'ws_fallbacks', { group, transport });
+      const causes = tagValuesOf(aggregate, 'ws_fallbacks', 'cause', { group, transport }).sort();
+      return found?.kind === 'counter' && found.sum > 0
+        ? `${formatCount(found.sum)} from ${transport} with the cause ${causes.join(' or ')}`
+        : [];
+    });
+  return fallbacks.length === 0 ? [] : [`connections fell back to another transport: ${fallbacks.join(', ')} (${group})`];
 }

@@ -10,9 +10,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import { POOL_USERS_MAX } from '../../../node/protocols/websocket/transports/transport-client.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
+import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness, type WorkerCondition, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 import { scriptRunner } from '../../support/web/script-harness.ts';
+import { socketGroups } from '../../support/web/socket-groups.ts';
 
 const TRANSPORTS = ['websocket', 'xhr-streaming', 'xhr-polling'];
 const ECHO = { send: { rate: 50, json: { id: '${message.id}' } }, roundTrip: { when: { json: '$.id' }, id: '$.id' } };
@@ -190,6 +192,58 @@ it('falls back when a transport does not open in time, and stays connected on he
   expect(counterOf(harness.metric('ws_msgs_received'))).toBe(0);
 });
 
+it('gives each transport its own connectTimeout, and counts the attempt for the first one', async () => {
+  let skippedMs = 0;
+  const service = await startService({
+    upgrades: 'refused',
+    intercept(request, response) {
+      if (/info|xhr_streaming/.test(request.url ?? '')) skippedMs += 3000;
+      return refuseStreaming(request, response);
+    },
+  });
+  const harness = await socketGroups(
+    { slow: socketOf(service.url, { connectTimeout: '5s', ...ECHO }) },
+    1,
+    () => stallFreeNowMs() + skippedMs,
+  );
+  await harness.runUntil(({ metric }) => rateOf(metric('ws_connect_failed')).total > 0);
+  expect(rateOf(harness.metric('ws_connect_failed', { transport: 'websocket' }))).toMatchObject({ pass: 0, total: 1 });
+  expect(countsOf(harness, 'ws_fallbacks', { cause: 'status-502' })).toEqual([0, 1, 0]);
+  expect(countsOf(harness, 'ws_sessions')).toEqual([0, 0, 1]);
+});
+
+it('keeps its session when a request meets the end of a keep-alive connection', async () => {
+  const used = new Set<Socket>();
+  const service = await startService({ intercept: ({ socket }) => (used.has(socket) ? socket.resetAndDestroy() : void used.add(socket)) });
+  const harness = await socketGroups({ users: socketOf(service.url, { ...ECHO, transports: ['xhr-polling'] }) }, 1, stallFreeNowMs);
+  await harness.runUntil(({ metric }) => rateOf(metric('ws_rtt_answered')).total >= 5);
+  expect(causesOf(harness)).toEqual([]);
+  expect(service.received).toHaveLength(counterOf(harness.metric('ws_msgs_sent')));
+});
+
+it('reports messages that the server has not accepted when the user leaves', async () => {
+  let isStalled = false;
+  let skippedMs = 0;
+  const service = await startService({ intercept: ({ url = '' }) => (isStalled ||= url.includes('xhr_send')) });
+  const behavior = socketOf(service.url, { transports: ['xhr-streaming'], onOpen: [{ text: 'hello' }] });
+  const harness = await socketGroups({ users: behavior }, 1, () => stallFreeNowMs() + skippedMs);
+  const stop = await harness.startUntil(() => isStalled);
+  const stopped = stop();
+  await until('the user has given up', () => {
+    skippedMs += 500;
+    return harness.errors().length > 0;
+  });
+  await stopped;
+  expect(causesOf(harness)).toEqual(['users unanswered']);
+});
+
+it('shows the queued message that a step did not match', async () => {
+  const service = await startService({ onSession: (session) => ['early', 'welcome'].map((text) => session.write(text)) });
+  const steps = ['welcome', 'roster'].map((name) => ({ name, until: { contains: name }, timeout: name === 'roster' ? '50ms' : '20s' }));
+  const { errors } = await run({ users: socketOf(service.url, { steps }) });
+  expect(errors()).toMatchObject([{ example: 'roster: no matching message within 50 ms; the only message was: early' }]);
+});
+
 it('gives each kind of failure its own cause', async () => {
   const responding = (part: string, status: number, body = ''): ServiceInit => ({
     intercept: ({ url }, response) => url?.includes(part) && response.writeHead(status).end(body),
@@ -207,6 +261,7 @@ it('gives each kind of failure its own cause', async () => {
     ['session-lost', responding('/xhr_send', 404), { ...polling, onOpen: [{ text: 'hello' }] }],
     ['heartbeat-timeout', {}, { ...polling, heartbeatTimeout: '100ms' }],
     ['garbage', responding('/xhr?', 200, 'o\na["cut\n'), polling],
+    ['garbage', responding('/xhr_send', 200, '<html>Log in'), { ...polling, onOpen: [{ text: 'hello' }] }],
     ['closed-3000', responding('/xhr?', 200, 'c[3000,"Go away!"]\n'), polling],
     ['closed-1009', { onSession: (session) => session.write('x'.repeat(201)) }, { ...polling, messageBytesMax: 200 }],
     ['closed-1009', responding('/xhr?', 200, `o\na["${'x'.repeat(5_000_000)}`), { ...polling, messageBytesMax: 200 }],

@@ -57,6 +57,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
   readonly #namespace: string | null;
   readonly #dueMs: number;
   #connection!: WebSocketConnection;
+  /** The series of the first transport that is tried. */
+  #connectSeries!: WebsocketSeries;
   #state: 'opening' | 'open' | 'closing' | 'closed' = 'opening';
   #opening: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null = null;
   #closed: PromiseWithResolvers<void> | null = null;
@@ -120,6 +122,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   open(connect: (listener: WebSocketListener) => WebSocketConnection): Promise<void> {
     const { session, user } = this.#init;
     this.#connection = connect(this);
+    this.#connectSeries = this.#series;
     session.hold(this);
     user.count++;
     return new Promise((resolve, reject) => {
@@ -144,8 +147,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#setTimer(null);
     this.#state = 'open';
     const lookupMs = handshakeLookupMs(this.#init.route, this.#connection.pending, this.#dueMs);
-    this.#series.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
-    this.#series.connectFailed.add(false);
+    this.#connectSeries.connecting.record(Math.max(0, atMs - this.#dueMs - lookupMs));
+    this.#connectSeries.connectFailed.add(false);
     session.join();
     session.context.session?.('up');
     session.resume();
@@ -155,7 +158,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
 
   onRefused({ side, cause, example, fields }: ConnectFailure): void {
     const { session } = this.#init;
-    if (this.#state === 'opening') this.#series.connectFailed.add(true);
+    if (this.#state === 'opening') this.#connectSeries.connectFailed.add(true);
     this.#count(cause, example, fields, side);
     this.#loss = { side, cause, example, isCounted: true };
     if (side === 'target') session.context.session?.('lost');
@@ -334,6 +337,8 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #end(): void {
     const { session, user } = this.#init;
     if (this.#state === 'closed') return;
+    const overdue = this.#state === 'closing' ? this.#connection.overdueSend : undefined;
+    if (overdue !== undefined) this.#count(overdue.cause, overdue.example, overdue.fields);
     this.#opening?.reject(this.#closedError());
     this.#state = 'closed';
     this.#setTimer(null);

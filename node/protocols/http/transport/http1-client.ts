@@ -32,6 +32,8 @@ const IDLE_MS_MAX = 60_000;
 const IDLE_MARGIN_MS = 1_000;
 /** Allowance, on top of two round trips, for the server's host to signal that a connection was closed. */
 const CLOSE_RACE_MARGIN_MS = 10;
+/** How long a busy server may leave a request unread before it closes the connection as idle. */
+const UNREAD_MS_MAX = 1_000;
 /** Idempotent methods (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 /** An empty line, which servers ignore before a request (RFC 9112, 2.2). */
@@ -293,7 +295,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     const problem = exchange === null ? null : this.#parser.finish();
     if (exchange === null || problem === null) return this.#onSocketLost(socket, null);
     const error = new HttpClientError('ECONNRESET', problem);
-    if (this.#hasCompletedResponse && !this.#hasReceived && !this.#wasIdleClose(exchange, error.code))
+    if (this.#hasCompletedResponse && !this.#hasReceived && !this.#wasIdleClose(exchange, error))
       this.#probeAfterClose(socket, exchange, error);
     else this.#fail(error);
   }
@@ -321,7 +323,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
 
   #fail(error: Error & { readonly code?: string }): void {
     const exchange = this.#exchange;
-    const wasIdleClose = exchange !== null && this.#wasIdleClose(exchange, error.code);
+    const wasIdleClose = exchange !== null && this.#wasIdleClose(exchange, error);
     this.#closeSocket();
     if (wasIdleClose) {
       this.#init.sockets.countResent();
@@ -333,7 +335,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   }
 
   /** Returns true if the server closed the connection before it could have received the whole request. */
-  #wasIdleClose({ sentMs, request }: HttpExchange, code: string | undefined): boolean {
+  #wasIdleClose({ sentMs, request }: HttpExchange, { code, syscall }: NodeJS.ErrnoException): boolean {
     if (!this.#hasCompletedResponse || this.#hasReceived) return false;
     const { origin, sockets, nowMs } = this.#init;
     const idleMs = sentMs - this.#idleSinceMs;
@@ -341,6 +343,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
       sockets.idleTimeouts.recordIdleClose(origin, idleMs);
       return true;
     }
+    // A host sends a reset when its server closes a connection with an unread request.
+    const isPromptReset = code === 'ECONNRESET' && syscall !== undefined && nowMs() - sentMs <= this.#closeRaceMsMax + UNREAD_MS_MAX;
+    if (isPromptReset && request.isResentAfterReset) return true;
     // Other errors are ambiguous. They count as an idle close only if the server's keep-alive timeout was due.
     return (
       IDEMPOTENT.has(request.method) && nowMs() - sentMs <= this.#closeRaceMsMax && sockets.idleTimeouts.mayHaveExpired(origin, idleMs)

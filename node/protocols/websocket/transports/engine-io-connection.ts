@@ -71,6 +71,9 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   get bufferedBytes(): number {
     return this.#carrier.bufferedBytes;
   }
+  get overdueSend(): ConnectFailure | undefined {
+    return this.#carrier.overdueSend;
+  }
 
   send(data: string | Buffer): void {
     if (!this.isOpen) return;
@@ -183,7 +186,7 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     // Polling would hide that the generator has run out of something.
     if (!canPoll || failure.side === 'generator') return this.#fail(failure);
     this.#traceState(`the transport websocket failed (${failure.cause})`);
-    this.#group.onFallback('websocket');
+    this.#group.onFallback('websocket', failure.cause);
     if (!this.isConnecting) return this.#dropProbe();
     this.#carrier.destroy();
     this.#carrier = new HttpChannel(this.#group, this.#init, this, this);

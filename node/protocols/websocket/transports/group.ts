@@ -23,7 +23,7 @@ export interface TransportGroup extends WebSocketConnectionGroup {
   readonly http: TransportHttp;
   readonly wallNowMs: () => number;
   /** Counts a transport that a connection gave up for another one. */
-  readonly onFallback: (transport: TransportName) => void;
+  readonly onFallback: (transport: TransportName, cause: string) => void;
   /** Counts a transport to which an open session has moved. */
   readonly onUpgrade: (transport: TransportName) => void;
 }
@@ -55,5 +55,12 @@ export function httpRequestOf({ method, url, contentType, body }: ChannelRequest
   if (target === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
   const headers = fields.filter((_, index) => !TRANSPORT_HEADERS.includes(fields[index - (index % 2)]));
   if (contentType !== undefined) headers.push('content-type', contentType);
-  return { origin: target.origin, path: target.path, method, headers: withUrlCredentials(headers, httpUrl) ?? headers, body };
+  return {
+    origin: target.origin,
+    path: target.path,
+    method,
+    headers: withUrlCredentials(headers, httpUrl) ?? headers,
+    body,
+    isResentAfterReset: true,
+  };
 }

@@ -3,11 +3,13 @@
 // that have queued up. The protocol supplies the addresses and the framing.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import { UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
 import type { BodyReader, ReadExchange } from '../../http/exchange.ts';
 import { traceResponseHead } from '../../http/trace.ts';
 import type { ReassemblyBudget } from '../codec/websocket.ts';
 import { reassemblyBudgetOf } from '../connect.ts';
 import { type ConnectFailure, messageTooLarge, type PendingHandshake, type WebSocketConnectionInit } from '../connection.ts';
+import { targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { TransportClient } from './transport-client.ts';
 
@@ -32,6 +34,8 @@ export interface ChannelListener {
 
 /** Without a limit, a request that hangs would hold back all later messages unnoticed. */
 const SEND_TIMEOUT_MS = 60_000;
+/** When the endpoint stops, a younger request may only be slow. */
+const SEND_OVERDUE_MS = 5000;
 /** Keeps a server that ends its responses at once, without any frame, from being polled in a busy loop. */
 const EMPTY_RESPONSE_PAUSE_MS = 100;
 /** A frame can hold all messages since the last poll, so it may be this much longer than the longest message. */
@@ -74,6 +78,17 @@ export class HttpChannel implements BodyReader {
 
   get pending(): PendingHandshake {
     return this.#receiver.pending;
+  }
+
+  get overdueSend(): ConnectFailure | undefined {
+    if (this.#sender === null || !this.#isSending) return undefined;
+    const waitedMs = Math.round(this.#group.clock.nowMs() - this.#sender.response.dueMs);
+    if (waitedMs < SEND_OVERDUE_MS) return undefined;
+    return targetFailure(
+      UNANSWERED,
+      this.pending.address,
+      `a POST with messages had no response in ${waitedMs} ms, then the endpoint stopped`,
+    );
   }
 
   send(frame: string): void {

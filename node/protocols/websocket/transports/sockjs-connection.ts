@@ -22,13 +22,10 @@ import type { TransportGroup } from './group.ts';
 import { type ChannelListener, HttpChannel } from './http-channel.ts';
 import type { TransportName } from './selection.ts';
 import { notSockJs, SockJsNegotiation } from './sockjs-negotiation.ts';
+import { STALL_EXTENSION_MS, STALL_MS, setStallTolerantTimeout } from './stall-tolerant-timeout.ts';
 
 /** Servers send a heartbeat every 25 s by default, so two have been missed by then. */
 const HEARTBEAT_TIMEOUT_MS = 60_000;
-/** A timer that is this late shows that the generator has stalled, and may not have read what the server sent. */
-const STALL_MS = 50;
-/** The time that the server then gets in addition. */
-const STALL_EXTENSION_MS = 1000;
 
 const frameReader = new SockJsFrameReader();
 
@@ -41,8 +38,8 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   #negotiation: SockJsNegotiation | null;
   /** Null until /info has responded. */
   #carrier: WebSocketConnection | HttpChannel | null = null;
-  #connectTimer: TimerEntry | null;
-  /** The timeout of the transport that is being tried, and later that of the heartbeat. */
+  #cancelTransportTimeout: (() => void) | null = null;
+  /** The timeout of /info, and later that of the heartbeat. */
   #timer: TimerEntry | null = null;
   #receivedMs = 0;
 
@@ -53,8 +50,10 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     this.#listener = listener;
     this.#negotiation = negotiation;
     this.transport = negotiation.remaining[0];
-    void negotiation.requestInfo().then((failure) => (failure === null ? this.#tryNextTransport(negotiation) : this.#refuse(failure)));
-    this.#connectTimer = clock.at(clock.nowMs() + options.connectTimeout, () =>
+    void negotiation
+      .requestInfo()
+      .then((failure) => (failure === null ? this.#tryNextTransport(negotiation, 'disabled') : this.#refuse(failure)));
+    this.#setTimer(clock.nowMs() + options.connectTimeout, () =>
       this.#refuse(negotiation.noteFailure(timeoutFailure(group, this.pending))),
     );
   }
@@ -70,6 +69,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   }
   get bufferedBytes(): number {
     return this.#carrier?.bufferedBytes ?? 0;
+  }
+  get overdueSend(): ConnectFailure | undefined {
+    return this.#carrier?.overdueSend;
   }
 
   /** SockJS carries only text. */
@@ -97,18 +99,23 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     this.#carrier?.destroy();
   }
 
-  #tryNextTransport(negotiation: SockJsNegotiation): void {
+  /** `cause` says why the current transport is given up, if it is. */
+  #tryNextTransport(negotiation: SockJsNegotiation, cause: string): void {
     if (!this.isConnecting) return;
     const { clock, onFallback } = this.#group;
     const transport = negotiation.remaining.shift() as TransportName;
-    if (this.transport !== undefined && transport !== this.transport) onFallback(this.transport);
+    if (this.transport !== undefined && transport !== this.transport) onFallback(this.transport, cause);
     this.transport = transport;
     try {
       this.#carrier = negotiation.connect(transport, this);
     } catch (error) {
       return this.#refuse({ side: 'generator', cause: 'invalid-request', example: (error as Error).message });
     }
-    this.#setTimer(clock.nowMs() + negotiation.timeoutMs);
+    this.#cancelTimers();
+    this.#cancelTransportTimeout = setStallTolerantTimeout(clock, negotiation.timeoutMs, () => {
+      const description = `${transport} did not open within ${negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
+      this.#failTransport(targetFailure('transport-timeout', this.pending.address, description));
+    });
   }
 
   // The events of the carrier follow.
@@ -132,7 +139,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     this.#carrier?.destroy();
     const mainFailure = negotiation.noteFailure(failure);
     if (negotiation.remaining.length === 0) this.#refuse(mainFailure);
-    else this.#tryNextTransport(negotiation);
+    else this.#tryNextTransport(negotiation, failure.cause);
   }
 
   onChannelFailure(failure: ConnectFailure): void {
@@ -207,32 +214,29 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     return this.#group.options.heartbeatTimeout ?? HEARTBEAT_TIMEOUT_MS;
   }
 
-  #setTimer(atMs: number, callback = this.#onTimer): void {
+  #setTimer(atMs: number, callback = this.#onHeartbeatDue): void {
     const { clock } = this.#group;
     if (this.#timer !== null) clock.cancel(this.#timer);
     this.#timer = clock.at(atMs, callback.bind(this));
   }
 
-  #onTimer(): void {
+  #onHeartbeatDue(): void {
     const nowMs = this.#group.clock.nowMs();
-    if (nowMs - (this.#timer as TimerEntry).atMs > STALL_MS) this.#setTimer(nowMs + STALL_EXTENSION_MS, this.#onTimeout);
-    else this.#onTimeout();
+    if (nowMs - (this.#timer as TimerEntry).atMs > STALL_MS) this.#setTimer(nowMs + STALL_EXTENSION_MS, this.#checkHeartbeat);
+    else this.#checkHeartbeat();
   }
 
-  #onTimeout(): void {
-    if (this.#negotiation !== null) {
-      const description = `${this.transport} did not open within ${this.#negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
-      return this.#failTransport(targetFailure('transport-timeout', this.pending.address, description));
-    }
+  #checkHeartbeat(): void {
     const dueMs = this.#receivedMs + this.#heartbeatTimeoutMs;
     if (dueMs > this.#group.clock.nowMs()) this.#setTimer(dueMs);
     else this.#failTransport(heartbeatTimeout(this.pending.address, this.#heartbeatTimeoutMs));
   }
 
   #cancelTimers(): void {
-    for (const timer of [this.#timer, this.#connectTimer]) if (timer !== null) this.#group.clock.cancel(timer);
+    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#cancelTransportTimeout?.();
     this.#timer = null;
-    this.#connectTimer = null;
+    this.#cancelTransportTimeout = null;
   }
 
   #refuse(failure: ConnectFailure): void {

@@ -91,7 +91,8 @@ export class SockJsNegotiation {
     const { options, http } = this.#group;
     const { address } = this.pending;
     const { websocket, base_url: baseUrl } = (parseJson(response.text()) ?? {}) as Record<string, unknown>;
-    this.timeoutMs = Math.max(options.transportTimeout ?? 0, Math.round(transportTimeoutMs(response.endMs - response.chainDueMs)));
+    const derivedMs = Math.round(transportTimeoutMs(response.endMs - response.chainDueMs));
+    this.timeoutMs = Math.max(options.transportTimeout ?? 0, Math.min(derivedMs, options.connectTimeout));
     if (typeof websocket !== 'boolean') this.#infoFailure = notSockJs(address, `/info ${describeResponse(response)}`);
     if (typeof baseUrl === 'string' && baseUrl !== '') {
       this.#baseUrl = URL.parse(baseUrl, response.request.origin)?.href ?? '';

@@ -61,19 +61,25 @@ export class TransportClient {
       );
     const options = { timeoutMs, redirectsMax: REDIRECTS_MAX, body: 'beginning', expect: SUCCESS } as const;
     return this.#client.send(request, nowMs, options, reader).then((response) => {
-      const failure = this.#failureOf(described.name, response);
+      const failure = this.#failureOf(described, response);
       const isTraced = response.ended !== 'interrupted' && (reader === null || failure !== null);
       if (trace !== undefined && isTraced) traceResponse(trace, response as HttpExchange);
       return failure;
     });
   }
 
-  #failureOf(name: string, response: HttpResponse): ConnectFailure | null {
+  #failureOf({ name, body: messages }: ChannelRequest, response: HttpResponse): ConnectFailure | null {
     const { ended, status } = response;
-    if (ended === 'answered' && status < 300) return null;
+    const secrets = (): string[] => cookieSecrets(this.#init.cookies ?? null, response);
+    if (ended === 'answered' && status < 300) {
+      // A login page or a firewall's page means that the messages never reached the server.
+      const isPage = messages !== undefined && /^\s*</.test(response.text());
+      return isPage
+        ? targetFailure('garbage', this.pending.address, `${name} got a web page: it ${describeResponse(response, secrets)}`)
+        : null;
+    }
     if (ended === 'refused')
       return targetFailure('redirect-refused', this.pending.address, `${name} led to this host, which is not among the run's targets`);
-    const secrets = (): string[] => cookieSecrets(this.#init.cookies ?? null, response);
     const { fields, ...error } = requestErrorOf(name, response, () => describeResponse(response, secrets));
     // These requests have no rows in the table of requests.
     const { request: _, ...otherFields } = fields;

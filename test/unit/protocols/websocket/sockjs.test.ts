@@ -6,6 +6,8 @@ import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
 import { parseFrame, SockJsFrameReader, transportTimeoutMs } from '../../../../node/protocols/websocket/codec/sockjs.ts';
 import { socketProblems } from '../../../../node/protocols/websocket/preflight.ts';
 import { selectTransports, transportsOf } from '../../../../node/protocols/websocket/transports/selection.ts';
+import { setStallTolerantTimeout } from '../../../../node/protocols/websocket/transports/stall-tolerant-timeout.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 
 const messages = (...texts: string[]) => ({ type: 'messages', messages: texts.map((text) => Buffer.from(text)) });
 
@@ -57,4 +59,17 @@ it.each([
 ])('validates %j', (options, keys) => {
   const problems = socketProblems(optionsSchema.parse({ url: 'http://host/events', protocol: 'sockjs', ...options }));
   expect(problems.map(({ key }) => key)).toEqual(keys);
+});
+
+it.each([
+  { stalledUntilMs: 0, expectedMs: 800 },
+  { stalledUntilMs: 790, expectedMs: 2490 },
+  { stalledUntilMs: 5000, expectedMs: 6700 },
+])('times out after $expectedMs ms if the generator stalls for $stalledUntilMs ms', async ({ stalledUntilMs, expectedMs }) => {
+  const clock = new ManualClock(0);
+  const nowMs = (): number => (clock.nowMs() === 0 ? 0 : Math.max(clock.nowMs(), stalledUntilMs));
+  const firedMs: number[] = [];
+  setStallTolerantTimeout({ ...clock, nowMs }, 800, () => firedMs.push(nowMs()));
+  await clock.advance(10_000);
+  expect(firedMs).toEqual([expectedMs]);
 });

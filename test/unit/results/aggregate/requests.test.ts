@@ -47,7 +47,7 @@ it('breaks sockets down by transport', () => {
   const aggregate = createAggregate({ isWinner: () => true });
   addSecond(aggregate, 1, (recorder) => {
     const series = createWebsocketSeries(recorder);
-    series.countFallback('websocket');
+    series.countFallback('websocket', 'status-400');
     for (const transport of [undefined, 'websocket', 'xhr-polling'] as const) {
       series.over(transport).sessions.add(1);
       series.over(transport).answered.add(transport !== 'xhr-polling');
@@ -56,8 +56,21 @@ it('breaks sockets down by transport', () => {
   const rows = summarizeRequests(aggregate, [{ type: 'websocket', metrics: websocketMetrics }], 1000)?.rows;
   expect(rows?.map(({ name, failed }) => `${name} ${failed}`)).toEqual(['message (xhr-polling) 1', 'message 0', 'message (websocket) 0']);
   expect(transportNotes(aggregate, 'shop')).toEqual([
-    'connections: 1 opened over websocket, 1 opened over xhr-polling, 1 fell back from websocket (shop)',
+    'connections fell back to another transport: 1 from websocket with the cause status-400 (shop)',
   ]);
+});
+
+it('has a connect row for each transport, and no note without a fallback', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  addSecond(aggregate, 1, (recorder) => {
+    const series = createWebsocketSeries(recorder).over('polling');
+    series.sessions.add(1);
+    series.connectFailed.add(false);
+  });
+  expect(summarizeRequests(aggregate, [{ type: 'websocket', metrics: websocketMetrics }], 1000)?.rows).toMatchObject([
+    { name: 'connect (polling)' },
+  ]);
+  expect(transportNotes(aggregate, 'shop')).toEqual([]);
 });
 
 it('labels a row that a script shares with the type of its protocol', () => {
