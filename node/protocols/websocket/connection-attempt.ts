@@ -165,7 +165,7 @@ export class ConnectionAttempt implements WebSocketListener {
     const connection = this.#connection as WebSocketConnection;
     series.connectFailed.add(false);
     series.connecting.record(atMs - dueMs - handshakeLookupMs(this.#group, connection.pending, dueMs));
-    listener.account?.enterRoom(this.#url);
+    listener.account?.enterRoom(this.#url, connection.transport);
     if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
     if (options.idleTimeout !== undefined) this.#watchSilence(atMs, options.idleTimeout);

@@ -4,6 +4,7 @@
 import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
 import type { MessageId } from './gap-detector.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { TransportName } from './transports/selection.ts';
 
 /** The variables that cannot put the endpoints of one meeting into different rooms. */
 const SHARED_VARIABLE = /^(vars|targets|group|run|scenario|setup|meeting|message)\./;
@@ -31,15 +32,39 @@ export class Room {
   broadcast: MessageId | null = null;
   #latestId = '';
   #receivers = 0;
+  /** By transport: its listeners while none has had a message, and null afterwards. */
+  #unserved: Map<TransportName, number | null> | null = null;
+  /** Their sum. They do not count against a majority, which would hide a transport that delivers nothing. */
+  #unservedSize = 0;
 
   constructor(key: string) {
     this.key = key;
   }
 
-  recordDelivery(id: MessageId): void {
+  resize(change: 1 | -1, transport: TransportName | undefined): void {
+    this.size += change;
+    if (transport === undefined) return;
+    this.#unserved ??= new Map();
+    const listeners = this.#unserved.get(transport);
+    if (listeners === null) return;
+    this.#unserved.set(transport, (listeners ?? 0) + change);
+    this.#unservedSize += change;
+  }
+
+  #markServed(transport: TransportName): void {
+    const listeners = this.#unserved?.get(transport);
+    if (typeof listeners !== 'number') return;
+    this.#unserved?.set(transport, null);
+    this.#unservedSize -= listeners;
+    // An earlier majority did not include these listeners.
+    this.broadcast = null;
+  }
+
+  recordDelivery(id: MessageId, transport?: TransportName): void {
+    if (transport !== undefined) this.#markServed(transport);
     this.#receivers = id.text === this.#latestId ? this.#receivers + 1 : 1;
     this.#latestId = id.text;
-    if (this.#receivers > Math.max(1, this.size / 2)) this.broadcast = id;
+    if (this.#receivers > Math.max(1, (this.size - this.#unservedSize) / 2)) this.broadcast = id;
   }
 }
 
@@ -63,15 +88,17 @@ export class Rooms {
   }
 
   /** `url` is the rendered URL. An endpoint's values cost memory from their first use, so they are read only if needed. */
-  enter(url: string, endpoint: { readonly values: TemplateValues }): Room {
+  enter(url: string, endpoint: { readonly values: TemplateValues }, transport?: TransportName): Room {
     const meeting = this.#usesMeeting ? endpoint.values['meeting.index'] : '';
     const key = `${meeting} ${url.split('?', 1)[0]}`;
     const room = this.#byKey.get(key) ?? new Room(key);
-    if (room.size++ === 0) this.#byKey.set(key, room);
+    if (room.size === 0) this.#byKey.set(key, room);
+    room.resize(1, transport);
     return room;
   }
 
-  leave(room: Room): void {
-    if (--room.size === 0) this.#byKey.delete(room.key);
+  leave(room: Room, transport?: TransportName): void {
+    room.resize(-1, transport);
+    if (room.size === 0) this.#byKey.delete(room.key);
   }
 }

@@ -8,6 +8,7 @@ import type { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { MessageId } from './gap-detector.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { Room, Rooms } from './rooms.ts';
+import type { TransportName } from './transports/selection.ts';
 import type { UnsentMessages } from './unsent-messages.ts';
 
 /** A response, pong or message is not overdue before it is this late. */
@@ -105,6 +106,8 @@ export class SocketAccount {
   #receivedMs = Number.POSITIVE_INFINITY;
   #longestSender: MessageId | null = null;
   #room: Room | null = null;
+  /** The transport with which the endpoint entered its room. */
+  #transport: TransportName | undefined;
   #hasOwnEcho = false;
 
   constructor(group: SocketAccountGroup, context: SocketAccountContext) {
@@ -120,12 +123,13 @@ export class SocketAccount {
     for (const tally of this.#tallies) tally.expectation.set(tally.isDelivered);
   }
 
-  enterRoom(url: string): void {
-    this.#room = this.#group.listening?.rooms?.enter(url, this.#context) ?? null;
+  enterRoom(url: string, transport?: TransportName): void {
+    this.#transport = transport;
+    this.#room = this.#group.listening?.rooms?.enter(url, this.#context, transport) ?? null;
   }
 
   #leaveRoom(): void {
-    if (this.#room !== null) this.#group.listening?.rooms?.leave(this.#room);
+    if (this.#room !== null) this.#group.listening?.rooms?.leave(this.#room, this.#transport);
     this.#room = null;
   }
 
@@ -196,7 +200,7 @@ export class SocketAccount {
     const stopMs = stopMsOf(id);
     if (stopMs > stopMsOf(this.#longestSender)) this.#longestSender = id;
     if (rooms === null && stopMs > stopMsOf(listening.longestSender)) listening.longestSender = id;
-    if (rooms?.isAmbiguous === false) this.#room?.recordDelivery(id);
+    if (rooms?.isAmbiguous === false) this.#room?.recordDelivery(id, this.#transport);
   }
 
   /** Called once per second. */

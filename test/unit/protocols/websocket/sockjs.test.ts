@@ -4,7 +4,9 @@ import SockJS from 'sockjs-client';
 import { expect, it } from 'vitest';
 import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
 import { parseFrame, SockJsFrameReader, transportTimeoutMs } from '../../../../node/protocols/websocket/codec/sockjs.ts';
+import { MessageIdParser } from '../../../../node/protocols/websocket/gap-detector.ts';
 import { socketProblems } from '../../../../node/protocols/websocket/preflight.ts';
+import { Room } from '../../../../node/protocols/websocket/rooms.ts';
 import { selectTransports, transportsOf } from '../../../../node/protocols/websocket/transports/selection.ts';
 import { setStallTolerantTimeout } from '../../../../node/protocols/websocket/transports/stall-tolerant-timeout.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -59,6 +61,18 @@ it.each([
 ])('validates %j', (options, keys) => {
   const problems = socketProblems(optionsSchema.parse({ url: 'http://host/events', protocol: 'sockjs', ...options }));
   expect(problems.map(({ key }) => key)).toEqual(keys);
+});
+
+it('recognizes a broadcast although the transport of most listeners delivers nothing', () => {
+  const room = new Room('lobby');
+  const ids = new MessageIdParser();
+  for (let index = 0; index < 10; index++) room.resize(1, index < 2 ? 'websocket' : 'xhr-polling');
+  room.recordDelivery(ids.read('first'), 'websocket');
+  room.recordDelivery(ids.read('first'), 'websocket');
+  expect(room.broadcast?.text).toBe('first');
+  // Polling works after all, so the server addresses only some listeners.
+  room.recordDelivery(ids.read('second'), 'xhr-polling');
+  expect(room.broadcast).toBeNull();
 });
 
 it.each([
