@@ -40,8 +40,12 @@ export interface DegradationSubject {
   readonly tolerable?: readonly Failure[];
   /** A score of the audio, which must fall to its worst when the audio does not arrive in time. */
   readonly mos?: string;
+  /** For endpoints that join before their streams begin: a trend that each records once, when they have begun. */
+  readonly readyMetric?: string;
   /** The cells compete for the CPU, which would lower the quality of the healthy one. It then runs first, alone. */
   readonly isExpensive?: true;
+  /** A cell that is too large to run beside the others. */
+  readonly runsLast?: Failure;
   readonly needs?: readonly SystemProgram[];
 }
 

@@ -84,6 +84,7 @@ function summariesOf(
 
 /** Prepares one cell, and returns the function that runs its load. */
 async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubject, failure: Failure | null) {
+  const { readyMetric = 'ep_join_duration' } = subject;
   const closers: (() => unknown)[] = [];
   let onsetMs = Number.POSITIVE_INFINITY;
   const sinceOnsetMs = () => Math.max(0, monotonicNowMs() - onsetMs);
@@ -103,7 +104,7 @@ async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubj
     try {
       worker.grant(PLANNED_MS);
       for (const shard of shards) worker.load(shard);
-      await until('every endpoint has joined', () => trendOf(worker.metric('ep_join_duration')).count >= endpoints, 60_000);
+      await until('every endpoint has joined', () => trendOf(worker.metric(readyMetric)).count >= endpoints, 60_000);
       onsetMs = monotonicNowMs() + HEALTHY_MS;
       await sleep(HEALTHY_MS);
       const healthyDeltas = worker.sent.filter((message) => message.type === 'delta').length;
@@ -148,9 +149,9 @@ function improvements(better: Summary, worse: Summary): string[] {
 const explain = ({ verdict, delivery, errors }: Summary): string =>
   JSON.stringify({ reasons: verdict.reasons.map(({ message }) => message), delivery, errors: errors.causes.map(({ example }) => example) });
 
-export function degradationSuite(type: EndpointType<unknown>, subject: DegradationSubject, selected: readonly Failure[] = FAILURES): void {
+export function degradationSuite(type: EndpointType<unknown>, subject: DegradationSubject): void {
   const need = needs(...(subject.needs ?? []));
-  const failures = selected.filter((failure) => subject.impossible?.[failure] === undefined);
+  const failures = FAILURES.filter((failure) => subject.impossible?.[failure] === undefined);
   const results = new Map<Failure | null, CellResult>();
   const gains = (better: Failure | null, worse: Failure): string =>
     improvements(results.get(better)!.afterOnset, results.get(worse)!.afterOnset).join('; ');
@@ -160,7 +161,9 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
     beforeAll(async () => {
       const cells = [];
       for (const failure of [null, ...failures]) cells.push({ failure, run: await prepareCell(type, subject, failure) });
-      for (const batch of subject.isExpensive ? [cells.slice(0, 1), cells.slice(1)] : [cells])
+      const first = subject.isExpensive ? cells.splice(0, 1) : [];
+      const last = cells.filter(({ failure }) => failure === subject.runsLast);
+      for (const batch of [first, cells.filter((cell) => !last.includes(cell)), last])
         await Promise.all(batch.map(async ({ failure, run }) => results.set(failure, await run())));
     }, 180_000);
 
