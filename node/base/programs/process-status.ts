@@ -1,7 +1,7 @@
 // Reads whether a process is alive and when it started. The start time identifies it, because PIDs are reused. A zombie
 // still has its PID but counts as dead.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 /** Returns the fields of /proc/PID/stat from the third (the state), or none for a missing process. */
 export function statFieldsOf(pid: number): string[] {
@@ -21,6 +21,12 @@ export function statFieldsOf(pid: number): string[] {
 export function startTicksOf(pid: number): string {
   const fields = statFieldsOf(pid);
   return fields[0] === 'Z' ? '' : (fields[19] ?? '');
+}
+
+/** Returns the process groups of a session (fields 5 and 6 of /proc/PID/stat), or none where there is no /proc. */
+export function processGroupsOf(sessionId: number): number[] {
+  const pids = existsSync('/proc/self/stat') ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
+  return pids.map(statFieldsOf).flatMap(([, , groupId, session]) => (Number(session) === sessionId ? [Number(groupId)] : []));
 }
 
 export function isProcessAlive(pid: number): boolean {

@@ -8,6 +8,7 @@ import type { Readable, Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import type { Redactor } from '../redactor.ts';
 import { isSecretName, looseName } from '../secrets.ts';
+import { processGroupsOf } from './process-status.ts';
 import { openRedactedLog } from './redacted-log.ts';
 import { findSetpriv } from './setpriv.ts';
 
@@ -25,6 +26,8 @@ export interface ProgramInit {
   readonly logBytesMax: number;
   /** Redacts the log. */
   readonly redactor?: Redactor | undefined;
+  /** Also kills descendants that start their own process group, as `timeout` does. It costs a scan of all processes. */
+  readonly killsSession?: boolean;
 }
 
 /** `code` is null if the program was killed by a signal or never ran. A guardian reports a signal as 128 plus its number. */
@@ -63,7 +66,7 @@ function watchExit(): void {
   if (isExitWatched) return;
   isExitWatched = true;
   process.on('exit', () => {
-    for (const child of runningChildren) killGroup(child);
+    for (const child of runningChildren) killGroup(child.pid);
   });
 }
 
@@ -123,17 +126,20 @@ export function startProgram(init: ProgramInit): Program {
       if (child.pid === undefined) end(false, null, error.message);
     });
     // Leftover descendants would keep its output pipes open.
-    child.once('exit', () => killGroup(child));
+    child.once('exit', () => {
+      killGroup(child.pid);
+      if (init.killsSession && child.pid !== undefined) processGroupsOf(child.pid).forEach(killGroup);
+    });
     // Use 'close' instead of 'exit', so that its last output is read first.
     child.once('close', (code, signal) => end(true, code, signal === null ? `exit code ${code}` : `signal ${signal}`));
   });
-  return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child), ended };
+  return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child.pid), ended };
 }
 
-function killGroup(child: Child): void {
-  if (child.pid === undefined) return;
+function killGroup(groupId: number | undefined): void {
+  if (groupId === undefined) return;
   try {
-    process.kill(-child.pid, 'SIGKILL');
+    process.kill(-groupId, 'SIGKILL');
   } catch {
     // The group has already exited.
   }

@@ -55,6 +55,7 @@ export function startScript(group: GroupContext<BrowserOptions>, context: Endpoi
     logPath: join(group.workFolder, `selenium-${group.group}-${context.endpointIndex}.log`),
     logBytesMax: LOG_BYTES_MAX,
     redactor: group.redactor,
+    killsSession: true,
   });
   stdout.resume();
   let output = '';
