@@ -45,6 +45,7 @@ export class PageObserver implements AllowlistProxyInit {
   /** The Web Vitals that can still increase, for the current document of each tab. */
   readonly #vitals = new Map<Page, Map<string, number>>();
   #isEnded = false;
+  #hasHadPeerConnection = false;
 
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
     this.#group = group;
@@ -55,6 +56,10 @@ export class PageObserver implements AllowlistProxyInit {
       context.reportScore?.(quality.kind, quality.score);
       onPair({ ...quality, subscriber });
     });
+  }
+
+  get hasHadPeerConnection(): boolean {
+    return this.#hasHadPeerConnection;
   }
 
   readonly isAllowed = (hostPort: string): boolean => {
@@ -86,6 +91,7 @@ export class PageObserver implements AllowlistProxyInit {
         this.#updateVital(page, message.name, message.value);
         break;
       case 'phase':
+        this.#hasHadPeerConnection = true;
         recorder.trend(`webrtc_${message.name}`).record(message.ms);
         break;
       case 'first-packet':

@@ -16,6 +16,7 @@ import { startMisbehavingServer } from '../../compliance/misbehaving-server.ts';
 import { startMediamtx } from '../../support/peers/mediamtx.ts';
 import { needs, needsAll, needsInstalled } from '../../support/prerequisites.ts';
 import { createSwarmHarness, HARNESS_VARIABLE, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 import { seleniumCommand, VISIT } from '../../support/web/selenium-scripts.ts';
 
@@ -140,6 +141,13 @@ describe.skipIf(need.isMissing)(need.title('a Selenium script'), { timeout: SWAR
       'failures',
       /^step-failed:script.*alone/,
     ],
+    [
+      'only logs that an element is missing',
+      "const d = start(); await d.get(url); await d.wait(until.elementLocated(By.css('#absent')), 1).catch(console.error); await d.quit()",
+      {},
+      'failures',
+      /^step-failed:script.*#absent/,
+    ],
     ['ignores a missing page', "await start().get(url + 'missing')", {}, 'failures', /^status-404/],
     [
       'waits for a page in vain',
@@ -168,6 +176,41 @@ describe.skipIf(need.isMissing)(need.title('a Selenium script'), { timeout: SWAR
     running.abort('leave');
     await running.ended;
     expect(harness.broken).toEqual([expect.stringMatching(/^webdriver-unused/)]);
+  });
+
+  it('that opens no page is a generator error however short its planned stay is', async () => {
+    const behavior = { url: origin, command: ['sleep', '600'] };
+    const real = { type: 'browser', load: { endpoints: 1, shape: [{ step: '100%', for: '2500ms' }] }, behavior };
+    const worker = await startWorkerHarness({ scenario: JSON.stringify({ name: 'short', groups: { real } }), targets: [origin] });
+    onTestFinished(worker.close);
+    await worker.runAll();
+    expect(worker.errors()).toMatchObject([{ side: 'generator', cause: 'webdriver-unused' }]);
+  });
+
+  it('that spends its stay waiting for an element is an error of the target', async () => {
+    const harness = await prepare(`const driver = start();
+      const startMs = Date.now();
+      await driver.get(url);
+      const look = () => driver.findElements(By.css('#absent'));
+      await look();
+      await driver.sleep(Math.max(5100, Date.now() - startMs + 3000));
+      await look();
+      await fetch(url + 'said/waiting');
+      await driver.wait(until.elementLocated(By.css('#absent')));`);
+    const running = harness.run(1_000);
+    await until('it has waited', () => beacons.includes('waiting'), SWARM_TIMEOUT_MS);
+    running.abort('leave');
+    await running.ended;
+    expect(harness).toMatchObject({ failures: [expect.stringMatching(/^step-failed:script.*#absent/)], broken: [] });
+    expect(harness.joined()).toBe(0);
+  });
+
+  it('is stopped although its wrapper has moved it to another process group', async () => {
+    const harness = await prepare('', { command: ['sh', '-c', 'timeout 90 sleep 600 >/dev/null 2>&1; echo done'] });
+    const running = harness.run(1_000);
+    await until('it has started', () => processesMatching(/^\d+ sleep 600/).length > 0, SWARM_TIMEOUT_MS);
+    running.abort('now');
+    await until('no process is left', () => kit.processes().length === 0, 30_000);
   });
 
   it('is not started with a ChromeDriver that is missing or has another version', async () => {

@@ -22,7 +22,7 @@ const REDUNDANT =
   /^(se:|--(headless|incognito|disable-gpu|disable-dev-shm-usage|mute-audio|autoplay-policy|use-fake-\w+-for-media-stream)$)/;
 
 const capabilitiesSchema = z.looseObject({
-  timeouts: z.looseObject({}).optional(),
+  timeouts: z.looseObject({}).nullish(),
   'goog:chromeOptions': z.looseObject({ args: z.array(z.string()).optional() }).optional(),
 });
 const requestSchema = z.object({

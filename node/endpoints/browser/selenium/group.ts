@@ -7,6 +7,7 @@ import type { Problem } from '../../../base/errors.ts';
 import { createWorstPairs } from '../../../protocols/webrtc/worst-pairs.ts';
 import { loadPlaywright } from '../chromium.ts';
 import type { BrowserOptions } from '../options.ts';
+import { registerScriptFiles } from './script-files.ts';
 import { type SeleniumComponents, SeleniumEndpoint } from './selenium-endpoint.ts';
 import { DRIVER_HINT, driverProgram, probeDriver } from './versions.ts';
 
@@ -20,6 +21,7 @@ export function seleniumProblems(options: BrowserOptions, environment: Validatio
     return unusedKeys.map((key) => ({ code, message: `${key} applies only to a Selenium script`, hint, key }));
   }
   const problems = programProblems(options, environment);
+  registerScriptFiles(options.command, environment);
   if (options.steps.length > 0 || options.script !== undefined)
     problems.push({ code, message: 'command cannot be combined with steps or script', hint: 'use two groups', key: 'command' });
   if (options.environment?.SELENIUM_REMOTE_URL !== undefined)

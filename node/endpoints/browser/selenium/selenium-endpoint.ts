@@ -11,7 +11,8 @@ import type { BrowserOptions } from '../options.ts';
 import { firstLineOf, PageObserver } from '../page-observer.ts';
 import { InvalidStepError, isWebUrl, PageLoadError } from '../steps.ts';
 import { honorCapabilities } from './capabilities.ts';
-import { type PageState, scriptFailure } from './script-failure.ts';
+import { ElementWait } from './element-wait.ts';
+import { mentionsExpiredWait, type PageState, scriptFailure } from './script-failure.ts';
 import { type ScriptEnd, type ScriptProcess, startScript } from './script-process.ts';
 import { errorOf, errorResponse, startWebDriverServer, type WebDriverCommand, type WebDriverResponse } from './webdriver-server.ts';
 import { WebDriverSession } from './webdriver-session.ts';
@@ -22,6 +23,8 @@ const SESSIONS_MAX = 8;
 const CLEANUP_COMMAND = /^DELETE |\/(screenshot|source|log)$/;
 /** A script that is stopped sooner may still have been starting. */
 const SCRIPT_START_MS = 3_000;
+/** A shorter wait for an element can be an ordinary one that the end of the stay has interrupted. */
+const ENDLESS_WAIT_MS_MIN = 5_000;
 const UNUSED_HINT = 'create a remote driver with the address in SELENIUM_REMOTE_URL';
 
 export interface SeleniumComponents {
@@ -44,6 +47,8 @@ export class SeleniumEndpoint implements Endpoint {
   readonly #observer: PageObserver;
   readonly #sessions = new Set<WebDriverSession>();
   readonly #finished = Promise.withResolvers<void>();
+  readonly #wait = new ElementWait();
+  #loadedAtMs = 0;
   #isFinished = false;
   #hasHadBrowser = false;
   #page: PageState = 'none';
@@ -77,7 +82,10 @@ export class SeleniumEndpoint implements Endpoint {
     const startMs = clock.nowMs();
     const script = this.#isFinished ? null : this.#startScript(server.url, startMs);
     await this.#finished.promise;
-    this.#reportUnusedStay(clock.nowMs() - startMs);
+    if (this.#context.leaving !== null && this.#context.leaving !== 'now') {
+      this.#reportUnusedStay(startMs);
+      this.#reportEndlessWait();
+    }
     script?.kill();
     server.close();
     if (this.#context.leaving !== 'now') await Promise.all([...this.#sessions].map((session) => session.leavePages(this.#context.graceMs)));
@@ -101,24 +109,41 @@ export class SeleniumEndpoint implements Endpoint {
   }
 
   /** A run that is shorter than `timeout` must not pass without a single page either. */
-  #reportUnusedStay(stayMs: number): void {
-    const { leaving } = this.#context;
-    const isStarting = stayMs < SCRIPT_START_MS || this.#pendingCommands > 0;
-    if (leaving === null || leaving === 'now' || isStarting || this.#components.hasOpenedPage) return;
-    this.#context.reportGeneratorError('webdriver-unused', `the script had opened no page at the end of its stay: ${UNUSED_HINT}`);
+  #reportUnusedStay(startMs: number): void {
+    const nowMs = this.#group.clock.nowMs();
+    const isStarting = nowMs - startMs < SCRIPT_START_MS || this.#pendingCommands > 0;
+    const isCutShort = this.#context.stopAtMs - nowMs > SCRIPT_START_MS;
+    if (this.#components.hasOpenedPage || (isStarting && isCutShort)) return;
+    const hint = this.#sessions.size > 0 ? 'lengthen the stay' : `${UNUSED_HINT}, or lengthen the stay`;
+    this.#context.reportGeneratorError('webdriver-unused', `the script had opened no page at the end of its stay: ${hint}`);
+  }
+
+  /** The script's own time limit can be longer than its stay. A script that is in a call may be waiting for the call's end. */
+  #reportEndlessWait(): void {
+    const nowMs = this.#group.clock.nowMs();
+    const limitMs = Math.max((nowMs - this.#loadedAtMs) / 2, ENDLESS_WAIT_MS_MIN);
+    if (this.#page !== 'loaded' || this.#observer.hasHadPeerConnection || this.#wait.durationMs(nowMs) < limitMs) return;
+    this.#recordStep('script', nowMs, false);
+    this.#context.fail('step-failed:script', `script: no element matched ${this.#wait.selector} before the end of the stay`);
+    this.#context.disconnected();
   }
 
   #handleExit(end: ScriptEnd, startMs: number): void {
     if (this.#isFinished) return;
     if (end.code === 0 && this.#page === 'none')
       return this.#failAsGeneratorError('webdriver-unused', `the script exited without opening a page: ${UNUSED_HINT}`);
-    if (end.code === 0) {
+    // A handler such as `.catch(console.error)`, or a wrapper's pipe, hides the failure from the exit code.
+    const { selector } = this.#wait;
+    const hasGivenUp = selector !== null && mentionsExpiredWait(end);
+    if (end.code === 0 && !hasGivenUp) {
       this.#recordStep('script', startMs, true);
       return this.#endAsIntended();
     }
     const error = scriptFailure(end, this.#page, this.#lastErrorCode);
     if (error instanceof InvalidStepError) return this.#failAsGeneratorError(error.cause, error.message);
     this.#recordStep('script', startMs, false);
+    // Python's TimeoutException does not say what the script was waiting for.
+    if (hasGivenUp) error.message = `no element matched ${selector}: ${error.message}`;
     this.#failStep('script', error);
     this.leave();
   }
@@ -127,8 +152,11 @@ export class SeleniumEndpoint implements Endpoint {
     this.#pendingCommands++;
     this.#restartIdleTimer();
     try {
+      if (CLEANUP_COMMAND.test(`${command.method} ${command.path}`)) return await this.#route(command, proxyUrl);
+      this.#wait.handleCommand(command, this.#group.clock.nowMs());
       const response = await this.#route(command, proxyUrl);
-      if (!CLEANUP_COMMAND.test(`${command.method} ${command.path}`)) this.#lastErrorCode = errorOf(response)?.error;
+      this.#wait.handleResponse(response, this.#group.clock.nowMs());
+      this.#lastErrorCode = errorOf(response)?.error;
       return response;
     } finally {
       this.#pendingCommands--;
@@ -200,6 +228,7 @@ export class SeleniumEndpoint implements Endpoint {
     if (this.#isFinished) return;
     this.#expectPage();
     if (isOk) {
+      if (this.#page !== 'loaded') this.#loadedAtMs = this.#group.clock.nowMs();
       this.#page = 'loaded';
       this.#observer.stepSucceeded();
       this.#context.joined();

@@ -85,6 +85,7 @@ export async function startWebDriverServer(handler: Handler, trace?: Trace): Pro
   const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const { status, value } = await respond(request).catch((error: Error) => errorResponse(500, 'unknown error', error.message));
     response.statusCode = status;
+    response.setHeader('cache-control', 'no-cache');
     response.setHeader('content-type', 'application/json; charset=utf-8').end(JSON.stringify({ value }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

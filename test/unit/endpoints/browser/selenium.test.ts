@@ -2,11 +2,13 @@
 // of a script's failure.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { ok } from '../../../../node/base/errors.ts';
+import { fail, ok } from '../../../../node/base/errors.ts';
 import { endpointType } from '../../../../node/endpoints/browser/index.ts';
 import { honorCapabilities } from '../../../../node/endpoints/browser/selenium/capabilities.ts';
+import { ElementWait } from '../../../../node/endpoints/browser/selenium/element-wait.ts';
 import { scriptFailure } from '../../../../node/endpoints/browser/selenium/script-failure.ts';
-import { startWebDriverServer } from '../../../../node/endpoints/browser/selenium/webdriver-server.ts';
+import { registerScriptFiles } from '../../../../node/endpoints/browser/selenium/script-files.ts';
+import { errorResponse, startWebDriverServer } from '../../../../node/endpoints/browser/selenium/webdriver-server.ts';
 import { TrackDelivery } from '../../../../node/endpoints/browser/track-delivery.ts';
 import { DeliveryAccount } from '../../../../node/stats/delivery-account.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
@@ -34,6 +36,7 @@ it('ignores the capabilities that would replace the browser, its proxy or its ca
     flags: ['--lang=de'],
     ignored: ['browserName', '--proxy-server', '--use-file-for-fake-video-capture', 'webSocketUrl', 'debuggerAddress'],
   });
+  expect(honorCapabilities({ capabilities: { alwaysMatch: { timeouts: null } } }, 9)).not.toBeNull();
   expect(honorCapabilities({ desiredCapabilities: {} }, 9)).toBeNull();
 });
 
@@ -59,11 +62,53 @@ it.each([
   ["E       KeyError: 'ROOM'\n1 failed in 2s", 1, 'loaded', undefined, 'script-error'],
   ['TypeError: driver.fnd is not a function\n    at join.js:3\n\nNode.js v24', 1, 'loaded', undefined, 'script-error'],
   ['Exception in thread "main" java.lang.NullPointerException\n\tat Join.main', 1, 'loaded', undefined, 'script-error'],
+  ["Error: Cannot find module './chat'", 1, 'loaded', undefined, 'script-error'],
   ['', 137, 'loaded', undefined, 'script-error'],
   ['', 1, 'loaded', 'invalid session id', 'script-error'],
   ['', 1, 'loaded', 'invalid selector', 'invalid-selector'],
 ] as const)('attributes %j with exit code %i, the page %s and the last error %s to %s', (output, code, page, lastError, cause) => {
   expect(scriptFailure({ isStarted: true, code, description: '', output }, page, lastError).cause ?? 'target').toBe(cause);
+});
+
+it.each<[string, Record<string, string>]>([
+  ['node ./join.js', { 'join.js': "require('./pages'); import a from './a.json'", 'a.json': '', 'pages/index.js': "require('../join')" }],
+  ['./bin/run', { 'bin/run': '. ./env.sh; python3 "$DIR/a.py" $(dirname $0)/b.py', 'env.sh': '', 'bin/a.py': '', 'bin/b.py': '' }],
+  ['python3 -m unittest -v join.Guest', { 'join.py': 'import os, pages as p\nopen("keys.json"); run("../outside.py")', 'pages.py': '' }],
+  [
+    'pytest tests/join.py',
+    {
+      'tests/join.py': 'from pages import (\n  lobby,\n)',
+      'conftest.py': '',
+      'pages/__init__.py': '',
+      'pages/lobby.py': 'from .base import *',
+      'pages/base.py': '',
+    },
+  ],
+])('sends the source files of %s to the nodes, and no others', (command, needed) => {
+  const files: Record<string, string> = { ...needed, 'unused.py': '', 'keys.json': '', '../outside.py': '' };
+  const sent: string[] = [];
+  registerScriptFiles(command.split(' '), {
+    read(path) {
+      const name = path.slice('./'.length);
+      if (files[name] === undefined) return fail({ code: 'QUILT_FILE', message: 'missing' });
+      sent.push(name);
+      return ok(Buffer.from(files[name]));
+    },
+  });
+  expect(sent.sort()).toEqual(Object.keys(needed).sort());
+});
+
+it('measures implicit and explicit waits for an element, but not the sleep after one', () => {
+  const wait = new ElementWait();
+  const lookup = { method: 'POST', path: '/session/1/element', parameters: { value: '#join' } };
+  wait.handleCommand(lookup, 100);
+  expect(wait.durationMs(400)).toBe(300);
+  wait.handleResponse(errorResponse(404, 'no such element', ''), 500);
+  expect(wait.durationMs(9000)).toBe(400);
+  wait.handleCommand(lookup, 9100);
+  expect(wait.durationMs(9100)).toBe(9000);
+  wait.handleResponse({ status: 200, value: {} }, 9200);
+  expect(wait.durationMs(9200)).toBe(0);
 });
 
 it('keeps expecting the tracks of one tab when another navigates', () => {
