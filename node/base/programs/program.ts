@@ -54,19 +54,24 @@ export interface Program {
  * A parent-death signal reaches only one process, so it goes to a shell that just waits and then kills the whole group.
  * The shell passes its stdin explicitly, because a background command would otherwise get none.
  */
-const GUARDIAN_SCRIPT = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
+const guardianScript = (onDeath: string): string => `trap '${onDeath}' TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!`;
+const KILL_GROUP = 'kill -9 0';
+/** After the name in /proc/PID/stat, the third and fourth fields are the process group and the session. */
+const KILL_SESSION =
+  'for file in /proc/[0-9]*/stat; do read -r stat <$file && set -- ${stat##*) } && [ "$4" = $$ ] && [ "$3" != $$ ] && kill -9 -$3; ' +
+  `done 2>/dev/null; ${KILL_GROUP}`;
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
 /** Process groups to kill when this process exits for any reason. */
-const runningChildren = new Set<Child>();
+const runningChildren = new Map<Child, ProgramInit>();
 let isExitWatched = false;
 
 function watchExit(): void {
   if (isExitWatched) return;
   isExitWatched = true;
   process.on('exit', () => {
-    for (const child of runningChildren) killGroup(child.pid);
+    for (const [child, init] of runningChildren) killDescendants(child, init);
   });
 }
 
@@ -77,13 +82,14 @@ function watchExit(): void {
 const isLoaderVariable = ([name]: readonly [string, string]): boolean => /^(PATH$|(DY)?LD_)/.test(name);
 
 /** Returns the command, prefixed to set the parent-death signal and the loader's variables. */
-function argvOf({ command, environment = {} }: ProgramInit): string[] {
+function argvOf({ command, environment = {}, killsSession }: ProgramInit): string[] {
   const assignments = Object.entries(environment)
     .filter(isLoaderVariable)
     .map(([name, value]) => `${name}=${value}`);
   const setpriv = findSetpriv();
+  const guardian = guardianScript(killsSession ? KILL_SESSION : KILL_GROUP);
   return [
-    ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN_SCRIPT, 'guardian']),
+    ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', guardian, 'guardian']),
     ...(assignments.length > 0 ? ['/usr/bin/env', ...assignments] : []),
     ...command,
   ];
@@ -113,7 +119,7 @@ export function startProgram(init: ProgramInit): Program {
   const env = { ...inheritedVariables(init.inherited), ...Object.fromEntries(added) };
   const child: Child = spawn(file, args, { cwd: init.folder, env, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
-  runningChildren.add(child);
+  runningChildren.set(child, init);
   captureStderr(child, init);
   // Ignore write errors. `ended` reports that the program is gone.
   child.stdin.on('error', () => {});
@@ -126,14 +132,16 @@ export function startProgram(init: ProgramInit): Program {
       if (child.pid === undefined) end(false, null, error.message);
     });
     // Leftover descendants would keep its output pipes open.
-    child.once('exit', () => {
-      killGroup(child.pid);
-      if (init.killsSession && child.pid !== undefined) processGroupsOf(child.pid).forEach(killGroup);
-    });
+    child.once('exit', () => killDescendants(child, init));
     // Use 'close' instead of 'exit', so that its last output is read first.
     child.once('close', (code, signal) => end(true, code, signal === null ? `exit code ${code}` : `signal ${signal}`));
   });
   return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child.pid), ended };
+}
+
+function killDescendants({ pid }: Child, { killsSession }: ProgramInit): void {
+  killGroup(pid);
+  if (killsSession && pid !== undefined) processGroupsOf(pid).forEach(killGroup);
 }
 
 function killGroup(groupId: number | undefined): void {

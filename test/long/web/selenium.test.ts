@@ -260,7 +260,7 @@ describe.skipIf(need.isMissing)(need.title('a Selenium script'), { timeout: SWAR
 
   function writeScenario(body: string): void {
     writeFileSync(join(kit.folder, 'join.cjs'), seleniumCommand(body).at(-1) ?? '');
-    const behavior = { url: `${origin}/`, command: ['node', './join.cjs'] };
+    const behavior = { url: `${origin}/`, command: ['timeout', '600', 'node', 'join.cjs'] };
     const real = { type: 'browser', load: { endpoints: 1, shape: [{ step: '100%', for: '2m' }] }, behavior };
     writeFileSync(join(kit.folder, 'page.yaml'), JSON.stringify({ name: 'page', groups: { real } }));
   }
