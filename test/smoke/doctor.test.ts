@@ -85,3 +85,8 @@ it('finds a system program that is not in the PATH of an ordinary user', async (
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(await doctorChecks.find(({ name }) => name === 'nft')?.probe()).toEqual({ isOk: true, detail: 'nftables v9.9' });
 });
+
+it('separates the longest name from its finding', () => {
+  const { stdout } = spawnSync(process.execPath, [entryPath, 'doctor'], { cwd: scratchPath, env: { PATH: scratchPath }, encoding: 'utf8' });
+  expect(stdout).toMatch(/^missing chromedriver +Chromium was not found$/m);
+});

@@ -25,11 +25,12 @@ function hintOf({ debianPackage, remedy }: DoctorFinding): string {
 }
 
 function printFindings(findings: readonly DoctorFinding[]): void {
+  const nameWidth = Math.max(...findings.map(({ name }) => name.length)) + 2;
   for (const finding of findings) {
-    print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
+    print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(nameWidth)}${finding.detail}`);
     if (finding.isOk) continue;
-    print(`${''.padEnd(20)}impact: ${finding.cost}`);
-    print(`${''.padEnd(20)}fix:    ${hintOf(finding)}`);
+    print(`${''.padEnd(8 + nameWidth)}impact: ${finding.cost}`);
+    print(`${''.padEnd(8 + nameWidth)}fix:    ${hintOf(finding)}`);
   }
   const broken = findings.filter(({ isOk, isRequired }) => !isOk && isRequired);
   const missing = findings.filter(({ isOk, isRequired }) => !isOk && !isRequired);
