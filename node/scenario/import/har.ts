@@ -14,6 +14,7 @@ import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './
 import { journeyScenario } from './journey.ts';
 import { itemsAt } from './json-list.ts';
 import type { RecordedRequest } from './recording.ts';
+import { isSelfContained } from './sockets.ts';
 
 export const har: Importer = {
   about: 'a HAR file',
@@ -57,7 +58,7 @@ function parseHar(text: string): Result<HarRecording> {
 
 function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { keep = [] }: ImportOptions): Result<ImportedScenario> {
   const selection = selectHarEntries(recording.entries, keep);
-  if (selection.entries.length === 0) {
+  if (selection.entries.length === 0 && !selection.sockets.some(isSelfContained)) {
     const hint = selection.notes.length === 0 ? 'record a visit to your own service' : selection.notes.join('; ');
     return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
   }

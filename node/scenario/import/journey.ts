@@ -26,14 +26,15 @@ const EXPECTED = withComment('2xx', 'a redirect that was not in the recording co
 
 export function journeyScenario(recording: RequestRecording): Result<ImportedScenario> {
   const { requests } = recording;
-  for (let count = requests.length; count > 0; ) {
+  let count = requests.length;
+  do {
     const text = journeyText({ ...recording, requests: requests.slice(0, count) });
     if (text.text.length <= SCENARIO_BYTES_MAX) {
       const truncationNote = `only the first ${count} of ${requests.length} requests were imported: a scenario is limited to 1 MiB`;
       return ok({ ...text, notes: [...(count < requests.length ? [truncationNote] : []), ...text.notes], needsSource: false });
     }
     count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / text.text.length);
-  }
+  } while (count > 0);
   return fail({
     code: 'QUILT_IMPORT',
     file: recording.sourceFile,
@@ -52,7 +53,8 @@ function journeyText({
   redirectOrigins = [],
   sockets = [],
 }: RequestRecording): Omit<ImportedScenario, 'needsSource'> {
-  const origins = requests.map(({ url }) => splitRecordedUrl(url).origin);
+  const hasRequests = requests.length > 0;
+  const origins = (hasRequests ? requests : sockets).map(({ url }) => splitRecordedUrl(url.replace(/^ws/i, 'http')).origin);
   const targets = targetNames([...origins, ...redirectOrigins]);
   const mainOrigin = mostFrequent(origins);
   const baseUrl = `\${targets.${targets.get(mainOrigin)}}`;
@@ -99,10 +101,9 @@ function journeyText({
     name: slugify(name).slice(0, 60) || 'journey',
     ...(Object.keys(declared).length === 0 ? {} : { variables: declared }),
     targets: Object.fromEntries([...targets].map(([origin, target]) => [target, values.literal(origin)])),
-    groups: { people: { type: 'http', load, behavior }, ...Object.fromEntries(groups) },
+    groups: { ...(hasRequests ? { people: { type: 'http', load, behavior } } : {}), ...Object.fromEntries(groups) },
     thresholds: {
-      http_req_failed: 'rate<1%',
-      http_req_duration: 'p(95)<2000',
+      ...(hasRequests ? { http_req_failed: 'rate<1%', http_req_duration: 'p(95)<2000' } : {}),
       ...(steps.some(({ checks }) => checks !== undefined) ? { checks: 'rate>99%' } : {}),
       ...(groups.length === 0 ? {} : { ws_connect_failed: 'rate<1%' }),
     },

@@ -47,12 +47,18 @@ export function socketBehavior(socket: RecordedSocket, journey: ImportedJourney)
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
     ...opening,
   };
-  const cookies = (headerOf(socket, 'cookie')?.split(/;\s*/) ?? []).filter((cookie) => !TRACKING_COOKIES.test(cookie));
+  const cookies = cookiesOf(socket);
   const before = setupRequestsFor(behavior, journey, cookieSources(cookies, journey)) ?? setupRequestsFor(behavior, journey, []);
   const isByCookie = before?.length === 0 && cookies.length > 0;
   if (before === null || isByCookie) return null;
   return before.length === 0 ? behavior : { before, ...behavior };
 }
+
+const cookiesOf = (socket: RecordedSocket): string[] =>
+  (headerOf(socket, 'cookie')?.split(/;\s*/) ?? []).filter((cookie) => !TRACKING_COOKIES.test(cookie));
+
+/** Whether the socket can be imported from a recording that has no other requests. */
+export const isSelfContained = (socket: RecordedSocket): boolean => cookiesOf(socket).length === 0;
 
 const headerOf = ({ headers }: RecordedSocket, headerName: string): string | undefined =>
   headers.find(([name]) => name.toLowerCase() === headerName)?.[1];

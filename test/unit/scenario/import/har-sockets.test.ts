@@ -84,6 +84,15 @@ describe('a WebSocket', () => {
     expect(scenario.groups[1]?.behavior).toMatchObject({ transports: ['xhr-streaming'] });
     expect(notes).toContain('not imported: the SockJS transport eventsource; xhr-streaming takes its place');
   });
+  it.each([{ url: `${SITE}/events/123/aaaaaaaa/xhr`, method: 'POST' }, open('wss://shop.example.com/live')])(
+    'is the only group if the recording has nothing but $url',
+    (exchange) => {
+      expect(importHar([exchange]).scenario).toMatchObject({
+        groups: [{ type: 'websocket' }],
+        thresholds: [{ metric: 'ws_connect_failed' }],
+      });
+    },
+  );
   it('is not SockJS only because of its path', () => {
     const url = 'wss://shop.example.com/api/rooms/7/websocket';
     expect(behaviorOf([{ url: `${SITE}/api/info`, response: {} }, open(url, [])])).toMatchObject({ url });
