@@ -59,6 +59,14 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 60_000 }, () 
     await Promise.all(callers.map((caller) => caller.leaveCleanly()));
   });
 
+  it('restarts ICE repeatedly', async () => {
+    const caller = await dial('echo', {}, { ice: { restartEvery: '300ms' } });
+    await caller.waitUntil('two restarts have found a path', () => caller.sum('paths') >= 3);
+    const before = caller.sum('packets_received');
+    await caller.waitUntil('the echo continues', () => caller.sum('packets_received') > before + 10);
+    await caller.leaveCleanly();
+  });
+
   it('refuses a wrong password and an unknown number, and stops ringing after CANCEL', async () => {
     const ringing = await dial('ring');
     const refused = [await dial('echo', { auth: { user: 'web', password: 'wrong' }, register: {} }), await dial('nobody')];

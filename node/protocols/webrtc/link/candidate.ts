@@ -76,6 +76,12 @@ export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, 
   return `candidate:${crc32(`${priority} ${host}`)} 1 ${isTcp ? 'tcp' : 'udp'} ${priority} ${host} ${port} typ ${type}${related}${isTcp ? ' tcptype active' : ''}`;
 }
 
+/**
+ * Returns a local candidate for the next ICE session. Asterisk ignores a restart whose candidates are all unchanged. A browser's
+ * have new ports, but a link keeps its sockets.
+ */
+export const withNewFoundation = (line: string): string => line.replace(/\d+/, (foundation) => String(crc32(foundation)));
+
 /** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */
 export function parseIceServerUrl(url: string): IceServerAddress | null {
   const [, scheme, literal, name, portText, transport] = SERVER_URL.exec(url.toLowerCase()) ?? [];

@@ -5,7 +5,14 @@
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import { linkFailureOfError, linkTargetFailure } from './address-gate.ts';
-import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress, tcpCandidatePriority } from './candidate.ts';
+import {
+  candidatePriority,
+  formatCandidate,
+  formatIceAddress,
+  type IceAddress,
+  tcpCandidatePriority,
+  withNewFoundation,
+} from './candidate.ts';
 import type { FramedStreams, StreamContext } from './framed-stream.ts';
 import { gatherServerCandidates } from './gather.ts';
 import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
@@ -40,7 +47,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   /** Why the latest TCP connection that was being checked has ended. */
   #tcpFailure: LinkFailure | null = null;
   /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
-  readonly #candidates: (string | null)[] = [];
+  #candidates: (string | null)[] = [];
   #emittedCount = 0;
   /** The latest agent, and the agent whose path is in use. */
   #ice: IceAgent<LinkPath>;
@@ -133,6 +140,7 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#components.gate.restart();
     this.#tcpFailure = null;
     for (const path of this.#paths.restart(this.#path)) this.#ice.add(path);
+    this.#candidates = this.#candidates.map((line) => line && withNewFoundation(line));
     this.#emittedCount = 0;
     this.#after(0, () => this.#emitCandidates());
   }
