@@ -5,6 +5,7 @@ import { callStatsOf } from '../../protocols/clients/call-stats.ts';
 import type { CallStats, DataControls, WebrtcControls } from '../../protocols/clients/types.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
 import type { DataListener } from './data-messages.ts';
+import { MuteSwitch } from './mute-switch.ts';
 import type { OrtcSession } from './ortc/call.ts';
 
 type Send = (text: string) => boolean;
@@ -15,11 +16,9 @@ export class VisitControls implements WebrtcControls, DataListener {
   /** The connections of the current visit, or of the latest one until the next has any. */
   #peers: Peer[] = [];
   #hasVisitEnded = false;
-  #sender: Pick<Peer, 'setTalking'> | null = null;
+  readonly #mute = new MuteSwitch();
   #channel = Promise.withResolvers<Send>();
   #isChannelOpen = false;
-  #isMuted = false;
-  #isTalking = true;
   #mos: number | null = null;
 
   constructor(hasData: boolean, ortc: OrtcSession | null = null) {
@@ -27,10 +26,8 @@ export class VisitControls implements WebrtcControls, DataListener {
     this.data = hasData ? { send: async (text) => (await this.#channel.promise)(text), onMessage: null } : null;
   }
 
-  /** A muted participant sends silence, as a browser does for a disabled track. */
   setMuted(isMuted: boolean): void {
-    this.#isMuted = isMuted;
-    this.#sender?.setTalking(this.#isTalking && !isMuted);
+    this.#mute.setMuted(isMuted);
   }
 
   stats(): CallStats {
@@ -48,13 +45,7 @@ export class VisitControls implements WebrtcControls, DataListener {
 
   /** Takes the sending connection. Speaker turns use the result, so that a turn does not end a mute. */
   microphoneOf(peer: Pick<Peer, 'setTalking'>): Pick<Peer, 'setTalking'> {
-    const setTalking = (isTalking: boolean): void => {
-      this.#isTalking = isTalking;
-      this.setMuted(this.#isMuted);
-    };
-    this.#sender = peer;
-    setTalking(true);
-    return { setTalking };
+    return this.#mute.connect(peer);
   }
 
   scored(mos: number): void {

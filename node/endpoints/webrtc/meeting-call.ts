@@ -23,5 +23,6 @@ export function meetingCallOf(
     // A script chooses its tracks itself, and the members of an unverified meeting need not share a room.
     return isVerified && options.ortc === undefined ? Math.max(requested, tracks) : tracks;
   };
-  return { dialedMs, isPublisher: publishedKindsOf(sends).length > 0, subscriptions, takesTurns: options.turns !== undefined };
+  const sendsVideo = (): boolean => !isHeld() && peers.some((peer) => peer.sendsVideo);
+  return { dialedMs, isPublisher: publishedKindsOf(sends).length > 0, subscriptions, sendsVideo, takesTurns: options.turns !== undefined };
 }

@@ -9,6 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { HttpCallOptions } from '../../plan/http-call-schema.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
+import type { MeetingMember } from '../../protocols/meetings/member.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { PublisherSet } from '../../protocols/webrtc/publisher-set.ts';
@@ -101,6 +102,9 @@ export interface CallProgress {
   enterMeeting(): void;
   /** Either side has held or resumed the call. */
   setHeld(isHeld: boolean): void;
+  setMuted(isMuted: boolean): void;
+  /** Null if the participant has no meeting. */
+  readonly member: Pick<MeetingMember, 'countVideoSendersAfter'> | null;
 }
 
 export interface OpenPeerOptions {

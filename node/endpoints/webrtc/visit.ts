@@ -24,6 +24,7 @@ import type { VisitControls } from './controls.ts';
 import { DataMessages } from './data-messages.ts';
 import type { WebrtcGroup } from './group.ts';
 import { meetingCallOf } from './meeting-call.ts';
+import { MuteSwitch } from './mute-switch.ts';
 import { TRACK_KINDS } from './publish-subscribe.ts';
 import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
@@ -93,6 +94,7 @@ export class Visit implements SignalingHost {
   #hasReachedMilestone = false;
   /** Null unless the visit is a telephone call. */
   #callState: 'dialing' | 'answered' | 'held' | null = null;
+  readonly #mute = new MuteSwitch();
   #hasMedia = false;
   /** When the server first promised media. */
   #mediaExpectedSinceMs = Number.POSITIVE_INFINITY;
@@ -158,6 +160,8 @@ export class Visit implements SignalingHost {
         this.#joinIfReady();
       },
       enterMeeting: () => this.#member?.enter(),
+      member: this.#member,
+      setMuted: (isMuted) => this.#mute.setMuted(isMuted),
       setHeld: (isHeld) => {
         if (isHeld !== (this.#callState === 'held')) this.#member?.interrupt();
         this.#callState = isHeld ? 'held' : 'answered';
@@ -260,7 +264,7 @@ export class Visit implements SignalingHost {
         peerOptions.onConnected?.();
         if (peerOptions.publishers !== undefined) this.#onMilestone('connection');
         if (!isSending) return;
-        const microphone = this.#init.controls?.microphoneOf(peer) ?? peer;
+        const microphone = this.#mute.connect(this.#init.controls?.microphoneOf(peer) ?? peer);
         this.turns?.begin(microphone);
         this.#onMilestone('connection');
       },
@@ -353,7 +357,8 @@ export class Visit implements SignalingHost {
   #restartIceAfter(pauseMs: number): void {
     this.client.at(this.#group.clock.nowMs() + pauseMs, async () => {
       try {
-        await this.#session.restartIce?.();
+        // Another restart would cancel the timeout of one that is failing.
+        if (!this.#peers.some((peer) => peer.isRestartingIce)) await this.#session.restartIce?.();
         this.#restartIceAfter(pauseMs);
       } catch (error) {
         if (!(error instanceof VisitError) || error.failure === null || !isRejection(error.failure)) throw error;

@@ -18,7 +18,7 @@ export const groupIndexOf = (member: MemberId): number => Math.floor(member / CA
 export const endpointIndexOf = (member: MemberId): number => Math.floor(member / CALLS_PER_ENDPOINT) % ENDPOINTS_PER_GROUP;
 
 /** The flags of a member that publishes media. `speaks`: its microphone is open, and its codec has marks. */
-export const ACTIVITY = { speaks: 1, sentSound: 2, takesTurns: 4, hasLeft: 8 } as const;
+export const ACTIVITY = { speaks: 1, sentSound: 2, takesTurns: 4, hasLeft: 8, sendsVideo: 16 } as const;
 
 const sentMarkSchema = z.object({
   speaker: z.int().min(0),

@@ -24,11 +24,12 @@ export class MeetingLog {
   }
 
   addMember(slot: number, member: MemberId, flags: number): void {
-    const { publishers, speakers, sounding, turnTakers, leavers } = this.open(slot);
+    const { publishers, speakers, sounding, turnTakers, videoSenders, leavers } = this.open(slot);
     (flags & ACTIVITY.hasLeft ? leavers : publishers).push(member);
     if (flags & ACTIVITY.speaks) speakers.push(member);
     if (flags & ACTIVITY.sentSound) sounding.push(member);
     if (flags & ACTIVITY.takesTurns) turnTakers.push(member);
+    if (flags & ACTIVITY.sendsVideo) videoSenders.push(member);
   }
 
   /** A member whose reports come too late stays vanished for as long as they do. */
@@ -43,7 +44,7 @@ export class MeetingLog {
     for (const member of leavers) this.#lastSlots.delete(member);
     for (const member of publishers) this.#lastSlots.set(member, slot);
     if (this.#lastSlots.size > publishers.length) {
-      this.#slots.set(slot, { ...this.#previous, marks: [], sounding: [] });
+      this.#slots.set(slot, { ...this.#previous, marks: [], sounding: [], videoSenders: [] });
       for (const [member, lastSlot] of this.#lastSlots) if (slot - lastSlot >= VANISHED_SLOTS) this.#lastSlots.delete(member);
     }
     this.#previous = this.slotAt(slot);

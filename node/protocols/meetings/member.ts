@@ -103,6 +103,13 @@ export class MeetingMember implements AudioListener {
     return hasTurn(this.#membership.id, turn, this.#membership.slotAt(this.#knownSlot));
   }
 
+  /** Returns how many other members still sent video after the clock time `atMs`, or null until their reports have arrived. */
+  countVideoSendersAfter(atMs: number): number | null {
+    const { id, session, slotAt } = this.#membership;
+    if (session.runStartMs + this.#knownSlot * SLOT_MS < atMs) return null;
+    return slotAt(this.#knownSlot).videoSenders.filter((sender) => sender !== id).length;
+  }
+
   /** Adds the slot that has ended to the report, and begins the next. */
   advance(start: SlotStart, report: ActivityReport): void {
     const { knownSlot, isLate, isDisturbed } = start;
@@ -173,6 +180,7 @@ export class MeetingMember implements AudioListener {
     const flags =
       (this.voice.canMark ? ACTIVITY.speaks : 0) |
       (hasSentSound && !this.#isMenuAudio(report.slot) ? ACTIVITY.sentSound : 0) |
+      (call.sendsVideo?.() && !this.#isJoiningIn(report.slot) ? ACTIVITY.sendsVideo : 0) |
       (call.takesTurns ? ACTIVITY.takesTurns : 0);
     report.members.push(id);
     report.flags.push(impairment === 'offline' ? 0 : flags);

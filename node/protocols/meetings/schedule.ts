@@ -19,6 +19,7 @@ export interface MeetingSlot {
   readonly speakers: MemberId[];
   readonly sounding: MemberId[];
   readonly turnTakers: MemberId[];
+  readonly videoSenders: MemberId[];
   readonly leavers: MemberId[];
   readonly suspects: MemberId[];
   readonly marks: SentMark[];
@@ -29,6 +30,7 @@ export const emptySlot = (): MeetingSlot => ({
   speakers: [],
   sounding: [],
   turnTakers: [],
+  videoSenders: [],
   leavers: [],
   suspects: [],
   marks: [],

@@ -16,6 +16,8 @@ export interface MeetingCall {
   /** Returns the number of publishers whose audio should arrive now: infinity for a mix, and 0 on hold. */
   readonly subscriptions: (isVerified: boolean) => number;
   readonly takesTurns: boolean;
+  /** Whether it now sends video that a forwarding bridge should offer to the others. */
+  readonly sendsVideo?: () => boolean;
 }
 
 export type MemberSession = Pick<EndpointContext, 'runStartMs' | 'fail' | 'expect' | 'streamPolicy'> & ExpectationOwner;

@@ -55,6 +55,7 @@ const stateEvent = (text: string): TraceEvent => ({ kind: 'state', protocol: 'we
 
 export class PeerConnection implements Peer, LinkListener {
   readonly party: LocalParty;
+  isRestartingIce = false;
   readonly #init: PeerInit;
   readonly #components: PeerComponents;
   readonly #sent: PublisherSet | undefined;
@@ -113,7 +114,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   async #offeringLink(restartsIce: boolean): Promise<WebrtcLink | null> {
     if (restartsIce && this.#link !== null) {
-      this.#resetCandidates();
+      this.#onIceRestart();
       this.#link.restart();
     }
     return this.#link ?? this.#open(null);
@@ -135,7 +136,7 @@ export class PeerConnection implements Peer, LinkListener {
     this.#negotiated ??= NOTHING_NEGOTIATED;
     this.#components.trace?.(stateEvent(`remote parameters applied, ICE candidates in them: ${candidates.length}`));
     link.setRemote(parameters);
-    if (link.local.ufrag !== ufrag) this.#resetCandidates();
+    if (link.local.ufrag !== ufrag) this.#onIceRestart();
     for (const line of [...candidates, null]) link.addCandidate(line);
     this.#markSignaled();
     return true;
@@ -166,7 +167,7 @@ export class PeerConnection implements Peer, LinkListener {
       if (offer === null) return null;
       const link = this.#link ?? (await this.#open(offer.transport));
       if (link === null) return null;
-      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#resetCandidates();
+      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#onIceRestart();
       const accepted = answerSections(this.party, offer.sections);
       const sections = this.#init.isCall ? callAnswer(accepted, offer.sections, this.#wanted) : accepted;
       // The DTLS roles never change, whichever side offers later.
@@ -200,6 +201,15 @@ export class PeerConnection implements Peer, LinkListener {
 
   get receivesAudio(): boolean {
     return this.#negotiated?.receiving.some(({ kind }) => kind === 'audio') === true;
+  }
+
+  get sendsVideo(): boolean {
+    return this.#session !== null && this.#negotiated?.sending.video != null;
+  }
+
+  countForwardedVideos(): number | null {
+    const isForwarding = (this.#sections ?? []).filter(({ kind }) => kind === 'video').length > 1;
+    return isForwarding && this.#wanted.video > 0 ? (this.#session?.subscriber.countVideoTracks() ?? null) : null;
   }
 
   setHeld(isHeld: boolean): void {
@@ -237,6 +247,7 @@ export class PeerConnection implements Peer, LinkListener {
   close({ endsTracks } = { endsTracks: false }): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.isRestartingIce = false;
     this.#components.trace?.(stateEvent('peer connection closed'));
     this.#finalTotals = this.totals();
     this.#session?.close(this.#components.clock.nowMs());
@@ -364,7 +375,8 @@ export class PeerConnection implements Peer, LinkListener {
       this.#init.onCandidate?.(this.#candidates[this.#signaledCount++] ?? null, mid);
   }
 
-  #resetCandidates(): void {
+  #onIceRestart(): void {
+    this.isRestartingIce = true;
     this.#candidates = [];
     this.#signaledCount = -1;
   }
@@ -390,6 +402,7 @@ export class PeerConnection implements Peer, LinkListener {
     const series = this.#components.seriesOf(tag);
     this.#components.trace?.(stateEvent(`ICE connected through a ${kind} candidate${transport === 'udp' ? '' : ` over ${transport}`}`));
     series.countPath(kind);
+    this.isRestartingIce = false;
     if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
     this.#iceConnectedMs ??= atMs;
   }

@@ -167,6 +167,11 @@ export class MediaSubscriber {
     return this.#tracks.filter(({ line, ssrc }) => line.kind === 'audio' && ssrc !== null).length;
   }
 
+  /** Includes the tracks that have yet to start. */
+  countVideoTracks(): number {
+    return this.#tracks.filter(({ line, ssrc }) => line.kind === 'video' && (!line.isSpare || ssrc !== null)).length;
+  }
+
   totalsOf(mid: string): ReceivedTotals {
     return this.#tracks.find(({ line }) => line.mid === mid)?.totals() ?? NOTHING_RECEIVED;
   }

@@ -160,6 +160,11 @@ export interface Peer {
   setPublisher(mid: string, publisher: string | null): void;
   /** Whether the last exchange lets the other side send audio. */
   readonly receivesAudio: boolean;
+  readonly sendsVideo: boolean;
+  /** An ICE restart has begun, and has not found a path yet. */
+  readonly isRestartingIce: boolean;
+  /** Returns the number of videos that a call is offered, or null if it wants none or the bridge has never added an m-line for one. */
+  countForwardedVideos(): number | null;
   /** Holds or resumes a call, from the next exchange on. No media flows during a hold. */
   setHeld(isHeld: boolean): void;
   /** Sends valid digits as telephone-events. Returns when they will have ended, or null if such events cannot be sent. */

@@ -2,8 +2,9 @@
 
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import { bodyIn, headerIn, type Interceptors, WebSocketCallee } from '../../support/sip/websocket-callee.ts';
 import { until } from '../../support/until.ts';
@@ -24,6 +25,12 @@ async function dialMock(sip: object = {}, interceptors: Interceptors = {}, behav
   const caller = await startParticipants({ sip: { url, call: 'sip:room@pbx.test', ...sip }, ...behavior });
   await until('the caller has connected', () => callees.length > 0);
   return { caller, callees, callee: callees[0] as WebSocketCallee };
+}
+
+function spyOnPeers(method: 'setTalking' | 'sendDtmf') {
+  const spy = vi.spyOn(PeerConnection.prototype, method);
+  onTestFinished(() => spy.mockRestore());
+  return spy;
 }
 
 const reject =
@@ -107,6 +114,39 @@ describe('against a mock', () => {
     await caller.leave();
     expect([caller.joined(), caller.causes()]).toEqual([0, ['no-answer']]);
     await expect.poll(() => callee.received.map((message) => message.split(' ')[0])).toEqual(['INVITE', 'CANCEL', 'ACK']);
+  });
+
+  it('mutes and unmutes without any request', async () => {
+    const talking = spyOnPeers('setTalking');
+    const { caller, callee } = await dialMock({ do: [{ mute: '10ms' }, { leave: true }] });
+    await caller.ended();
+    expect(talking.mock.calls.flat()).toEqual([true, false, true]);
+    expect([caller.causes(), callee.requests('INVITE').length]).toEqual([[], 1]);
+  });
+
+  it('enters an early PIN once, and begins its steps after the answer', async () => {
+    const dtmf = spyOnPeers('sendDtmf');
+    const INVITE: Interceptors[string] = async (request, mock) => {
+      const answer = (await mock.peer.answer(bodyIn(request)))!;
+      mock.respond(request, 183, answer);
+      await until(
+        'the PIN and the audio after it have arrived',
+        () => dtmf.mock.calls.length > 0 && mock.peer.totals().packetsReceived > 25,
+      );
+      mock.respond(request, 200, answer);
+    };
+    const { caller, callee } = await dialMock({ pin: { digits: '7', after: '0s', early: true }, do: [{ leave: true }] }, { INVITE });
+    await caller.ended();
+    expect([caller.causes(), dtmf.mock.calls]).toEqual([[], [['7']]]);
+    expect(callee.received.map((message) => message.split(' ')[0])).toEqual(['INVITE', 'ACK', 'BYE']);
+  });
+
+  it('reports a failed ICE restart although the next is due before its timeout', async () => {
+    const withWrongPassword: Interceptors[string] = async (request, mock) =>
+      mock.respond(request, 200, (await mock.peer.answer(bodyIn(request)))!.replaceAll('a=ice-pwd:', 'a=ice-pwd:wrong'));
+    const { caller, callee } = await dialMock({}, { 're-INVITE': withWrongPassword }, { ice: { restartEvery: '100ms' }, timeout: '4s' });
+    await caller.ended();
+    expect([caller.causes(), callee.requests('INVITE').length]).toEqual([['ice-no-answer'], 2]);
   });
 
   it.each([

@@ -32,6 +32,7 @@ it.each([
   ['sip: { url: ws://a/, call: room }', 'not a SIP URI: room'],
   ["sip: { url: 'sip:a', call: 'sip:room@a' }", 'expected a ws:// or wss:// URL'],
   ["sip: { url: ws://a/, call: 'sip:room@a' }, ice: { trickle: true }", 'a SIP call does not support trickle ICE'],
+  ["sip: { url: ws://a/, call: 'sip:room@a', dtmf: info, pin: { digits: '1', early: true } }", 'INFO is sent only after the answer'],
   [`${WHIP}, publish: camera-360`, 'camera-360p'],
   [`${WHIP}, publish: { video: { fps: 3 } }`, 'fps'],
   [`${WHIP}, publish: viewer`, 'whip requires the endpoint to publish'],

@@ -12,6 +12,7 @@ import { UNANSWERED } from '../../../../stats/metrics/builtin-metrics.ts';
 import type { CallProgress, SignalingHost } from '../../types.ts';
 import { requireDescription, VisitError, type VisitFailure, visitTargetError } from '../../visit-error.ts';
 import { sipVisitError } from './errors.ts';
+import { watchForwardedVideos } from './forwarded-videos.ts';
 import type { DialingGroup } from './group.ts';
 import type { CallActions } from './steps.ts';
 
@@ -26,6 +27,8 @@ export class WebrtcSipCall implements CallActions {
   readonly #progress: CallProgress;
   readonly #peer: Peer;
   readonly #connected = Promise.withResolvers<void>();
+  readonly #answered = Promise.withResolvers<void>();
+  readonly answered: Promise<void> = this.#answered.promise;
   readonly #over = Promise.withResolvers<void>();
   #call: SipCall | null = null;
   #isProceeding = false;
@@ -60,6 +63,14 @@ export class WebrtcSipCall implements CallActions {
         onAnswer: (answer) => void client.attempt(() => this.#applyAnswer(answer)),
       },
     });
+    void client.attempt(() => this.#runScript());
+  }
+
+  async #runScript(): Promise<void> {
+    const { options, script } = this.#group;
+    await this.#connected.promise;
+    if (options.pin?.early !== true) await this.answered;
+    await script(this, this.#host);
   }
 
   #onEvent(event: SipCallEvent): void | Promise<void> {
@@ -99,16 +110,21 @@ export class WebrtcSipCall implements CallActions {
   }
 
   async #onAnswered({ sdp, atMs, responseMs }: EventOf<'answered'>): Promise<void> {
-    const { series, receives, script } = this.#group;
+    const { series, receives, clock, options } = this.#group;
     this.#answeredMs = atMs;
     series.callsActive.add(1);
     series.callSetup.record(responseMs);
     if (sdp !== this.#earlySdp) this.#peer.applyAnswer(sdp);
     this.#earlySdp = null;
     this.#progress.answered();
+    this.#answered.resolve();
     await this.#connected.promise;
     if (receives.audio + receives.video > 0) this.#host.expectMedia();
-    await script(this, this.#host);
+    const { member } = this.#progress;
+    if (member === null || receives.video === 0) return;
+    const isHeld = (): boolean => receives.audio > 0 && !this.#peer.receivesAudio;
+    const countOffered = (): number | null => (isHeld() ? null : this.#peer.countForwardedVideos());
+    watchForwardedVideos({ clock, host: this.#host, member, videosMax: options.forwardedVideos, countOffered });
   }
 
   #onEnded({ by, reason, responseMs, rejectedWith }: EventOf<'ended'>): void {
@@ -159,11 +175,16 @@ export class WebrtcSipCall implements CallActions {
     this.#progress.enterMeeting();
   }
 
+  setMuted(isMuted: boolean): void {
+    this.#progress.setMuted(isMuted);
+  }
+
   async sendDigits(digits: string): Promise<void> {
     const { options, clock } = this.#group;
     const { client } = this.#host;
     const endMs = options.dtmf === 'info' ? null : this.#peer.sendDtmf(digits);
     if (endMs !== null) return client.until(endMs);
+    await this.answered;
     for (const digit of digits) {
       const pressedMs = clock.nowMs();
       const response = await this.#enqueue(() => this.#send('INFO', (call) => call.info(DTMF_RELAY.type, DTMF_RELAY.bodyOf(digit))));

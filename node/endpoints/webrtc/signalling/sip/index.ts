@@ -1,6 +1,7 @@
 // Signaling `sip`: SIP over WebSocket (RFC 7118). session.ts has a participant's connection and registration, call.ts
 // its call, and steps.ts what it does during the call.
 
+import type { Problem } from '../../../../base/errors.ts';
 import { stepsOnce } from '../../../../protocols/calls/once.ts';
 import { uriProblems } from '../../../../protocols/sip/endpoint/account.ts';
 import { sipSignalingMetrics } from '../../../../protocols/sip/endpoint/metrics.ts';
@@ -9,6 +10,13 @@ import type { SignalingProtocol } from '../../types.ts';
 import { prepareDialingGroup } from './group.ts';
 import { type SipSignalingOptions, sipSchema } from './options.ts';
 import { SipSession } from './session.ts';
+
+const EARLY_INFO: Problem = {
+  code: 'QUILT_WEBRTC_STEPS',
+  key: 'pin.early',
+  message: 'INFO is sent only after the answer',
+  hint: 'use dtmf: rfc4733',
+};
 
 export const signalling: SignalingProtocol<SipSignalingOptions> = {
   name: 'sip',
@@ -22,7 +30,10 @@ export const signalling: SignalingProtocol<SipSignalingOptions> = {
     isMixer: true,
     hasRestart: true,
   }),
-  check: ({ call, from, register }) => uriProblems({ call, from, 'register.registrar': register?.registrar }),
+  check: ({ call, from, register, pin, dtmf }) => [
+    ...uriProblems({ call, from, 'register.registrar': register?.registrar }),
+    ...(pin?.early === true && dtmf === 'info' ? [EARLY_INFO] : []),
+  ],
   metrics: sipSignalingMetrics,
   once: (options, stayMs) => ({ ...options, do: stepsOnce(options.do, stayMs), repeat: false }),
   prepare(options, signalingGroup) {

@@ -10,10 +10,12 @@ import {
   registerOptions,
   userAgentSchema,
 } from '../../../../protocols/sip/endpoint/account.ts';
+import { PUBLISHERS_MAX } from '../../publish-subscribe.ts';
 import { socketUrlSchema } from '../../schemas.ts';
 
 const stepSchema = z.union([
   z.strictObject({ talk: thinkSchema.describe('Sends and receives media for this long.') }),
+  z.strictObject({ mute: thinkSchema.describe('Sends silence for this long, as a browser does. Video continues.') }),
   z.strictObject({ hold: thinkSchema.describe('Holds the call for this long with a `sendonly` re-INVITE. No media is sent or expected.') }),
   z.strictObject({ dtmf: digitsSchema.describe('Sends DTMF digits. Each comma is a pause of 2 s.') }),
   z.strictObject({ leave: z.literal(true).describe('Hangs up and ends the session.') }),
@@ -41,11 +43,7 @@ export const sipSchema = z
       })
       .optional()
       .describe('Registers before calling, refreshes the registration, and unregisters on leaving.'),
-    pin: callOptions.pin
-      .unwrap()
-      .omit({ early: true })
-      .optional()
-      .describe('A PIN to enter with DTMF once the call is answered and its media is connected.'),
+    pin: callOptions.pin.describe('A PIN to enter with DTMF once the call is answered and its media is connected.'),
     dtmf: z
       .enum(['rfc4733', 'info'])
       .default('rfc4733')
@@ -54,6 +52,15 @@ export const sipSchema = z
           'published. `info` always uses INFO, as JsSIP does by default.',
       ),
     do: z.array(stepSchema).max(STEPS_MAX).default([]).describe('Steps that run in order after the PIN. Each step has one key.'),
+    forwardedVideos: z
+      .int()
+      .min(0)
+      .max(PUBLISHERS_MAX)
+      .default(PUBLISHERS_MAX)
+      .describe(
+        'The most videos that the bridge forwards to one caller. Up to this number, a bridge that adds an m-line for each video ' +
+          'must offer those of all other `webrtc` members of the meeting. It has no effect without `meetings`.',
+      ),
     repeat: callOptions.repeat,
     peerHangUp: callOptions.peerHangUp.describe('How to treat a BYE from the server. By default, it is a failure.'),
     ...inviteOptions,

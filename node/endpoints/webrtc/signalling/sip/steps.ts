@@ -1,4 +1,4 @@
-// Performs what a participant does in an established SIP call: the PIN, and then the steps under `do`.
+// Performs what a participant does in a SIP call: the PIN, and then the steps under `do`.
 
 import type { Clock } from '../../../../base/clock.ts';
 import { drawThinkMs, type ThinkTime } from '../../../../plan/option-schemas.ts';
@@ -10,6 +10,9 @@ import { VisitError, visitGeneratorError } from '../../visit-error.ts';
 import type { SipSignalingOptions } from './options.ts';
 
 export interface CallActions {
+  /** Resolves when the call is answered. Only an early PIN precedes that. */
+  readonly answered: Promise<void>;
+  setMuted(isMuted: boolean): void;
   sendDigits(digits: string): Promise<void>;
   setHeld(isHeld: boolean): Promise<void>;
   enterMeeting(): void;
@@ -39,6 +42,12 @@ function compileStep(step: SipSignalingOptions['do'][number], clock: Clock): Cal
     client.until(clock.nowMs() + drawThinkMs(think, rng.float));
   if ('talk' in step) return (_call, host) => wait(step.talk, host);
   if ('dtmf' in step) return compileDialing(step.dtmf, clock);
+  if ('mute' in step)
+    return async (call, host) => {
+      call.setMuted(true);
+      await wait(step.mute, host);
+      call.setMuted(false);
+    };
   if ('hold' in step)
     return async (call, host) => {
       await call.setHeld(true);
@@ -63,6 +72,7 @@ function compileDialing(configured: string, clock: Clock): CallScript {
       await client.until(clock.nowMs() + pauseMs);
       remaining = rest;
     }
+    await call.answered;
     call.enterMeeting();
   };
 }

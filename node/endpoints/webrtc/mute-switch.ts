@@ -1,0 +1,28 @@
+// Sits between a participant's speaker turns and its microphone, so that a turn does not end a mute. A muted participant
+// sends silence, as a browser does for a disabled track.
+
+import type { Peer } from '../../protocols/webrtc/types.ts';
+
+type Talker = Pick<Peer, 'setTalking'>;
+
+export class MuteSwitch implements Talker {
+  #microphone: Talker | null = null;
+  #isMuted = false;
+  #isTalking = true;
+
+  connect(microphone: Talker): this {
+    this.#microphone = microphone;
+    this.setTalking(true);
+    return this;
+  }
+
+  setMuted(isMuted: boolean): void {
+    this.#isMuted = isMuted;
+    this.setTalking(this.#isTalking);
+  }
+
+  setTalking(isTalking: boolean): void {
+    this.#isTalking = isTalking;
+    this.#microphone?.setTalking(isTalking && !this.#isMuted);
+  }
+}
