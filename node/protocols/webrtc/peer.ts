@@ -81,7 +81,7 @@ export class PeerConnection implements Peer, LinkListener {
   #signaledMs: number | null = null;
   #iceConnectedMs: number | null = null;
   #finalTotals = NOTHING_RECEIVED;
-  #isHeld = false;
+  #isTalking = true;
   #isClosed = false;
 
   constructor(init: PeerInit, components: PeerComponents, sent?: PublisherSet) {
@@ -109,7 +109,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   get #wanted(): PeerInit['receives'] {
-    return this.#isHeld ? { audio: 0, video: 0 } : this.#init.receives;
+    return this.#preferences.isHeld ? { audio: 0, video: 0 } : this.#init.receives;
   }
 
   async #offeringLink(restartsIce: boolean): Promise<WebrtcLink | null> {
@@ -213,7 +213,8 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   setHeld(isHeld: boolean): void {
-    this.#isHeld = isHeld;
+    this.#preferences.isHeld = isHeld;
+    this.setTalking(this.#isTalking);
   }
 
   sendDtmf(digits: string): number | null {
@@ -227,7 +228,8 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   setTalking(isTalking: boolean): void {
-    this.#preferences.isTalking = isTalking;
+    this.#isTalking = isTalking;
+    this.#preferences.isTalking = isTalking && !this.#preferences.isHeld;
   }
 
   setLayerWanted(layer: number, isWanted: boolean): void {
@@ -314,7 +316,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
-    const agreed = this.#isHeld ? NOTHING_NEGOTIATED : negotiateMedia(this.party, ours, theirs.sections);
+    const agreed = negotiateMedia(this.party, ours, theirs.sections);
     const negotiated = this.#init.isCall ? withSpareVideo(agreed, ours) : agreed;
     if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;

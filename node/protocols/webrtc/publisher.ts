@@ -23,6 +23,8 @@ const VIDEO_BPS_MIN = 30_000;
 
 /** Sending preferences of the participant and its server, which may be set before anything is sent. */
 export interface PublishPreferences {
+  /** The participant holds its call, so the peer need not report on what it receives. */
+  isHeld?: boolean;
   isTalking: boolean;
   /** A bit mask, one bit per layer. */
   unwantedLayers: number;
@@ -109,8 +111,9 @@ export class MediaPublisher implements FeedbackListener {
     this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
     this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
     this.#microphone?.setSending(audio);
-    this.#audioTrack?.setNegotiated(audio !== null, nowMs);
-    this.#videoTrack?.setNegotiated(video !== null, nowMs);
+    const { isHeld } = this.#init.preferences;
+    this.#audioTrack?.setNegotiated(audio !== null && !isHeld, nowMs);
+    this.#videoTrack?.setNegotiated(video !== null && !isHeld, nowMs);
     const layers = this.#profile.video?.layers ?? [];
     // A peer without simulcast gets only the largest layer.
     const isSingle = video?.rids.length === 0;

@@ -165,7 +165,7 @@ export interface Peer {
   readonly isRestartingIce: boolean;
   /** Returns the number of videos that a call is offered, or null if it wants none or the bridge has never added an m-line for one. */
   countForwardedVideos(): number | null;
-  /** Holds or resumes a call, from the next exchange on. No media flows during a hold. */
+  /** Holds or resumes a call, from the next exchange on. As with JsSIP, a holding caller sends silence and video. */
   setHeld(isHeld: boolean): void;
   /** Sends valid digits as telephone-events. Returns when they will have ended, or null if such events cannot be sent. */
   sendDtmf(digits: string): number | null;

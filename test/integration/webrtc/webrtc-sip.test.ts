@@ -116,6 +116,14 @@ describe('against a mock', () => {
     await expect.poll(() => callee.received.map((message) => message.split(' ')[0])).toEqual(['INVITE', 'CANCEL', 'ACK']);
   });
 
+  it('keeps sending while it holds, because a bridge still forwards its video', async () => {
+    const { caller } = await dialMock({ do: [{ hold: '10m' }] });
+    await caller.waitUntil('the call is held', () => caller.recorded.has('sip_reinvite_duration'));
+    const before = caller.sum('packets_sent');
+    await caller.waitUntil('it has sent more', () => caller.sum('packets_sent') > before + 1);
+    await caller.leaveCleanly();
+  });
+
   it('mutes and unmutes without any request', async () => {
     const talking = spyOnPeers('setTalking');
     const { caller, callee } = await dialMock({ do: [{ mute: '10ms' }, { leave: true }] });

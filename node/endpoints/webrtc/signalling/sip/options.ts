@@ -16,7 +16,11 @@ import { socketUrlSchema } from '../../schemas.ts';
 const stepSchema = z.union([
   z.strictObject({ talk: thinkSchema.describe('Sends and receives media for this long.') }),
   z.strictObject({ mute: thinkSchema.describe('Sends silence for this long, as a browser does. Video continues.') }),
-  z.strictObject({ hold: thinkSchema.describe('Holds the call for this long with a `sendonly` re-INVITE. No media is sent or expected.') }),
+  z.strictObject({
+    hold: thinkSchema.describe(
+      'Holds the call for this long with a `sendonly` re-INVITE. Silence and video are sent, and no media is expected.',
+    ),
+  }),
   z.strictObject({ dtmf: digitsSchema.describe('Sends DTMF digits. Each comma is a pause of 2 s.') }),
   z.strictObject({ leave: z.literal(true).describe('Hangs up and ends the session.') }),
 ]);
