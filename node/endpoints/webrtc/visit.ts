@@ -94,9 +94,10 @@ export class Visit implements SignalingHost {
   #hasReachedMilestone = false;
   /** Null unless the visit is a telephone call. */
   #callState: 'dialing' | 'answered' | 'held' | null = null;
+  #heldSinceMs: number | null = null;
   readonly #mute = new MuteSwitch();
   #hasMedia = false;
-  /** When the server first promised media. */
+  /** When the server first promised media, plus the length of past holds. */
   #mediaExpectedSinceMs = Number.POSITIVE_INFINITY;
   /** When a data channel became due. */
   #dataExpectedSinceMs: number;
@@ -163,7 +164,11 @@ export class Visit implements SignalingHost {
       member: this.#member,
       setMuted: (isMuted) => this.#mute.setMuted(isMuted),
       setHeld: (isHeld) => {
-        if (isHeld !== (this.#callState === 'held')) this.#member?.interrupt();
+        if (isHeld === (this.#callState === 'held')) return;
+        const nowMs = this.#group.clock.nowMs();
+        this.#member?.interrupt();
+        this.#mediaExpectedSinceMs += nowMs - (this.#heldSinceMs ?? nowMs);
+        this.#heldSinceMs = isHeld ? nowMs : null;
         this.#callState = isHeld ? 'held' : 'answered';
       },
     };
@@ -396,7 +401,7 @@ export class Visit implements SignalingHost {
     }
     // If only one kind is optional, the delivery account still misses the other.
     const mayLackMedia = (['audio-in', 'video-in'] as const).some((stream) => this.#init.expectations.allowsSilence(stream, false));
-    if (!this.#hasMedia && !mayLackMedia && nowMs - this.#mediaExpectedSinceMs >= OVERDUE_MS)
+    if (!this.#hasMedia && !mayLackMedia && (this.#heldSinceMs ?? nowMs) - this.#mediaExpectedSinceMs >= OVERDUE_MS)
       return overdue('no-media', 'no media at all', this.#mediaExpectedSinceMs);
     const isDataOverdue = this.#messages?.isOpen === false && nowMs - this.#dataExpectedSinceMs >= 2 * OVERDUE_MS;
     return isDataOverdue ? overdue('data-refused', 'no data channel', this.#dataExpectedSinceMs) : null;

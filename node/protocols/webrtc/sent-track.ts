@@ -197,6 +197,7 @@ export class SentTrack {
    */
   measure(nowMs: number, isAcknowledged: boolean, hasArrivals: boolean): void {
     const sending = this.#layers.filter((layer) => layer.observe(nowMs) && this.#isNegotiated);
+    if (this.wasAccepted && !this.#isNegotiated) return this.#expectation?.suspend();
     const reported = sending.filter(({ reports }) => reports > 0);
     if (reported.length === 0 && !isAcknowledged && this.wasAccepted && this.#peer.expectsReports === false)
       return this.#expectation?.suspend();

@@ -116,11 +116,15 @@ describe('against a mock', () => {
     await expect.poll(() => callee.received.map((message) => message.split(' ')[0])).toEqual(['INVITE', 'CANCEL', 'ACK']);
   });
 
-  it('keeps sending while it holds, because a bridge still forwards its video', async () => {
-    const { caller } = await dialMock({ do: [{ hold: '10m' }] });
+  it('keeps sending while it holds, and misses no media if the hold precedes the first packet', async () => {
+    const withoutSending: Interceptors[string] = async (request, mock) => {
+      const answer = await mock.peer.answer(bodyIn(request).replace('a=sendrecv', 'a=sendonly'));
+      mock.respond(request, 200, answer!.replace('a=recvonly', 'a=sendrecv'));
+    };
+    const { caller } = await dialMock({ do: [{ hold: '10m' }] }, { INVITE: withoutSending }, { publish: { audio: { dtx: false } } });
     await caller.waitUntil('the call is held', () => caller.recorded.has('sip_reinvite_duration'));
     const before = caller.sum('packets_sent');
-    await caller.waitUntil('it has sent more', () => caller.sum('packets_sent') > before + 1);
+    await caller.waitUntil('it has sent for 3 s', () => caller.sum('packets_sent') > before + 150);
     await caller.leaveCleanly();
   });
 
