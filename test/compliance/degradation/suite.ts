@@ -2,6 +2,7 @@
 // failure, builds the summaries as a run does, and asserts two properties: worse service never improves a quality
 // metric, and a total loss of anything expected is never a pass.
 
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
@@ -30,6 +31,9 @@ const DEGRADED_MS = 13_000;
 /** The suite stops the load long before its planned end. */
 const PLANNED_MS = 120_000;
 const GRACE_MS = 3000;
+/** The target runs in this process, so a stall of this length can freeze its video. */
+const STALL_MS = 100;
+const CONTROL_REPEATS_MAX = 3;
 /** Two runs of the same target differ by this much on a busy machine. */
 const NOISE: Partial<Record<MetricUnit, (value: number) => number>> = {
   mos: () => 0.2,
@@ -42,6 +46,7 @@ interface CellResult {
   readonly withThreshold: Summary;
   /** Leaves out the joins, whose times depend on the machine and not on the failure. */
   readonly afterOnset: Summary;
+  readonly hasStalled: boolean;
 }
 
 function summariesOf(
@@ -49,7 +54,7 @@ function summariesOf(
   worker: WorkerHarness,
   elapsedMs: number,
   firstDelta = 0,
-): Omit<CellResult, 'afterOnset'> {
+): Pick<CellResult, 'summary' | 'withThreshold'> {
   const { groups, thresholds } = worker.scenario;
   const t0SwarmMs = 1_000_000;
   const aggregate = createAggregate({ isWinner: () => true });
@@ -101,6 +106,8 @@ async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubj
     const shards = worker.shards.filter(({ kind }) => kind === 'endpoints');
     const ids = shards.map(({ id }) => `${id}.1`);
     const endpoints = shards.reduce((sum, { activeMax }) => sum + activeMax, 0);
+    const loopDelay = monitorEventLoopDelay();
+    loopDelay.enable();
     try {
       worker.grant(PLANNED_MS);
       for (const shard of shards) worker.load(shard);
@@ -113,8 +120,13 @@ async function prepareCell(type: EndpointType<unknown>, subject: DegradationSubj
       worker.host.handle({ type: 'stop', ids, graceMs: GRACE_MS, reason: 'drain' });
       await Promise.all(ids.map((id) => worker.waitForMessage('stopped', (stopped) => stopped.ids.includes(id))));
       worker.host.handle({ type: 'flush' });
-      return { ...summariesOf(type, worker, elapsedMs), afterOnset: summariesOf(type, worker, DEGRADED_MS, healthyDeltas).summary };
+      return {
+        ...summariesOf(type, worker, elapsedMs),
+        afterOnset: summariesOf(type, worker, DEGRADED_MS, healthyDeltas).summary,
+        hasStalled: loopDelay.max / 1e6 >= STALL_MS,
+      };
     } finally {
+      loopDelay.disable();
       await worker.close();
       for (const close of closers.reverse()) await close();
     }
@@ -165,6 +177,12 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
       const last = cells.filter(({ failure }) => failure === subject.runsLast);
       for (const batch of [first, cells.filter((cell) => !last.includes(cell)), last])
         await Promise.all(batch.map(async ({ failure, run }) => results.set(failure, await run())));
+      // A stall lowers the scores of the control, but not those of a cell whose media had ended by then, or had not begun.
+      const isControlInvalid = (): boolean => results.get(null)!.hasStalled && failures.some((failure) => gains(null, failure) !== '');
+      for (let repeats = 0; repeats < CONTROL_REPEATS_MAX && isControlInvalid(); repeats++) {
+        const run = await prepareCell(type, subject, null);
+        results.set(null, await run());
+      }
     }, 180_000);
 
     it('passes against a healthy target, with everything delivered', () => {
