@@ -34,6 +34,7 @@ const GRACE_MS = 3000;
 /** The target runs in this process, so a stall of this length can freeze its video. */
 const STALL_MS = 100;
 const CONTROL_REPEATS_MAX = 3;
+const DELIVERED_RATIO_MIN = 0.9;
 /** Two runs of the same target differ by this much on a busy machine. */
 const NOISE: Partial<Record<MetricUnit, (value: number) => number>> = {
   mos: () => 0.2,
@@ -178,12 +179,16 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
       for (const batch of [first, cells.filter((cell) => !last.includes(cell)), last])
         await Promise.all(batch.map(async ({ failure, run }) => results.set(failure, await run())));
       // A stall lowers the scores of the control, but not those of a cell whose media had ended by then, or had not begun.
-      const isControlInvalid = (): boolean => results.get(null)!.hasStalled && failures.some((failure) => gains(null, failure) !== '');
+      const isControlInvalid = (): boolean => {
+        const { hasStalled, summary } = results.get(null)!;
+        const hasLostTime = summary.delivery?.some(({ expectedMs, deliveredMs }) => deliveredMs < expectedMs * DELIVERED_RATIO_MIN);
+        return hasStalled && (hasLostTime || failures.some((failure) => gains(null, failure) !== ''));
+      };
       for (let repeats = 0; repeats < CONTROL_REPEATS_MAX && isControlInvalid(); repeats++) {
         const run = await prepareCell(type, subject, null);
         results.set(null, await run());
       }
-    }, 180_000);
+    }, 240_000);
 
     it('passes against a healthy target, with everything delivered', () => {
       const { summary } = results.get(null)!;
@@ -191,7 +196,7 @@ export function degradationSuite(type: EndpointType<unknown>, subject: Degradati
       expect(summary.delivery?.length, explain(summary)).toBeGreaterThan(0);
       for (const { expectedMs, deliveredMs, never, stopped } of summary.delivery ?? []) {
         expect(never + stopped, explain(summary)).toBe(0);
-        expect(deliveredMs, explain(summary)).toBeGreaterThanOrEqual(expectedMs * 0.9);
+        expect(deliveredMs, explain(summary)).toBeGreaterThanOrEqual(expectedMs * DELIVERED_RATIO_MIN);
       }
     });
 
