@@ -11,8 +11,7 @@ export const about = 'memory and messages per CPU-second of SockJS listeners, ag
 
 const GOAL_KB = 6;
 const GOAL_RATIO = 1.5;
-/** On a busy core, the server falls behind at twice this rate, and the queued handshakes leave up to 2.5 kB per listener resident. */
-const JOIN_PER_S = 500;
+const JOIN_PER_S = 1_000;
 const FEW = 1_000;
 
 type Content = 'broadcast' | 'personal';
@@ -40,7 +39,7 @@ async function messagesPerCpuSecond(harness: BenchHarness, hold: Hold, content: 
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const [many, manyBaseline, seconds] = quick ? [8_000, 3_000, 4] : [16_000, 4_000, 6];
+  const [many, manyBaseline, seconds] = quick ? [8_000, 3_000, 4] : [16_000, 5_000, 8];
   out(describeCores());
   return withBenchHarness(async (harness) => {
     const kb = await listenerKb(harness, holdByWorker, many);
