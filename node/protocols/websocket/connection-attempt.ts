@@ -12,6 +12,7 @@ import {
   type ConnectFailure,
   cookieUrlOf,
   handshakeLookupMs,
+  isNormalClose,
   unansweredFailure,
   type WebSocketClose,
   type WebSocketConnection,
@@ -206,10 +207,11 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#silence = { receivedMs: lastReceivedMs, timer };
   }
 
-  onClosed({ code, example, fields, side, cause = `closed-${code}` }: WebSocketClose): void {
+  onClosed(closed: WebSocketClose): void {
+    const { code, example, fields, side, cause = `closed-${code}` } = closed;
     const { options, compiled } = this.#group;
     const { context } = this.#init;
-    const isClean = code === 1000 || code === 1001;
+    const isClean = isNormalClose(closed);
     if (this.#isClosing || (isClean && context.leaving !== null)) return this.#end('left');
     const isJoined = this.#session?.isJoined || compiled.joinedWhen === null;
     const mayEnd = options.peerClose === 'ok' || context.streamPolicy?.('connection') !== undefined;

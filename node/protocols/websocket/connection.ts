@@ -87,7 +87,11 @@ export interface WebSocketClose {
   readonly cause?: string;
   /** The side at fault. The default is the target. */
   readonly side?: ConnectFailure['side'];
+  /** Set if the protocol on top of the connection uses this code for a normal close. */
+  readonly isNormal?: boolean;
 }
+
+export const isNormalClose = ({ code, isNormal = false }: WebSocketClose): boolean => isNormal || code === 1000 || code === 1001;
 
 /** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
 export const BUFFERED_BYTES_MAX = 1024 * 1024;

@@ -149,6 +149,16 @@ it('captures from batched and long messages, and sends its last messages before 
   expect(service.received.filter(({ text }) => text === 'blue')).toHaveLength(3);
 });
 
+it.each([
+  ['Go away!', []],
+  ['No response from heartbeat', TRANSPORTS],
+])('with peerClose: ok, the close code 3000 with the reason "%s" is an error on %j', async (reason, failing) => {
+  const service = await startService({ onSession: (session) => session.close('3000', reason) });
+  const harness = await run(byTransport((transports) => socketOf(service.url, { transports, peerClose: 'ok' })));
+  expect(countsOf(harness, 'ws_sessions')).toEqual([1, 1, 1]);
+  expect(causesOf(harness)).toEqual(failing.map((name) => `${name} closed-3000`).sort());
+});
+
 it("returns a load balancer's cookies, also after a reconnection", async () => {
   const service = await startService({
     options: { jsessionid: true },

@@ -14,6 +14,7 @@ import {
   type ConnectFailure,
   cookieUrlOf,
   handshakeLookupMs,
+  isNormalClose,
   sendBlockedText,
   unansweredFailure,
   type WebSocketClose,
@@ -165,11 +166,12 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#end();
   }
 
-  onClosed({ code, example, fields, side = 'target', cause = `closed-${code}` }: WebSocketClose): void {
+  onClosed(closed: WebSocketClose): void {
+    const { code, example, fields, side = 'target', cause = `closed-${code}` } = closed;
     if (this.#state === 'closing') return this.#end();
     const { options, session } = this.#init;
     const mayEnd = options.peerClose === 'ok' || session.context.streamPolicy?.('connection') !== undefined;
-    const isAccepted = this.#state === 'open' && mayEnd && (code === 1000 || code === 1001);
+    const isAccepted = this.#state === 'open' && mayEnd && isNormalClose(closed);
     if (!isAccepted) return this.onRefused({ side, cause, example, ...(fields && { fields }) });
     this.#loss = { side: 'target', cause, example, isCounted: false };
     this.#reportOver();

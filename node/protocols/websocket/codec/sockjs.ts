@@ -77,3 +77,6 @@ export const transportTimeoutMs = (infoMs: number): number => 2 * (infoMs > 100 
 
 /** Before a session is open, these codes end it. After any other code, the client tries its next transport. */
 export const isApplicationCode = (code: number): boolean => code === 1000 || (code >= 3000 && code <= 4999);
+
+/** Spring closes normally with this frame. The reason matters, because the server for Node.js also uses the code for errors. */
+export const isGoAway = (code: number, reason: string): boolean => code === 3000 && reason === 'Go away!';

@@ -4,7 +4,7 @@
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { CookieFields } from '../../http/cookies.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../../http/excerpt.ts';
-import { formatMessages, isApplicationCode, SockJsFrameReader } from '../codec/sockjs.ts';
+import { formatMessages, isApplicationCode, isGoAway, SockJsFrameReader } from '../codec/sockjs.ts';
 import {
   type ConnectFailure,
   closedByTarget,
@@ -177,8 +177,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
       case 'heartbeat':
         return this.isConnecting ? undefined : this.#traceState('heartbeat');
       case 'close':
-        if (!(this.#carrier instanceof HttpChannel)) this.#carrier?.close(1000);
-        return this.#end(closedByTarget(this.pending.address, frame.code, frame.reason.slice(0, 100)));
+        return this.#onCloseFrame(frame.code, frame.reason);
       case 'invalid':
         return this.#onInvalidFrame(data);
     }
@@ -191,6 +190,12 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     if (this.#heartbeatTimeoutMs > 0) this.#setTimer(atMs + this.#heartbeatTimeoutMs);
     this.#traceState(`the session is open over ${this.transport}`);
     this.#listener.onOpen(atMs, {});
+  }
+
+  #onCloseFrame(code: number, reason: string): void {
+    if (!(this.#carrier instanceof HttpChannel)) this.#carrier?.close(1000);
+    const closed = closedByTarget(this.pending.address, code, reason.slice(0, 100));
+    this.#end({ ...closed, isNormal: isGoAway(code, reason) });
   }
 
   #deliver(messages: readonly Buffer[], atMs: number): void {
