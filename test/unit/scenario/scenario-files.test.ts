@@ -27,7 +27,7 @@ const shipped = readdirSync(folder)
 /** Mocks a machine on which every program is installed. */
 const files = {
   ...NO_FILES,
-  read: (path: string) => ok(readFileSync(folder + path)),
+  read: (path: string) => (existsSync(folder + path) ? ok(readFileSync(folder + path)) : NO_FILES.read(path)),
   fileExists: (path: string) => existsSync(folder + path),
   commandExists: () => true,
 };
