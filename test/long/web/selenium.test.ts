@@ -1,8 +1,7 @@
 // Tests Selenium scripts as `browser` endpoints, with the real ChromeDriver and the JavaScript and Python bindings.
 
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -22,9 +21,9 @@ import { seleniumCommand, VISIT } from '../../support/web/selenium-scripts.ts';
 
 const type = endpointType as EndpointType<unknown>;
 const need = needs('chromium', 'chromedriver');
-/** Debian installs the bindings only for its own Python, which need not be the one on the PATH. */
-const PYTHON = '/usr/bin/python3';
-const media = needsAll(needs('mediamtx'), needsInstalled('python3-selenium', spawnSync(PYTHON, ['-c', 'import selenium']).status === 0));
+/** The Python on the PATH need not be Debian's, which finds the bindings here by itself. */
+const PYTHONPATH = '/usr/lib/python3/dist-packages';
+const media = needsAll(needs('mediamtx', 'python3'), needsInstalled('python3-selenium', existsSync(`${PYTHONPATH}/selenium`)));
 
 endpointCompliance(type, {
   behavior: (port) => ({ url: `http://127.0.0.1:${port}/`, command: seleniumCommand(VISIT) }),
@@ -251,7 +250,8 @@ describe.skipIf(need.isMissing)(need.title('a Selenium script'), { timeout: SWAR
     const example = readFileSync(new URL('../../../scenarios/scripts/selenium_viewer.py', import.meta.url), 'utf8');
     const viewer = await prepare('', {
       url: `${mediamtx.url}/stage/`,
-      command: [PYTHON, '-c', example.replace(/sleep\(.*/, 'sleep(0.2)')],
+      environment: { PYTHONPATH, PYTHONDONTWRITEBYTECODE: '1' },
+      command: ['python3', '-c', example.replace(/sleep\(.*/, 'sleep(0.2)')],
     });
     await viewer.run(1_000).ended;
     expect([publisher, viewer].flatMap(({ failures, broken }) => [...failures, ...broken])).toEqual([]);
