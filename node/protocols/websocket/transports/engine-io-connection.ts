@@ -4,7 +4,6 @@
 import { randomInt } from 'node:crypto';
 import type { TimerEntry } from '../../../base/clock.ts';
 import { type CookieFields, createCookieJar } from '../../http/cookies.ts';
-import { EXCERPT_SOURCE_BYTES, excerpt } from '../../http/excerpt.ts';
 import {
   decodePolled,
   ENGINE_PACKET,
@@ -25,7 +24,7 @@ import {
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
-import { closeFor, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
+import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { ChannelRequest, TransportGroup } from './group.ts';
 import { type ChannelFormat, type ChannelListener, HttpChannel } from './http-channel.ts';
 
@@ -276,5 +275,3 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     this.#group.trace?.({ kind: 'state', protocol: 'socket.io', text });
   }
 }
-
-const excerptOf = (data: Buffer): string => excerpt(data.toString('utf8', 0, EXCERPT_SOURCE_BYTES), []);

@@ -1,7 +1,11 @@
 // The failures that the protocols with several transports have in common.
 
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../../http/excerpt.ts';
 import { CLOSE } from '../codec/websocket.ts';
 import type { ConnectFailure, WebSocketClose } from '../connection.ts';
+
+/** Returns the beginning of an unexpected frame, for an error message. */
+export const excerptOf = (data: Buffer): string => excerpt(data.toString('utf8', 0, EXCERPT_SOURCE_BYTES), []);
 
 export const targetFailure = (cause: string, address: string, description: string): ConnectFailure => ({
   side: 'target',

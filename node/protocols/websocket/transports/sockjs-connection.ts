@@ -3,7 +3,6 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { CookieFields } from '../../http/cookies.ts';
-import { EXCERPT_SOURCE_BYTES, excerpt } from '../../http/excerpt.ts';
 import { formatMessages, isApplicationCode, isGoAway, SockJsFrameReader } from '../codec/sockjs.ts';
 import {
   type ConnectFailure,
@@ -17,7 +16,7 @@ import {
   type WebSocketConnectionInit,
   type WebSocketListener,
 } from '../connection.ts';
-import { closeFor, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
+import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { TransportGroup } from './group.ts';
 import { type ChannelListener, HttpChannel } from './http-channel.ts';
 import type { TransportName } from './selection.ts';
@@ -210,7 +209,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   /** sockjs-client skips such a frame, which in a test would hide lost messages. */
   #onInvalidFrame(data: Buffer): void {
     const { address } = this.pending;
-    const text = excerpt(data.toString('utf8', 0, EXCERPT_SOURCE_BYTES), []);
+    const text = excerptOf(data);
     if (this.isConnecting) this.#failTransport(notSockJs(address, `instead of the open frame, it sent: ${text}`));
     else this.#failTransport(targetFailure('garbage', address, `not a SockJS frame: ${text}`));
   }
