@@ -24,6 +24,8 @@ export interface LabNetwork {
   addHost(): Promise<LabHost>;
   /** Adds a container in a separate subnet behind `host`, which forwards for it. At most one per host. */
   addContainer(host: LabHost): Promise<LabHost>;
+  /** Adds a host without any interface, for a caller that builds its own topology. */
+  addUnconnectedHost(addresses: Addresses): Promise<LabHost>;
   close(): void;
 }
 
@@ -53,7 +55,8 @@ const addressesOf = (network: number, index: number) => ({
 });
 type Addresses = ReturnType<typeof addressesOf>;
 
-const ip = (host: LabHost, ...lines: string[]): string => host.run(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
+/** Runs commands of ip(8) on a host. */
+export const ip = (host: LabHost, ...lines: string[]): string => host.run(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
 
 const bringUp = (name: string, { address, address6 }: Addresses): string[] => [
   `address add ${address}/24 dev ${name}`,
@@ -104,6 +107,7 @@ export async function openNetwork(): Promise<LabNetwork> {
       host.run(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');
       return container;
     },
+    addUnconnectedHost: (addresses) => createNamespace([...hub.inside, 'unshare'], addresses),
     close() {
       for (const holder of holders) holder.stdin?.end();
     },
