@@ -21,6 +21,7 @@ const GOSSIPED_KINDS: ReadonlySet<EntryKind> = new Set([
   'roster',
   'down',
   'committee',
+  'redundancy',
   'phase',
   'manifest',
   'stop',
@@ -32,6 +33,7 @@ const GOSSIPED_KINDS: ReadonlySet<EntryKind> = new Set([
 /** Kinds that the coordinator counts, and therefore receives directly. */
 const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'hello',
+  'addresses',
   'accept',
   'returned',
   'claim',
@@ -82,9 +84,16 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
 
 /** Appends a node's first entry. A returning node appends it again, which voids its previous `bye`. */
 export function appendHello(state: NodeState, effects: Effects): void {
-  const { incarnation, voter, role, capabilities, addresses, version } = state.config;
+  const { incarnation, voter, role, capabilities, version } = state.config;
+  const { addresses } = state.reachability;
   append(state, effects, 'hello', { incarnation, voter, role, capabilities, addresses, version });
   state.sync.neighborsDirty = true;
+}
+
+/** Passes a member's addresses to the mesh. */
+function learnAddresses({ facts, reachability, nowMs }: NodeState, effects: Effects, peer: NodeId, addresses: readonly string[]): void {
+  effects.dial.push({ peer, addresses, connect: false, isRelay: facts.hellos.get(peer)?.body.role === 'witness' });
+  if (reachability.probes.has(peer)) reachability.checkAtMs = nowMs;
 }
 
 /**
@@ -101,10 +110,8 @@ export function receiveEntries(state: NodeState, effects: Effects, entries: read
   for (const entry of accepted) {
     applyEntry(state.facts, entry, state.config.verifyCommand);
     effects.keep.push(entry);
-    if (entry.kind === 'hello') {
-      effects.dial.push({ peer: entry.author, addresses: entry.body.addresses, connect: false, isRelay: entry.body.role === 'witness' });
-      effects.report.push({ event: 'joined', node: entry.author });
-    }
+    if (entry.kind === 'hello' || entry.kind === 'addresses') learnAddresses(state, effects, entry.author, entry.body.addresses);
+    if (entry.kind === 'hello') effects.report.push({ event: 'joined', node: entry.author });
     if (entry.kind === 'release')
       effects.report.push({ event: 'left', node: entry.author, claims: entry.body.claims.length, reason: entry.body.reason });
     if (NEIGHBOR_CHANGING_KINDS.has(entry.kind)) state.sync.neighborsDirty = true;

@@ -11,6 +11,7 @@ import { hasLeft, isResponsive, leaderLeaseMs, resign, sendHeartbeat } from './l
 import { isAccepted } from './leadership.ts';
 import type { Committee, NodeId } from './messages.ts';
 import { hasQuorum, isJoint } from './quorum.ts';
+import { addressesOf } from './reachability/addresses.ts';
 import type { LeaderState, NodeState } from './state.ts';
 
 /**
@@ -180,13 +181,12 @@ function acceptChange(state: NodeState, effects: Effects): void {
  * first lease. The connections are outbound, so they also work from behind NAT.
  */
 function connectToVoters(state: NodeState, effects: Effects): void {
-  const { chain, config, election, facts, nowMs, sync } = state;
+  const { chain, config, election, facts, nowMs, reachability } = state;
   if (election.dialed.committee === chain.committee && nowMs < election.dialed.againAtMs) return;
   election.dialed = { committee: chain.committee, againAtMs: nowMs + config.timing.syncIdleMs };
   for (const peer of chain.voters) {
-    const hello = facts.hellos.get(peer);
-    if (peer === config.self || hello === undefined || sync.connected.has(peer) || facts.byes.has(peer)) continue;
-    effects.dial.push({ peer, addresses: hello.body.addresses, connect: true });
+    if (peer === config.self || !facts.hellos.has(peer) || facts.byes.has(peer)) continue;
+    effects.dial.push({ peer, addresses: addressesOf(state, peer), connect: !reachability.direct.has(peer), isRelay: true });
   }
 }
 

@@ -140,6 +140,9 @@ export const CORE_LIMITS = {
   termMax: 1_000_000,
   /** Five voters survive the loss of two. Each further voter costs every node a connection. */
   votersMax: 5,
+  /** Peers in one probe request. Each costs every surveyed node a dial. */
+  probedPeersMax: 16,
+  addressesMax: 64,
   meetingFactsPerEntryMax: 64,
   /** Characters of the setup's result in one entry, which must stay below ENTRY_BYTES_MAX. */
   setupPartLengthMax: 256 * 1024,

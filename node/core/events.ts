@@ -18,7 +18,12 @@ export interface HeldWindows {
 export type NodeEvent =
   /** Sent by the runtime at least every 50 ms, and by NodeState.wakeAtMs where possible. */
   | { readonly type: 'tick'; readonly nowMs: number }
-  | { readonly type: 'peer-up'; readonly nowMs: number; readonly peer: NodeId }
+  /** The addresses at which other nodes should dial this one, best first. */
+  | { readonly type: 'addresses-changed'; readonly nowMs: number; readonly addresses: readonly string[] }
+  /** A dial found no direct path to the peer. A slow handshake is not such a failure. */
+  | { readonly type: 'peer-unreachable'; readonly nowMs: number; readonly peer: NodeId }
+  /** Repeated when the best connection to the peer changes between relayed and direct. */
+  | { readonly type: 'peer-up'; readonly nowMs: number; readonly peer: NodeId; readonly isRelayed?: boolean }
   | { readonly type: 'peer-down'; readonly nowMs: number; readonly peer: NodeId }
   /** The runtime has already decoded and verified the entries in gossip and messages, and counted the invalid ones. */
   | { readonly type: 'gossip'; readonly nowMs: number; readonly from: NodeId; readonly gossip: Gossip }

@@ -19,6 +19,10 @@ export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'commi
 
 export interface LogFacts {
   readonly hellos: Map<NodeId, EntryOf<'hello'>>;
+  /** The addresses of nodes that have changed them since their last `hello`. */
+  readonly changedAddresses: Map<NodeId, readonly string[]>;
+  /** Each author's last `redundancy` entry. Only those of coordinators count. */
+  readonly redundancy: Map<NodeId, EntryBodies['redundancy']>;
   /** Each voter's first vote, by term and voter. */
   readonly votes: Map<number, Map<NodeId, { candidate: NodeId; seq: number }>>;
   /** `lead` entries by term. There is one per term unless a node is faulty. */
@@ -61,6 +65,8 @@ export interface LogFacts {
 
 export const createLogFacts = (): LogFacts => ({
   hellos: new Map(),
+  changedAddresses: new Map(),
+  redundancy: new Map(),
   votes: new Map(),
   leads: new Map(),
   decisions: new Map(),
@@ -154,6 +160,7 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
   switch (entry.kind) {
     case 'hello':
       facts.hellos.set(entry.author, entry);
+      facts.changedAddresses.delete(entry.author);
       // If the node returns before it is declared down, it regains its released claims. Otherwise its shards have moved
       // to a later epoch.
       if (facts.leaving.delete(entry.author))
@@ -162,6 +169,13 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
       // The `done` entry of its previous incarnation no longer marks its last window.
       facts.done.delete(entry.author);
       facts.version += 1;
+      return;
+    case 'addresses':
+      facts.changedAddresses.set(entry.author, entry.body.addresses);
+      facts.version += 1;
+      return;
+    case 'redundancy':
+      facts.redundancy.set(entry.author, entry.body);
       return;
     case 'vote':
       return applyVote(facts, entry);

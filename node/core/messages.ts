@@ -140,7 +140,7 @@ export const SETUP_STAGES = ['started', 'part', 'finished', 'torn-down'] as cons
 
 /** Entry bodies by kind. */
 export interface EntryBodies {
-  /** The first entry of every author. Repeated when its addresses or capabilities change, or when it returns after `down`. */
+  /** The first entry of every author. Repeated when it restarts, or when it returns after `down`. */
   readonly hello: {
     readonly incarnation: number;
     readonly voter: boolean;
@@ -149,6 +149,10 @@ export interface EntryBodies {
     readonly addresses: readonly string[];
     readonly version: string;
   };
+  /** Replaces the addresses in the author's last `hello`. */
+  readonly addresses: { readonly addresses: readonly string[] };
+  /** The coordinator of `term` explains why the run would not survive the loss of one node, or withdraws that warning. */
+  readonly redundancy: { readonly term: number; readonly warning: string | null };
   /** A durable vote. At most one per term and author. */
   readonly vote: { readonly term: number; readonly candidate: NodeId };
   /**
@@ -247,6 +251,8 @@ export const ENTRY_KINDS = [
   'returned',
   'complete',
   'setup',
+  'addresses',
+  'redundancy',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {
@@ -284,6 +290,13 @@ export interface VoteRequest {
   readonly chainLength: number;
 }
 
+/** The probed peers that the sender is connected to directly, and those that it cannot reach. It is still dialing the others. */
+export interface ProbeResult {
+  readonly type: 'probe-result';
+  readonly reached: readonly NodeId[];
+  readonly unreachable: readonly NodeId[];
+}
+
 /** Messages on direct streams: point to point, and ordered while the stream lasts. */
 export type Message =
   /**
@@ -304,6 +317,9 @@ export type Message =
   /** Sent by a sole voter after a restart. The response carries swarm time as learned from the coordinator of `term`. */
   | { readonly type: 'time-request'; readonly sentMs: number }
   | { readonly type: 'time-response'; readonly sentMs: number; readonly term: number; readonly swarmMs: number }
+  /** The coordinator asks a node to connect to these members. The node responds at once, and again when its result changes. */
+  | { readonly type: 'probe-request'; readonly peers: readonly NodeId[] }
+  | ProbeResult
   /** Sent by every node to the coordinator. Acknowledges the last heartbeat received. */
   | {
       readonly type: 'status-report';

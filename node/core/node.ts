@@ -27,6 +27,9 @@ import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultRe
 import { createOwnerState, expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
 import { onHookFinished } from './provisioning.ts';
+import { announceAddressesIfDue, onAddressesChanged } from './reachability/announce.ts';
+import { noteConnection, noteUnreachable, onProbeRequest } from './reachability/probe.ts';
+import { createReachabilityState } from './reachability/state.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
@@ -60,6 +63,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     log: createLog(),
     facts,
     sync: createSyncState(),
+    reachability: createReachabilityState(config.addresses),
     election: createElection(nowMs, known, config.timing.leaseMs),
     owner: createOwnerState(restored?.windowLast ?? 0),
     clock: createClockState(),
@@ -157,6 +161,10 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
     case 'time-request':
     case 'time-response':
       return onTimeMessage(state, effects, from, message);
+    case 'probe-request':
+      return onProbeRequest(state, effects, from, message.peers);
+    case 'probe-result':
+      return;
     case 'status-report':
       requestTimeIfLost(state, effects, from);
       return onStatusReport(state, effects, from, message);
@@ -191,9 +199,15 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
   switch (event.type) {
     case 'tick':
       return;
+    case 'addresses-changed':
+      return onAddressesChanged(state, event.addresses);
+    case 'peer-unreachable':
+      return noteUnreachable(state, event.peer);
     case 'peer-up':
+      noteConnection(state, event.peer, event.isRelayed !== true);
       return peerUp(state, effects, event.peer);
     case 'peer-down':
+      noteConnection(state, event.peer, false);
       return peerDown(state, event.peer);
     case 'node-exited':
       return noteExit(state, event.node);
@@ -287,6 +301,7 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   // Forming has its own time limit. If that wait counted toward the grace period, a node would exit on receiving a late roster.
   if (wasForming && state.chain.phase !== 'forming') state.orphanSinceMs = state.nowMs;
   maybeLoadPlan(state, effects);
+  announceAddressesIfDue(state, effects);
   const campaignMs = electionTick(state, effects);
   const heartbeatMs = leaderTick(state, effects);
   supersededTermsTick(state, effects);

@@ -13,6 +13,7 @@ import type { LogFacts } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
+import type { ReachabilityState } from './reachability/state.ts';
 
 /** provisioning.ts: the provisioned and torn-down meetings. */
 export interface Meetings {
@@ -265,6 +266,7 @@ export interface NodeState {
   readonly log: LogState;
   readonly facts: LogFacts;
   readonly sync: SyncState;
+  readonly reachability: ReachabilityState;
   readonly election: ElectionState;
   readonly owner: OwnerState;
   readonly clock: ClockState;

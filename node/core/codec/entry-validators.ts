@@ -49,6 +49,7 @@ const nameShape = textOf(256);
 const messageTextShape = textOf(4096);
 export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
 const votersShape = listShape(nodeShape, CORE_LIMITS.votersMax);
+const addressesShape = listShape(textOf(512), CORE_LIMITS.addressesMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
 const claimsShape = listShape(claimShape, LIST_MAX);
 const capabilitiesShape = fields<Capabilities>({
@@ -115,9 +116,11 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     voter: flagShape,
     load: flagShape,
     capabilities: capabilitiesShape,
-    addresses: listShape(textOf(512), 64),
+    addresses: addressesShape,
     version: nameShape,
   }),
+  addresses: fields<EntryBodies['addresses']>({ addresses: addressesShape }),
+  redundancy: fields<EntryBodies['redundancy']>({ term: countShape, warning: nullOr(messageTextShape) }),
   vote: fields<EntryBodies['vote']>({ term: countShape, candidate: nodeShape }),
   lead: fields<EntryBodies['lead']>({ term: countShape, base: nullOr(decisionShape) }),
   roster: fields<EntryBodies['roster']>({

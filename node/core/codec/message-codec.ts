@@ -6,9 +6,10 @@
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { bytesOf, fields, flagShape, listShape, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { CORE_LIMITS } from '../config.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
-import { countShape, decisionShape } from './entry-validators.ts';
+import { countShape, decisionShape, nodeShape } from './entry-validators.ts';
 
 /** A decoded message and the number of entries rejected. Signatures are not yet verified. */
 export interface DecodedMessage<T> {
@@ -32,6 +33,7 @@ export interface MessageCodec {
 /** A message's signatures are verified without yielding, so this limit blocks the loop for at most 100 ms. */
 const entriesShape = listShape(bytesOf(1, ENTRY_BYTES_MAX), 1000);
 const vectorShape = recordOf(countShape, 10_000);
+const probedPeersShape = listShape(nodeShape, CORE_LIMITS.probedPeersMax);
 const version = oneOf(WIRE_VERSION);
 
 /** Requires a validator for every field of a type, so that a field added to messages.ts does not compile until it has one. */
@@ -56,6 +58,8 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
   'time-response': message('time-response', { sentMs: numberShape, term: countShape, swarmMs: numberShape }),
   'vote-request': message('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape }),
   'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
+  'probe-request': message('probe-request', { peers: probedPeersShape }),
+  'probe-result': message('probe-result', { reached: probedPeersShape, unreachable: probedPeersShape }),
   'status-report': message('status-report', {
     term: countShape,
     heartbeat: countShape,

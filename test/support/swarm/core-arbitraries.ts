@@ -97,6 +97,8 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
     })
     .map((body): EntryContent => ({ kind: 'committee', body })),
   fc.record({ term, length: fc.nat(9), decision: reference }).map((body): EntryContent => ({ kind: 'accept', body })),
+  fc.record({ addresses: fc.subarray(['/a', '/b']) }).map((body): EntryContent => ({ kind: 'addresses', body })),
+  fc.record({ term, warning: fc.constantFrom(null, 'a', 'b') }).map((body): EntryContent => ({ kind: 'redundancy', body })),
   fc.record({ term }).map((body): EntryContent => ({ kind: 'returned', body })),
   fc.record({ claims }).map((body): EntryContent => ({ kind: 'complete', body })),
   fc

@@ -88,6 +88,8 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   down: { term: 3, previous: decision, nodes: [{ node: author.nodeId, silentMs: 6812.25 }] },
   committee: { term: 3, previous: decision, voters: [author.nodeId], outgoing: [author.nodeId] },
   accept: { term: 3, length: 9, decision },
+  addresses: { addresses: ['/ip4/203.0.113.5/tcp/4001'] },
+  redundancy: { term: 3, warning: 'the run would not survive the loss of seed' },
   returned: { term: 2 },
   phase: {
     term: 3,
@@ -131,6 +133,8 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     'time-response': { type: 'time-response', sentMs: 7.5, term: 3, swarmMs: 1000.25 },
     'vote-request': { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 },
     'vote-response': { type: 'vote-response', term: 4, pre: false, granted: true, termMax: 4 },
+    'probe-request': { type: 'probe-request', peers: [author.nodeId] },
+    'probe-result': { type: 'probe-result', reached: [author.nodeId], unreachable: [] },
     'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5 },
     'status-ack': {
       type: 'status-ack',
