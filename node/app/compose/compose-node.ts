@@ -4,6 +4,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
@@ -37,6 +38,7 @@ import { startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
 import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
+import { defaultNodeName } from './default-name.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
@@ -120,7 +122,9 @@ function nextIncarnation(folder: string): number {
   return last + 1;
 }
 
-async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise<Capabilities> {
+async function capabilitiesOf({ role, cores = 0, labels: given }: ComposeInit, nodeId: string): Promise<Capabilities> {
+  // A scout is named by its `host` label.
+  const labels = role === 'scout' ? given : { name: defaultNodeName(hostname(), nodeId), ...given };
   const memoryMb = Math.round(machineMemoryBytes() / BYTES_PER_MB);
   if (role !== 'load') return { types: [], cores: 0, memoryMb, capacityMillicores: 0, labels };
   return { types: [...(await endpointTypeNames()), PLUGIN_TYPE], cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
@@ -189,7 +193,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     self: self.nodeId,
     ...membershipConfigOf(init),
     founder: init.founder ?? self.nodeId,
-    capabilities: await capabilitiesOf(init),
+    capabilities: await capabilitiesOf(init, self.nodeId),
     addresses: init.isRelayed === true ? await relayedAddresses(mesh.value) : mesh.value.addresses(),
     version: init.version,
     ...timingConfigOf(init),

@@ -4,6 +4,7 @@
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
+import { defaultNodeName } from '../../app/compose/default-name.ts';
 import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -18,12 +19,13 @@ interface Flags {
 
 const FOLLOW_MS = 1000;
 
-/** Finds a node by its dashboard name, its ID or a suffix of its ID. */
+/** Finds a node by its dashboard name, its ID, a suffix of its ID, or the host in its default name. */
 export async function findNode(target: ControlTarget, text: string): Promise<Result<string>> {
   const status = await queryNode<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
   const { nodes } = status.value;
-  const found = nodes.filter(({ node, name }) => name === text || node === text || node.endsWith(text));
+  const named = nodes.filter(({ node, name }) => name === text || node.endsWith(text));
+  const found = named.length > 0 ? named : nodes.filter(({ node, name }) => name === defaultNodeName(text, node));
   const [match] = found;
   if (found.length === 1 && match !== undefined) return ok(match.node);
   return fail({
