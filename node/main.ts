@@ -10,6 +10,7 @@ import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
 import { EXIT, isDiskFull } from './base/errors.ts';
 import { checkDisabledFastPaths } from './base/fast-paths/fast-path.ts';
+import { isHangupIgnored } from './base/programs/hangup.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 import { exitCodesHelp } from './cli/exit-help.ts';
 
@@ -70,6 +71,8 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   return (await command.load()).run(argv.slice(1));
 }
+
+if (isHangupIgnored) process.on('SIGHUP', () => {});
 
 let exitCode: number;
 try {

@@ -30,6 +30,8 @@ export function listenToKeys(onInput: (text: string) => void): () => void {
     stdin.pause();
     process.off('exit', stop);
   };
+  // Reading and restoring a closed terminal fail with EIO.
+  stdin.on('error', () => {});
   stdin.setRawMode(true);
   stdin.on('data', listener);
   stdin.unref();

@@ -3,6 +3,7 @@
 // closes, however `run` exited.
 
 import { err } from '../adapters/terminal.ts';
+import { isHangupIgnored } from '../base/programs/hangup.ts';
 import type { Departure } from '../core/events.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import type { ComposedNode } from './compose/compose-node.ts';
@@ -11,13 +12,24 @@ import { showSummary } from './run-report.ts';
 
 const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+/**
+ * A terminal that closes sends SIGHUP twice, from the shell and from the kernel. SIGHUP therefore counts only as the first
+ * signal, and never shortens a graceful stop. Under `nohup` it does not count at all.
+ */
 export function onSignals(onSignal: (name: (typeof SIGNAL_NAMES)[number]) => void): void {
-  for (const name of SIGNAL_NAMES) process.on(name, () => onSignal(name));
+  let acceptsHangup = !isHangupIgnored;
+  for (const name of SIGNAL_NAMES) {
+    process.on(name, () => {
+      if (name === 'SIGHUP' && !acceptsHangup) return;
+      acceptsHangup = false;
+      onSignal(name);
+    });
+  }
 }
 
 /**
  * Defers signals while the run folder exists but no node could stop the run yet. The returned function ends this phase
- * and returns whether a signal arrived. A repeated signal finds no listener, and terminates the process.
+ * and returns whether a signal arrived. A repeated SIGINT or SIGTERM finds no listener, and terminates the process.
  */
 export function holdSignals(): () => boolean {
   let isHeld = true;
@@ -27,7 +39,8 @@ export function holdSignals(): () => boolean {
     isInterrupted = true;
     err('stopping before the run starts; press Ctrl-C again to exit immediately');
   };
-  for (const name of SIGNAL_NAMES) process.once(name, onEarlySignal);
+  process.once('SIGINT', onEarlySignal).once('SIGTERM', onEarlySignal);
+  if (!isHangupIgnored) process.on('SIGHUP', onEarlySignal);
   return () => {
     // Keep the listeners, or a signal would kill the process before the next ones are installed.
     isHeld = false;

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { childEnvironment, SCENARIO_VARIABLE_PREFIX } from '../adapters/environment.ts';
+import { HANGUP_VARIABLE } from '../base/programs/hangup.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 
 export type { Summary };
@@ -61,7 +62,8 @@ export async function run(scenario: string, options: RunOptions = {}): Promise<R
   ];
   const child = spawn(process.execPath, [COMMAND_PATH, 'run', scenario, '--json', ...flags], {
     cwd,
-    env: childEnvironment(Object.fromEntries(values.map(({ key, value }) => [key, value]))),
+    // A hangup ends the calling program, and the load must not outlive it.
+    env: childEnvironment({ ...Object.fromEntries(values.map(({ key, value }) => [key, value])), [HANGUP_VARIABLE]: 'stop' }),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const stop = (): boolean => child.kill('SIGTERM');

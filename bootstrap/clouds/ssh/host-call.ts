@@ -4,6 +4,7 @@
 // which are always in English.
 
 import { spawn } from 'node:child_process';
+import { SURVIVES_HANGUP } from '../../../node/base/programs/hangup.ts';
 import type { CloudError } from '../../cloud.ts';
 import type { Host } from './inventory.ts';
 
@@ -40,7 +41,7 @@ function sshArguments({ host, user, port }: Host, configPath: string | undefined
 
 export function callHost(host: Host, script: string, configPath: string | undefined): Promise<HostResult> {
   return new Promise((resolve) => {
-    const child = spawn('ssh', sshArguments(host, configPath), { timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
+    const child = spawn('ssh', sshArguments(host, configPath), { ...SURVIVES_HANGUP, timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
     const text = { out: '', err: '' };
     const collectInto = (name: 'out' | 'err') => (chunk: string) => {
       text[name] = (text[name] + chunk).slice(0, OUTPUT_BYTES_MAX);

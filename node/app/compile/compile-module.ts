@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { noteInput } from '../../adapters/whole-file.ts';
 import { fail, type Result } from '../../base/errors.ts';
+import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/scenario-bundle.ts';
 import type { CompileOutput, CompileRequest } from '../../scenario/derived-files.ts';
@@ -36,6 +37,7 @@ function runCompiler(folder: string, request: CompileRequest): CompilerOutput {
     const input: CompilerInput = { ...request, folder, workFolder };
     const [command = '', ...args] = killedWithParent([process.execPath, entryPaths().node, COMPILER_COMMAND]);
     const child = spawnSync(command, args, {
+      ...SURVIVES_HANGUP,
       cwd: workFolder,
       // The options of a plug-in may hold secrets, which must not be on a command line.
       input: JSON.stringify(input),

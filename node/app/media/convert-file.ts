@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { CONVERSION_FAILED, type ConversionCodec, conversionOf } from '../../protocols/media/clip/conversion.ts';
 import { stateFolder } from '../state-folder.ts';
@@ -53,7 +54,11 @@ function runFfmpeg(conversionArgs: readonly string[], outputName: string): Uint8
     // Without the whitelist, a playlist could make ffmpeg contact other hosts.
     const ffmpeg = ['ffmpeg', '-nostdin', '-v', 'error', '-protocol_whitelist', 'file', ...conversionArgs, output];
     const [command = '', ...args] = killedWithParent(ffmpeg);
-    const { status, signal, error, stderr } = spawnSync(command, args, { timeout: CONVERSION_MS_MAX, killSignal: 'SIGKILL' });
+    const { status, signal, error, stderr } = spawnSync(command, args, {
+      ...SURVIVES_HANGUP,
+      timeout: CONVERSION_MS_MAX,
+      killSignal: 'SIGKILL',
+    });
     if (status !== 0) return error?.message ?? (reasonIn(String(stderr)) || `it ended with ${signal ?? status}`);
     const bytes = readFileSync(output);
     return bytes.length === 0 ? 'the result is empty' : bytes;

@@ -9,6 +9,7 @@ import { deserialize } from 'node:v8';
 import { readWholeFile } from '../../adapters/whole-file.ts';
 import type { MediaSource } from '../../api/user-code.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { encodeClip } from '../../protocols/media/clip/frame-table.ts';
 import type { Demuxer } from '../../protocols/media/clip/read/containers.ts';
@@ -29,7 +30,13 @@ export function runDemuxer<Output>(bytes: Uint8Array, kind: MediaSource['kind'] 
     entryPaths().demuxer,
     kind,
   ]);
-  const child = spawnSync(command, args, { input: bytes, timeout: DEMUXER_MS_MAX, killSignal: 'SIGKILL', maxBuffer: 2 * CLIP_BYTES_MAX });
+  const child = spawnSync(command, args, {
+    ...SURVIVES_HANGUP,
+    input: bytes,
+    timeout: DEMUXER_MS_MAX,
+    killSignal: 'SIGKILL',
+    maxBuffer: 2 * CLIP_BYTES_MAX,
+  });
   if (child.status === 0) return deserialize(child.stdout);
   return damaged(`could not be read: ${child.error?.message ?? `its reader ended with ${child.signal ?? `exit code ${child.status}`}`}`);
 }

@@ -109,6 +109,8 @@ export async function driveRun(
   else if (managed === null) onSignals(seedSignalHandler(node, runStopper, print));
   else
     onSignals((name) => {
+      // A key may have started the drain.
+      if (name === 'SIGHUP' && runStopper.count() > 0) return;
       runStopper.interrupt();
       const { sigtermDrainMs } = managed;
       if (name !== 'SIGTERM' || sigtermDrainMs === undefined || runStopper.count() > 1) return;

@@ -12,6 +12,7 @@ import { finish, finishWithProblems, listenArgument, runCommand } from '../../ap
 import { tlsOf } from '../../app/options/console-listen.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { ok, type Problem } from '../../base/errors.ts';
+import { isHangupIgnored } from '../../base/programs/hangup.ts';
 import { type RunningConsole, startConsole } from '../../console/console-server.ts';
 import { createCatapult } from '../../console/server/catapult.ts';
 
@@ -67,8 +68,9 @@ async function openConsole(targetArgument: string | undefined, flags: Flags): Pr
   printLinks(consoleResult.value, flags);
   if (isInteractive) err('press Enter for another link');
   const stopListening = isInteractive ? listenToLines(() => out(consoleResult.value.link())) : () => {};
-  await new Promise<void>((resolve) => {
-    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => resolve());
+  await new Promise((resolve) => {
+    process.once('SIGINT', resolve).once('SIGTERM', resolve);
+    if (!isHangupIgnored) process.on('SIGHUP', resolve);
   });
   stopListening();
   err('closing the console; any active run continues');

@@ -5,6 +5,7 @@
 import { Command, Option } from 'commander';
 import { err, isTty, out } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { onSignals } from '../../app/signals.ts';
 import { checkOptions, TARGET_FIELDS } from '../../target/options.ts';
 
 const options = TARGET_FIELDS.map((field) => {
@@ -22,7 +23,7 @@ function stopSignals(exitsOnStdinClose: boolean): { first: Promise<void>; second
   const second = Promise.withResolvers<void>();
   let count = 0;
   const onSignal = (): void => (count++ === 0 ? first : second).resolve();
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, onSignal);
+  onSignals(onSignal);
   if (exitsOnStdinClose) {
     process.stdin.once('close', onSignal);
     process.stdin.on('error', () => process.stdin.destroy());

@@ -9,6 +9,7 @@ import type { DeriveContext, DerivedFiles, SourcePosition } from '../../api/user
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import type { MetricKind } from '../../stats/stats-types.ts';
 import {
   type ArchiveOptions,
@@ -83,6 +84,7 @@ function runnerOf(options: K6Options, { pathOf }: DeriveContext): RunK6 {
     const env = operatorEnvironment(archive === undefined ? environment : processVariables(environment));
     const input = archive === undefined ? '' : withVariables(archive, environment);
     const { error, status, stdout, stderr } = spawnSync(program, [...args, '--include-system-env-vars', ...LOG_FLAGS], {
+      ...SURVIVES_HANGUP,
       cwd,
       env,
       input,

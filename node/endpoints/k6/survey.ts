@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { SURVIVES_HANGUP } from '../../base/programs/hangup.ts';
 import { type ArchiveOptions, metadataOf, sourceTextsOf } from './archive.ts';
 import { CALL_LIMITS, k6Environment, LOG_FLAGS } from './command.ts';
 import { parseLogLines } from './log.ts';
@@ -39,6 +40,7 @@ export function surveyScript(program: string, path: string, environment: Readonl
     const input = `import ${observer}; export * from ${script}; export default function () {}`;
     const args = ['archive', '--include-system-env-vars', '--exclude-env-vars', '--archive-out=-', ...LOG_FLAGS, '-'];
     const { status, stdout, stderr } = spawnSync(program, args, {
+      ...SURVIVES_HANGUP,
       cwd: dirname(path),
       env: k6Environment(environment),
       input,

@@ -24,7 +24,8 @@ export interface AllowanceInit {
 }
 
 /** ethtool is in an sbin folder, which is not on the PATH of ordinary users. */
-const READER_SCRIPT = `PATH=$PATH:/usr/sbin:/sbin
+const READER_SCRIPT = `trap '' HUP
+PATH=$PATH:/usr/sbin:/sbin
 while read -r _; do for name in "$@"; do "$0" -S "$name" || echo failed; done; echo end; done`;
 const COUNTER = /^\s*(\w{1,30}_allowance_exceeded): (\d+)$/;
 /** A driver reset makes one or two readings fail. The user is warned after this many windows without a successful reading. */

@@ -35,8 +35,7 @@ const host = createWorkerHost({
 
 process.on('message', (message) => host.handle(message as ToWorker));
 process.on('disconnect', () => process.exit(0));
-// Ctrl-C reaches the whole process group. The node decides when load ends, and its exit ends this process.
-process.on('SIGINT', () => {});
-process.on('SIGTERM', () => {});
+// Ctrl-C and a hangup reach the whole process group. The node decides when load ends, and its exit ends this process.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 process.on('uncaughtException', (error) => host.fault(error));
 process.on('unhandledRejection', (reason) => host.fault(reason));
