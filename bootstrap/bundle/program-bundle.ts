@@ -30,8 +30,8 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { childEnvironment } from '../../node/adapters/environment.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Problem, type Result } from '../../node/base/errors.ts';
+import { packFolder, unpackInto } from '../../node/runtime/extras/tar-archive.ts';
 import { addRuntimeNotices } from './notices.ts';
-import { packFolder, unpackInto } from './tar-archive.ts';
 
 /** A simulator build or data that scenarios use under `extras/NAME`. */
 export interface BundleExtra {

@@ -1,11 +1,11 @@
-// A node's content-addressed blob store for scenario bundles, kept in its data folder and served to peers over the
+// A node's content-addressed blob store for scenario bundles and extras, kept in its data folder and served to peers over the
 // mesh's 'blob' protocol. Blobs are streamed from disk to disk in chunks, so a large data table neither fills memory
 // nor blocks the event loop, and they are verified by hash, so any peer can be a source. A node uploads a large blob to
 // a few peers at a time and reports busy to the rest, which then fetch from their neighbors, so the number of sources
 // multiplies.
 
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -17,10 +17,18 @@ export interface BlobStore {
   get(hash: string): Uint8Array | undefined;
   /** Returns the blob from this node, or from the first of `peers` that has it. If the problems include QUILT_BLOB_BUSY, retry later. */
   fetch(hash: string, peers: readonly NodeId[]): Promise<Result<Uint8Array>>;
+  /** Like `fetch`, but returns the blob's path and never holds it in memory. Throws if the disk is full. */
+  download(hash: string, sizeBytesMax: number, peers: readonly NodeId[]): Promise<Result<string>>;
+  /** Serves a file outside the store as this blob. */
+  link(hash: string, path: string): void;
+  /** Serves a blob that is written only when a peer first asks for it. */
+  offer(hash: string, write: WriteBlob): void;
   /** Serves a peer's request. Throws, which rejects the request, if the blob is not stored here. */
   serve(from: NodeId, request: Uint8Array): Uint8Array;
 }
 
+/** Writes a blob to `path`, and returns the hash of what it wrote. */
+type WriteBlob = (path: string) => Promise<string>;
 type BlobRequest = (peer: NodeId, request: Uint8Array) => Promise<Result<Uint8Array>>;
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
@@ -64,6 +72,8 @@ export const blobsFolderOf = (dataFolder: string): string => join(dataFolder, 'b
 
 export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs: () => number): BlobStore {
   const mayUpload = createUploadSlots(nowMs);
+  const linkedPaths = new Map<string, string>();
+  const offers = new Map<string, WriteBlob | 'writing'>();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
 
   const put = (bytes: Uint8Array): string => {
@@ -87,17 +97,17 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
   const sendRequest = (peer: NodeId, text: string): Promise<Result<Uint8Array>> => requestBlob(peer, new TextEncoder().encode(text));
 
   /** Returns null once the blob is stored, otherwise the problems. */
-  const fetchFrom = async (peer: NodeId, hash: string): Promise<readonly Problem[] | null> => {
+  const fetchFrom = async (peer: NodeId, hash: string, sizeBytesMax: number): Promise<readonly Problem[] | null> => {
     const path = join(folder, hash);
     const partPath = `${path}.part`;
     const file = openSync(partPath, 'w', 0o600);
     const digest = createHash('sha256');
     try {
-      for (let size = 0; size <= BUNDLE_BYTES_MAX * 2; ) {
+      for (let size = 0; size <= sizeBytesMax; ) {
         const chunk = await sendRequest(peer, `${hash} ${size}`);
         if (!chunk.ok) return chunk.problems;
         if (size === 0 && chunk.value.byteLength === 0) return [{ code: 'QUILT_BLOB_BUSY', message: `${peer} is busy with other uploads` }];
-        writeSync(file, chunk.value);
+        writeFileSync(file, chunk.value);
         digest.update(chunk.value);
         size += chunk.value.byteLength;
         if (chunk.value.byteLength < BLOB_CHUNK_BYTES) break;
@@ -112,25 +122,52 @@ export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs:
     }
   };
 
+  const download: BlobStore['download'] = async (hash, sizeBytesMax, peers) => {
+    if (!HASH_PATTERN.test(hash)) return fail({ code: 'QUILT_BLOB_MISSING', message: 'the bundle hash is invalid' });
+    const problems: Problem[] = [];
+    for (const peer of peers) {
+      const failures = await fetchFrom(peer, hash, sizeBytesMax);
+      if (failures === null) return ok(join(folder, hash));
+      problems.push(...failures);
+    }
+    return fail({ code: 'QUILT_BLOB_MISSING', message: `no peer has ${hash}` }, ...problems);
+  };
+
+  /** An offer is tried once, so that peers cannot make this node repeat the work. */
+  const writeOffered = async (hash: string, write: WriteBlob): Promise<void> => {
+    const partPath = join(folder, `${hash}.part`);
+    offers.set(hash, 'writing');
+    try {
+      if ((await write(partPath)) === hash) renameSync(partPath, join(folder, hash));
+    } finally {
+      offers.delete(hash);
+      rmSync(partPath, { force: true });
+    }
+  };
+
   return {
     put,
     get,
+    download,
+    link: (hash, path) => void linkedPaths.set(hash, path),
+    offer: (hash, write) => void offers.set(hash, write),
     async fetch(hash, peers) {
-      if (!HASH_PATTERN.test(hash)) return fail({ code: 'QUILT_BLOB_MISSING', message: 'the bundle hash is invalid' });
       const local = get(hash);
       if (local !== undefined) return ok(local);
-      const problems: Problem[] = [];
-      for (const peer of peers) {
-        const failures = await fetchFrom(peer, hash);
-        if (failures === null) return ok(readBytes(join(folder, hash)));
-        problems.push(...failures);
-      }
-      return fail({ code: 'QUILT_BLOB_MISSING', message: `no peer has ${hash}` }, ...problems);
+      const path = await download(hash, BUNDLE_BYTES_MAX * 2, peers);
+      return path.ok ? ok(readBytes(path.value)) : path;
     },
     serve(peer, request) {
       const [, hash, offset] = REQUEST_PATTERN.exec(new TextDecoder().decode(request.subarray(0, 128))) ?? [];
-      if (hash === undefined || !existsSync(join(folder, hash))) throw new Error('no such blob');
-      const path = join(folder, hash);
+      if (hash === undefined) throw new Error('no such blob');
+      const path = linkedPaths.get(hash) ?? join(folder, hash);
+      if (!existsSync(path)) {
+        const offer = offers.get(hash);
+        if (offer === undefined) throw new Error('no such blob');
+        // After a failure, the peer's next request is rejected, and it reports the blob as missing.
+        if (offer !== 'writing') writeOffered(hash, offer).catch(() => {});
+        return new Uint8Array(0);
+      }
       const { size } = statSync(path);
       const from = Number(offset);
       if (size > SMALL_BYTES_MAX && !mayUpload(peer, from === 0, from + BLOB_CHUNK_BYTES > size)) return new Uint8Array(0);

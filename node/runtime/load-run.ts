@@ -2,7 +2,7 @@
 // The plan's hash must match the one that the operator signed, so a node with another version, or without what the
 // scenario needs, fails before the start.
 
-import { existsSync, symlinkSync } from 'node:fs';
+import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
@@ -16,6 +16,7 @@ import { HOST_METRICS } from '../stats/metrics/host-metrics.ts';
 import type { MetricDeclaration, TypeMetrics } from '../stats/stats-types.ts';
 import type { BlobStore } from './blobs.ts';
 import type { RuntimeClock } from './dependencies.ts';
+import { fetchExtras, offerExtras } from './extras/shared-extras.ts';
 import { wait } from './runtime-clock.ts';
 import { type Bundle, decodeBundle, unpackBundle } from './scenario-bundle.ts';
 
@@ -71,7 +72,7 @@ export interface LoadRunInit {
   /** Bundles are unpacked below it. */
   readonly folder: string;
   readonly readScenario: ReadScenario;
-  /** Builds of external programs that ship with quilt-swarm. The scenario sees them as ./extras. */
+  /** This machine's copy of what the scenario sees as ./extras. Without one, the node fetches it from its peers. */
   readonly extrasFolder?: string | undefined;
 }
 
@@ -86,27 +87,32 @@ const SOURCE_PEERS_MAX = 24;
 /** Returns how long a node tries to fetch the bundle before it gives up. */
 export const bundleRetryMs = (coordinatorTimeoutMs: number): number => DISCOVERY_MS + coordinatorTimeoutMs;
 
-export async function fetchBundle({
-  manifest,
-  from,
-  blobs,
-  clock,
-  coordinatorTimeoutMs,
-}: Pick<LoadRunInit, 'manifest' | 'from' | 'blobs' | 'clock' | 'coordinatorTimeoutMs'>): Promise<Result<Uint8Array>> {
+type BlobSources = Pick<LoadRunInit, 'from' | 'clock' | 'coordinatorTimeoutMs'>;
+
+async function fetchWithRetries<T>(
+  { from, clock, coordinatorTimeoutMs }: BlobSources,
+  attempt: (peers: readonly NodeId[]) => Promise<Result<T>>,
+): Promise<Result<T>> {
   const busyDeadlineMs = clock.nowMs() + BUSY_MS_MAX;
   for (let failures = 0; ; ) {
-    const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())].slice(0, SOURCE_PEERS_MAX));
-    if (bytes.ok) return bytes;
-    const isBusy = bytes.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < busyDeadlineMs;
-    if (!isBusy && ++failures * ATTEMPT_MS >= bundleRetryMs(coordinatorTimeoutMs)) return bytes;
+    const fetched = await attempt([...new Set(from())].slice(0, SOURCE_PEERS_MAX));
+    if (fetched.ok) return fetched;
+    const isBusy = fetched.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < busyDeadlineMs;
+    if (!isBusy && ++failures * ATTEMPT_MS >= bundleRetryMs(coordinatorTimeoutMs)) return fetched;
     await wait(clock, ATTEMPT_MS);
   }
 }
 
+export const fetchBundle = (init: BlobSources & Pick<LoadRunInit, 'manifest' | 'blobs'>): Promise<Result<Uint8Array>> =>
+  fetchWithRetries(init, (peers) => init.blobs.fetch(init.manifest.bundleHash, peers));
+
 /** Links the extras into the scenario's folder, unless the scenario has its own folder of that name. */
 export function linkExtras(extrasFolder: string, folder: string): void {
   const linkPath = join(folder, 'extras');
-  if (!existsSync(linkPath)) symlinkSync(resolve(extrasFolder), linkPath);
+  if (existsSync(linkPath)) return;
+  // A node that was killed may have left a link to a folder that is gone.
+  rmSync(linkPath, { force: true });
+  symlinkSync(resolve(extrasFolder), linkPath);
 }
 
 interface Unpacked {
@@ -133,11 +139,25 @@ const fetchAndUnpack = async (init: LoadRunInit): Promise<Result<Unpacked>> => {
   return bytes.ok ? unpack(bytes.value, init) : bytes;
 };
 
+/** Offers this machine's copy of the extras to the peers, or fetches one from them. */
+async function shareExtras({ bundle: { extras }, folder }: Unpacked, init: LoadRunInit): Promise<Result<unknown>> {
+  const { extrasFolder, blobs } = init;
+  if (extras === undefined) return ok(null);
+  if (extrasFolder !== undefined) return ok(offerExtras(extras, extrasFolder, blobs));
+  const fetched = await fetchExtras(extras, folder, ({ hash, sizeBytes }) =>
+    fetchWithRetries(init, (peers) => blobs.download(hash, sizeBytes, peers)),
+  );
+  if (fetched.ok) linkExtras(fetched.value, folder);
+  return fetched;
+}
+
 /** Yields between steps, because each can be slow with a million rows, and a node that stops responding is declared down. */
 export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { manifest, readScenario, clock } = init;
   const unpacked = await fetchAndUnpack(init);
   if (!unpacked.ok) return unpacked;
+  const extras = await shareExtras(unpacked.value, init);
+  if (!extras.ok) return extras;
   const { bundle, folder } = unpacked.value;
   const { scenarioFile, scenarioText, variables } = bundle;
   await clock.turn();

@@ -17,6 +17,13 @@ export interface Bundle {
   /** Tags of the run (--tag). The final coordinator writes them to the summary. */
   readonly tags: Readonly<Record<string, string>>;
   readonly files: readonly BundleFile[];
+  /** The folders of --with that nodes can fetch from their peers (shared-extras.ts). */
+  readonly extras?: readonly ExtraArchive[];
+}
+export interface ExtraArchive {
+  readonly name: string;
+  readonly hash: string;
+  readonly sizeBytes: number;
 }
 export interface BundleFile {
   /** Relative to the scenario's folder, with forward slashes. */
@@ -50,7 +57,7 @@ export interface PackInit {
   readonly paths: readonly string[];
   /** Derived files, such as compiled scripts, by their paths. */
   readonly built?: ReadonlyMap<string, Uint8Array> | undefined;
-  /** Folders below `extras/` that ship with the program and are therefore not bundled. */
+  /** Folders below `extras/` that travel separately and are therefore not bundled. */
   readonly extras?: readonly string[];
 }
 
@@ -116,6 +123,12 @@ export const encodeBundle = (bundle: Bundle): Uint8Array => encode(bundle);
 const isStringRecord = (value: unknown): value is Record<string, string> =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => typeof each === 'string');
 
+function isExtraArchive(value: Partial<ExtraArchive> | null): boolean {
+  const { name, hash, sizeBytes } = value ?? {};
+  if (typeof name !== 'string' || typeof hash !== 'string') return false;
+  return /^[a-z0-9-]{1,40}$/.test(name) && /^[0-9a-f]{64}$/.test(hash) && Number.isSafeInteger(sizeBytes);
+}
+
 /** Decodes and validates a bundle. The caller has verified its hash, so any invalid content comes from the signer of the manifest. */
 export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   const invalid = (reason: string) => fail({ code: 'QUILT_BUNDLE_BAD', message: `the scenario bundle is not usable: ${reason}` });
@@ -125,7 +138,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   } catch (error) {
     return invalid((error as Error).message);
   }
-  const { scenarioFile, scenarioText, variables, tags, files } = value ?? {};
+  const { scenarioFile, scenarioText, variables, tags, files, extras } = value ?? {};
   if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || normalizeRelativePath(scenarioFile) === undefined) {
     return invalid('its scenario file name is invalid');
   }
@@ -136,7 +149,8 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
       return invalid('one of its files has an invalid path or content');
     }
   }
-  return ok({ scenarioFile, scenarioText, variables, tags, files });
+  if (extras !== undefined && !(Array.isArray(extras) && extras.every(isExtraArchive))) return invalid('its list of extras is invalid');
+  return ok({ scenarioFile, scenarioText, variables, tags, files, ...(extras && { extras }) });
 }
 
 export const unpackedFolderOf = (parentFolder: string, hash: string): string => join(parentFolder, hash.slice(0, 16));

@@ -1,19 +1,23 @@
 // Stages the simulator builds and data that --with names: folders, or git revisions of them. A scenario refers to them
 // as ./extras/NAME/.... They are collected in one folder for validation and for local nodes. Cloud instances get them
-// in the program bundle (bootstrap/bundle/program-bundle.ts), which has no size limit, so the scenario's bundle omits them.
+// in the program bundle (bootstrap/bundle/program-bundle.ts), and nodes that join by hand fetch them from their peers.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Option } from 'commander';
 import { type BundleExtra, parseExtra, stageExtras } from '../../../bootstrap/bundle/program-bundle.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { keptArchivePath, packExtra } from '../../runtime/extras/shared-extras.ts';
+import type { ExtraArchive } from '../../runtime/scenario-bundle.ts';
 
 export interface Extras {
   /** Folder with one entry per name, or null if there are no extras. */
   readonly folder: string | null;
   /** The entries of `folder`, for the program bundle. */
   readonly parts: readonly BundleExtra[];
+  /** Present if the folders were packed for nodes that join without them. */
+  readonly archives?: readonly ExtraArchive[];
   close(): void;
 }
 
@@ -37,4 +41,23 @@ export async function openExtras(texts: readonly string[]): Promise<Result<Extra
   }
   const parts = extras.map(({ name }): BundleExtra => ({ name, folder: join(folder, name), revision: null }));
   return ok({ folder, parts, close });
+}
+
+/** Packs the folders for nodes on other machines. Fails with QUILT_BUNDLE_PART. */
+export async function withArchives(extras: Extras): Promise<Result<Extras>> {
+  const { folder, parts } = extras;
+  if (folder === null) return ok(extras);
+  const archives: ExtraArchive[] = [];
+  const partialPath = join(folder, '.part');
+  for (const { name } of parts) {
+    try {
+      const archive = await packExtra(folder, name, partialPath);
+      renameSync(partialPath, keptArchivePath(folder, archive.hash));
+      archives.push(archive);
+    } catch (error) {
+      const hint = `all of its files must be readable, and ${tmpdir()} (TMPDIR) must have room for a copy`;
+      return fail({ code: 'QUILT_BUNDLE_PART', message: `cannot pack --with ${name}: ${(error as Error).message}`, hint });
+    }
+  }
+  return ok({ ...extras, archives });
 }

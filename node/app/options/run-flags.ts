@@ -10,7 +10,7 @@ import { finishWithProblems, nameValue, underHeading } from '../finish.ts';
 import { type SummaryMode, summaryModeOption } from '../run-report.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
-import { type Extras, openExtras, withOption } from './extras.ts';
+import { type Extras, openExtras, withArchives, withOption } from './extras.ts';
 import { addK6Flags, type K6Flags } from './k6-flags.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, viewersOption } from './node-options.ts';
 import { targetOption } from './scenario-argument.ts';
@@ -91,13 +91,15 @@ function nodeLossArgument(text: string): NodeLossPolicy {
   throw new InvalidArgumentError('Expected reassign, fail or tolerate:P%.');
 }
 
-/** Validates the flags, then calls `start` with the --with extras staged until it finishes. */
-export async function startWith(flags: RunFlags, start: (extras: Extras) => Promise<void>): Promise<void> {
+/** Validates the flags, then calls `start` with the --with extras staged until it finishes. `isLocal` says that no other machine needs them. */
+export async function startWith(flags: RunFlags, start: (extras: Extras) => Promise<void>, { isLocal = false } = {}): Promise<void> {
   const problems = consoleProblems(flags);
   const extras = problems.length > 0 ? fail(...problems) : await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
   try {
-    await start(extras.value);
+    const shared = isLocal ? extras : await withArchives(extras.value);
+    if (!shared.ok) return finishWithProblems(shared.problems);
+    await start(shared.value);
   } finally {
     extras.value.close();
   }

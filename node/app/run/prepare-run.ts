@@ -89,7 +89,7 @@ export async function prepareParsedRun(
   const hasK6Group = scenario.groups.some(({ type }) => type === 'k6');
   const summaries = hasK6Group ? (await import('./k6-summaries.ts')).openK6Summaries(parsed, extras?.folder ?? null) : ok(undefined);
   if (!summaries.ok) return summaries;
-  let bytes: Uint8Array | null = encodeBundle(bundle.value);
+  let bytes: Uint8Array | null = encodeBundle({ ...bundle.value, ...(extras?.archives && { extras: extras.archives }) });
   const takeBundle = (): Uint8Array => {
     assert(bytes !== null, 'a bundle can be taken only once');
     const taken = bytes;

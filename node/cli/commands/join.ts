@@ -144,7 +144,7 @@ export function command(): Command {
     .option('--cores <count>', 'number of CPU cores that this node may use (default: all, or the container CPU limit)', Number.parseFloat)
     .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
     .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
-    .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
+    .option('--extras <folder>', 'folder that the scenario uses as ./extras (default: fetch the folders of --with from the swarm)')
     .addOption(
       new Option(
         '--watch-interruption <provider>',

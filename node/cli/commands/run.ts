@@ -276,8 +276,11 @@ export function command(argv: readonly string[] = []): Command {
     .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
       const problems = onceFlagProblems(parsed);
       if (problems.length > 0) return finishWithProblems(problems);
-      return startWith(flags, async (extras) =>
-        flags.once ? (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, argv),
+      return startWith(
+        flags,
+        async (extras) =>
+          flags.once ? (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, argv),
+        { isLocal: true },
       );
     });
   for (const option of [...onceOptions(), ...gateOptions()]) cli.addOption(option);

@@ -211,7 +211,7 @@ export function command(): Command {
       if (problems.length > 0) return finishWithProblems(problems);
       // The other flags of `run` and `launch` keep their defaults.
       const flags = { ...launchCli.opts(), ...localRunCommand().opts(), ...sizeFlags };
-      return startWith(flags, (extras) => size(file, flags, extras));
+      return startWith(flags, (extras) => size(file, flags, extras), { isLocal: flags.on.length === 0 && flags.expectNodes === undefined });
     });
   for (const option of launchCli.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
   return cli;
