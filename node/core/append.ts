@@ -28,6 +28,7 @@ const GOSSIPED_KINDS: ReadonlySet<EntryKind> = new Set([
   'scale',
   'fault',
   'release',
+  'progress',
   'returned',
 ]);
 /** Kinds that the coordinator counts, and therefore receives directly. */
@@ -37,6 +38,7 @@ const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'accept',
   'returned',
   'claim',
+  'progress',
   'release',
   'meeting',
   'setup',

@@ -201,6 +201,16 @@ export interface AssignmentState {
   assignment: Assignment | null;
   /** Maps `${shard}.${epoch}` to its owner, including past epochs. */
   readonly holders: Map<string, NodeId>;
+  /** By the same key, the part of the `down` decision that ended a claim during the load. */
+  readonly departures: Map<string, EntryOf<'down'>['body']['nodes'][number]>;
+}
+
+function noteDepartures({ departures }: AssignmentState, { owners, epochs }: Assignment, entry: EntryOf<'down'>): void {
+  const byNode = new Map(entry.body.nodes.map((departure) => [departure.node, departure]));
+  owners.forEach((owner, shard) => {
+    const departure = owner === null ? undefined : byNode.get(owner);
+    if (departure !== undefined) departures.set(claimKey(shard, epochs[shard] ?? 0), departure);
+  });
 }
 
 function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: NodeLossPolicy): void {
@@ -215,6 +225,7 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
     derived.assignment = before === null ? assign(plan, nodes) : afterJoin(plan, before, entry, nodes, reassign);
   } else if (entry.kind === 'down' && before !== null) {
     for (const { node } of entry.body.nodes) down.add(node);
+    if (derived.started) noteDepartures(derived, before, entry);
     derived.assignment = afterDown(plan, before, entry, loadNodes(roster, down), reassign);
   } else if (entry.kind === 'phase' && entry.body.phase === 'running') {
     derived.started = true;
@@ -236,7 +247,17 @@ export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolic
   const isPrefix = cached !== null && cached.plan === plan && cached.count > 0 && chain.decisions[cached.count - 1] === cached.last;
   const derived = isPrefix
     ? cached
-    : { plan, count: 0, last: null, roster: new Map(), down: new Set<NodeId>(), started: false, assignment: null, holders: new Map() };
+    : {
+        plan,
+        count: 0,
+        last: null,
+        roster: new Map(),
+        down: new Set<NodeId>(),
+        started: false,
+        assignment: null,
+        holders: new Map(),
+        departures: new Map(),
+      };
   for (const entry of chain.decisions.slice(derived.count)) applyDecision(derived, entry, policy);
   return derived;
 }

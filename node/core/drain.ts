@@ -8,6 +8,7 @@ import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
 import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned-shards.ts';
+import { appendOwnProgress } from './progress/checkpoints.ts';
 import { isTeardownDue, isTeardownMeasured, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
 
@@ -88,6 +89,7 @@ export function leaveSwarm(state: NodeState, effects: Effects): void {
   if (isBusy(state)) return;
   if (state.leave === 'requested') {
     const claims = [...owner.owned.values()].filter((shard) => shard.stage !== 'finished').map((shard) => shard.claim);
+    appendOwnProgress(state, effects);
     append(state, effects, 'release', { claims, reason });
     owner.lastWindowAfter = owner.windowLast + 1;
     state.leave = 'released';

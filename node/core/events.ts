@@ -4,8 +4,21 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
+import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { Hook, MeetingFacts, Plan, ScaleCommand } from '../plan/plan-types.ts';
-import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedCommand, WindowFrame } from './messages.ts';
+import type {
+  Claim,
+  ClaimCheckpoint,
+  EndReason,
+  Entry,
+  Gossip,
+  Manifest,
+  Message,
+  NodeId,
+  Phase,
+  SignedCommand,
+  WindowFrame,
+} from './messages.ts';
 
 /** Summary of the windows in this node's replica (core/delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {
@@ -65,6 +78,8 @@ export type NodeEvent =
       readonly meetings: readonly number[];
       readonly failures: number;
     }
+  /** The workers' progress. The final checkpoints precede the 'load-stopped' of a node's last claim. */
+  | { readonly type: 'checkpointed'; readonly nowMs: number; readonly checkpoints: readonly ClaimCheckpoint[] }
   /** A window was closed and written to the spool. */
   | { readonly type: 'window-closed'; readonly nowMs: number; readonly window: WindowFrame }
   /** The first such event after startup describes the batch log found on disk. */
@@ -109,7 +124,14 @@ export type StartEffect =
    * Run the claim's endpoints. `t0Ms` is T0 on the local clock. Sessions that end before `fromMs` (relative to T0) are
    * skipped, and those active at that time restart at `restartRatePerS`, this node's portion of the total rate.
    */
-  | { readonly what: 'load'; readonly claim: Claim; readonly t0Ms: number; readonly fromMs: number; readonly restartRatePerS: number }
+  | {
+      readonly what: 'load';
+      readonly claim: Claim;
+      readonly t0Ms: number;
+      readonly fromMs: number;
+      readonly restartRatePerS: number;
+      readonly checkpoint?: Checkpoint;
+    }
   /** Allow load until this local time, after which the workers stop automatically. Every acknowledged status report renews it. */
   | { readonly what: 'grant'; readonly untilMs: number }
   /** A scale command took effect. Apply it to every running claim. */
@@ -143,8 +165,14 @@ export interface MissingWindows {
 }
 
 export type StopEffect =
-  /** Stop these claims' endpoints: gracefully for `graceMs`, then forcibly. Responds with 'load-stopped'. */
-  { readonly what: 'load'; readonly claims: readonly Claim[]; readonly graceMs: number; readonly reason: string };
+  /** Stop these claims' endpoints: gracefully for `graceMs`, then forcibly. In a handover, work in flight may finish first. Responds with 'load-stopped'. */
+  {
+    readonly what: 'load';
+    readonly claims: readonly Claim[];
+    readonly graceMs: number;
+    readonly reason: string;
+    readonly isHandover?: boolean;
+  };
 
 /** Events for the operator, shown in the live view, the log and the report's timeline. */
 export type NodeReportEvent =

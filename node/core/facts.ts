@@ -13,6 +13,7 @@ import {
   type NodeId,
   type SignedCommand,
 } from './messages.ts';
+import { applyToRecords, type ClaimRecord } from './progress/records.ts';
 
 /** Entries that record a coordinator's decisions. Only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
@@ -42,6 +43,8 @@ export interface LogFacts {
   readonly releases: Set<string>;
   /** Completed claims, in the same form. */
   readonly completions: Set<string>;
+  /** The progress of claims, by the same key. */
+  readonly claimRecords: Map<string, ClaimRecord>;
   /** All `meeting` entries, in any order. The chain determines which authors count (provisioning.ts). */
   readonly meetings: EntryOf<'meeting'>[];
   /** All `setup` entries, likewise. */
@@ -77,6 +80,7 @@ export const createLogFacts = (): LogFacts => ({
   claims: new Map(),
   releases: new Set(),
   completions: new Set(),
+  claimRecords: new Map(),
   meetings: [],
   setups: [],
   ready: new Map(),
@@ -198,7 +202,9 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
         if (owners === undefined) facts.claims.set(key, new Set([entry.author]));
         else owners.add(entry.author);
       }
-      return;
+      return applyToRecords(facts.claimRecords, entry);
+    case 'progress':
+      return applyToRecords(facts.claimRecords, entry);
     case 'release':
       for (const claim of entry.body.claims) facts.releases.add(`${claimKey(claim.shard, claim.epoch)}/${entry.author}`);
       facts.leaving.add(entry.author);

@@ -8,7 +8,9 @@ import { append } from './append.ts';
 import { becomeTimeSource } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
 import type { Effects } from './events.ts';
+import { heldSeq } from './log.ts';
 import { type EntryBodies, type Heartbeat, type Message, type NodeId, RELEASED_SHARDS } from './messages.ts';
+import { appendHeldProgress, returnProgressIfRestarted } from './progress/checkpoints.ts';
 import { quorumValue } from './quorum.ts';
 import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 
@@ -160,6 +162,7 @@ export function onStatusReport(
   const ackedAtMs = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
   if (ackedAtMs > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, ackedAtMs);
   if (!isActingLeader(state)) return;
+  returnProgressIfRestarted(state, effects, from);
   const granted = mayGrantLease(state, leader, from, ackedAtMs);
   if (granted) leader.grantedMs.set(from, state.nowMs);
   effects.send.push({
@@ -208,9 +211,13 @@ export function declareDown(state: NodeState, effects: Effects, leader: LeaderSt
     if (nodeOverdueMs < 0) continue;
     isDue ||= nodeOverdueMs >= batchingMs;
     const sinceMs = Math.max(0, Math.round(state.nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs)));
-    nodes.push({ node, silentMs: state.facts.leaving.has(node) ? RELEASED_SHARDS : sinceMs });
+    if (state.facts.leaving.has(node)) nodes.push({ node, silentMs: RELEASED_SHARDS, releaseSeq: heldSeq(state.log, node) });
+    else nodes.push({ node, silentMs: sinceMs });
   }
-  if (isDue) append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
+  if (!isDue) return;
+  const downNodes = nodes.map(({ node }) => node);
+  appendHeldProgress(state, effects, downNodes);
+  append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
 }
 
 /** Periodic coordinator work. Returns the time of the next wakeup. */

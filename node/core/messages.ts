@@ -4,6 +4,7 @@
 // WIRE_VERSION.
 
 import type { ExitName } from '../base/errors.ts';
+import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 
 export const WIRE_VERSION = 3;
@@ -130,6 +131,8 @@ export interface Claim {
   readonly epoch: number;
 }
 
+export type ClaimCheckpoint = Claim & Checkpoint;
+
 /**
  * The `silentMs` value in a `down` decision for a node that stopped its load, released its claims and left. This is not
  * a loss, so its shards are reassigned under any loss policy.
@@ -179,7 +182,8 @@ export interface EntryBodies {
   readonly down: {
     readonly term: number;
     readonly previous: DecisionRef | null;
-    readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number }[];
+    /** The log of a node that released its claims holds their progress up to `releaseSeq`. */
+    readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number; readonly releaseSeq?: number }[];
   };
   /** Decision: the committee from this point on. */
   readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
@@ -195,6 +199,8 @@ export interface EntryBodies {
   readonly claim: { readonly decision: DecisionRef; readonly claims: readonly Claim[] };
   /** A node that leaves early has released these claims, and their load has stopped. */
   readonly release: { readonly claims: readonly Claim[]; readonly reason: string };
+  /** The checkpoints of a node that leaves, and the claims that it never started. A coordinator appends those of a lost node. */
+  readonly progress: { readonly checkpoints: readonly ClaimCheckpoint[]; readonly unstarted: readonly Claim[] };
   /** Meetings that the author provisioned or tore down. The owner of the meeting shard is responsible for teardown. */
   readonly meeting: {
     readonly facts: readonly MeetingFacts[];
@@ -253,6 +259,7 @@ export const ENTRY_KINDS = [
   'setup',
   'addresses',
   'redundancy',
+  'progress',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {
@@ -320,6 +327,8 @@ export type Message =
   /** The coordinator asks a node to connect to these members. The node responds at once, and again when its result changes. */
   | { readonly type: 'probe-request'; readonly peers: readonly NodeId[] }
   | ProbeResult
+  /** The latest checkpoints of all the sender's shards, for a voter to hold. */
+  | { readonly type: 'checkpoints'; readonly checkpoints: readonly ClaimCheckpoint[] }
   /** Sent by every node to the coordinator. Acknowledges the last heartbeat received. */
   | {
       readonly type: 'status-report';

@@ -26,6 +26,8 @@ import { createLog, ingest } from './log.ts';
 import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultReport } from './messages.ts';
 import { createOwnerState, expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
+import { onPeerCheckpoints, onWorkerCheckpoints } from './progress/checkpoints.ts';
+import { createProgressState } from './progress/records.ts';
 import { onHookFinished } from './provisioning.ts';
 import { announceAddressesIfDue, onAddressesChanged } from './reachability/announce.ts';
 import { noteConnection, noteUnreachable, onProbeRequest } from './reachability/probe.ts';
@@ -66,6 +68,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     reachability: createReachabilityState(config.addresses),
     election: createElection(nowMs, known, config.timing.leaseMs),
     owner: createOwnerState(restored?.windowLast ?? 0),
+    progress: createProgressState(nowMs),
     clock: createClockState(),
     leader: null,
     derivedVersion: -1,
@@ -168,6 +171,8 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
     case 'status-report':
       requestTimeIfLost(state, effects, from);
       return onStatusReport(state, effects, from, message);
+    case 'checkpoints':
+      return onPeerCheckpoints(state, from, message.checkpoints);
     case 'status-ack':
       return onStatusAck(state, effects, from, message);
     default:
@@ -256,6 +261,8 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'windows-confirmed':
       state.windows.confirmed = { by: event.by, upTo: event.upTo };
       return;
+    case 'checkpointed':
+      return onWorkerCheckpoints(state, event.checkpoints);
     case 'hook-finished':
       return onHookFinished(state, effects, event);
     case 'prepared':

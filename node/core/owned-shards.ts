@@ -45,7 +45,8 @@ export function lastOwnershipDecision(state: NodeState): DecisionRef | null {
 export function stopShards(state: NodeState, effects: Effects, shards: readonly OwnedShard[], graceMs: number, reason: string): void {
   if (shards.length === 0) return;
   for (const shard of shards) shard.stage = 'stopping';
-  effects.stop.push({ what: 'load', claims: shards.map((shard) => shard.claim), graceMs, reason });
+  const isHandover = state.leave === 'requested' && state.chain.phase === 'running';
+  effects.stop.push({ what: 'load', claims: shards.map((shard) => shard.claim), graceMs, reason, ...(isHandover && { isHandover }) });
 }
 
 /** Returns whether the effective chain assigns exactly this claim to this node, and the node has not released it. */

@@ -13,6 +13,8 @@ import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
+import { sendCheckpoints } from './progress/checkpoints.ts';
+import { takeCheckpoint } from './progress/resume.ts';
 import { isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
 
@@ -112,12 +114,22 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const loadNodeCount = [...chain.roster.values()].filter((member) => member.role === 'load' && !chain.down.has(member.node)).length;
   for (const shard of dueShards) {
     if (owner.leaving.size > 0 && [...owner.leaving].some((key) => key.startsWith(`${shard.claim.shard}.`))) continue;
-    const isRestart = shard.started || shard.claim.epoch > 1 || lateMs > LATE_START_MS;
+    const checkpoint = takeCheckpoint(state, effects, shard.claim);
+    if (checkpoint === null) continue;
+    const mayHaveRun = !checkpoint.isFinal || checkpoint.atMs > 0;
+    const isRestart = mayHaveRun || shard.started || shard.claim.epoch > 1 || lateMs > LATE_START_MS;
     shard.stage = 'running';
     shard.started = true;
     owner.startedT0SwarmMs = chain.t0SwarmMs;
     const restartRatePerS = Math.max(1, plan.restartRatePerS / Math.max(1, loadNodeCount));
-    effects.start.push({ what: 'load', claim: shard.claim, t0Ms, fromMs: isRestart ? Math.max(0, lateMs) : 0, restartRatePerS });
+    effects.start.push({
+      what: 'load',
+      claim: shard.claim,
+      t0Ms,
+      fromMs: isRestart ? Math.max(0, lateMs) : 0,
+      restartRatePerS,
+      checkpoint,
+    });
   }
 }
 
@@ -216,4 +228,5 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   forwardScaleCommands(state, effects);
   startLoad(state, effects, state.plan);
   announceCompletion(state, effects, state.plan);
+  sendCheckpoints(state, effects);
 }

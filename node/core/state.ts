@@ -13,6 +13,7 @@ import type { LogFacts } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
+import type { ProgressState } from './progress/records.ts';
 import type { ReachabilityState } from './reachability/state.ts';
 
 /** provisioning.ts: the provisioned and torn-down meetings. */
@@ -269,6 +270,7 @@ export interface NodeState {
   readonly reachability: ReachabilityState;
   readonly election: ElectionState;
   readonly owner: OwnerState;
+  readonly progress: ProgressState;
   readonly clock: ClockState;
   leader: LeaderState | null;
 

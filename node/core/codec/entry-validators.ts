@@ -19,11 +19,13 @@ import {
   textOf,
 } from '../../base/binary/shape-check.ts';
 import { EXIT } from '../../base/errors.ts';
+import { CHECKPOINT_BYTES_MAX } from '../../plan/checkpoint.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
 import { CORE_LIMITS } from '../config.ts';
 import {
   type Capabilities,
   type Claim,
+  type ClaimCheckpoint,
   type DecisionRef,
   ENTRY_KINDS,
   type EndReason,
@@ -52,6 +54,16 @@ const votersShape = listShape(nodeShape, CORE_LIMITS.votersMax);
 const addressesShape = listShape(textOf(512), CORE_LIMITS.addressesMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
 const claimsShape = listShape(claimShape, LIST_MAX);
+export const checkpointsShape = listShape(
+  fields<ClaimCheckpoint>({
+    shard: countShape,
+    epoch: countShape,
+    atMs: numberShape,
+    isFinal: flagShape,
+    data: bytesOf(0, CHECKPOINT_BYTES_MAX),
+  }),
+  LIST_MAX,
+);
 const capabilitiesShape = fields<Capabilities>({
   types: listShape(nameShape, 256),
   cores: numberShape,
@@ -133,7 +145,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   down: fields<EntryBodies['down']>({
     term: countShape,
     previous: nullOr(decisionShape),
-    nodes: listShape(fields({ node: nodeShape, silentMs: numberShape }), LIST_MAX),
+    nodes: listShape(fields({ node: nodeShape, silentMs: numberShape, releaseSeq: optionalShape(countShape) }), LIST_MAX),
   }),
   committee: fields<EntryBodies['committee']>({
     term: countShape,
@@ -149,6 +161,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   fault: signedCommandOf(commandShapes.fault),
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
   release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
+  progress: fields<EntryBodies['progress']>({ checkpoints: checkpointsShape, unstarted: claimsShape }),
   meeting: fields<EntryBodies['meeting']>({
     // A value of 16 KiB, encrypted and in Base64.
     facts: listShape(fields({ meeting: countShape, values: recordOf(textOf(22 * 1024), 256) }), 10_000),

@@ -9,7 +9,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { CORE_LIMITS } from '../config.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
-import { countShape, decisionShape, nodeShape } from './entry-validators.ts';
+import { checkpointsShape, countShape, decisionShape, nodeShape } from './entry-validators.ts';
 
 /** A decoded message and the number of entries rejected. Signatures are not yet verified. */
 export interface DecodedMessage<T> {
@@ -60,6 +60,7 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
   'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
   'probe-request': message('probe-request', { peers: probedPeersShape }),
   'probe-result': message('probe-result', { reached: probedPeersShape, unreachable: probedPeersShape }),
+  checkpoints: message('checkpoints', { checkpoints: checkpointsShape }),
   'status-report': message('status-report', {
     term: countShape,
     heartbeat: countShape,

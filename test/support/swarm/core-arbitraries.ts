@@ -66,6 +66,9 @@ const seq = fc.integer({ min: 1, max: 8 });
 const reference = fc.record({ author, seq });
 const maybeReference = fc.option(reference);
 const claims = fc.array(fc.record({ shard: fc.integer({ min: 0, max: 5 }), epoch: fc.integer({ min: 1, max: 2 }) }), { maxLength: 3 });
+const checkpoints = fc
+  .tuple(claims, fc.record({ atMs: fc.nat(), isFinal: fc.boolean(), data: fc.uint8Array({ maxLength: 4 }) }))
+  .map(([list, checkpoint]) => list.map((claim) => ({ ...claim, ...checkpoint })));
 const capabilities = fc.constant(memberOf('x', 1000).capabilities);
 const member = fc.record({ node: author, voter: fc.boolean(), role: fc.constantFrom<NodeRole>('load', 'witness', 'scout'), capabilities });
 const meeting = fc.integer({ min: 0, max: 4 });
@@ -100,6 +103,7 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
   fc.record({ addresses: fc.subarray(['/a', '/b']) }).map((body): EntryContent => ({ kind: 'addresses', body })),
   fc.record({ term, warning: fc.constantFrom(null, 'a', 'b') }).map((body): EntryContent => ({ kind: 'redundancy', body })),
   fc.record({ term }).map((body): EntryContent => ({ kind: 'returned', body })),
+  fc.record({ checkpoints, unstarted: claims }).map((body): EntryContent => ({ kind: 'progress', body })),
   fc.record({ claims }).map((body): EntryContent => ({ kind: 'complete', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })

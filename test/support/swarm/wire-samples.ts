@@ -91,6 +91,10 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   addresses: { addresses: ['/ip4/203.0.113.5/tcp/4001'] },
   redundancy: { term: 3, warning: 'the run would not survive the loss of seed' },
   returned: { term: 2 },
+  progress: {
+    checkpoints: [{ shard: 4, epoch: 2, atMs: 1500.5, isFinal: true, data: Uint8Array.of(1, 2, 3) }],
+    unstarted: [{ shard: 5, epoch: 1 }],
+  },
   phase: {
     term: 3,
     previous: decision,
@@ -129,6 +133,7 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     want: { type: 'want', after: { [author.nodeId]: 3 }, full: false },
     entries: { type: 'entries', entries: sampleEntries().slice(1, 3) },
     heartbeat: sampleGossip().heartbeat,
+    checkpoints: { type: 'checkpoints', checkpoints: [{ shard: 4, epoch: 2, atMs: 1500.5, isFinal: true, data: Uint8Array.of(1, 2, 3) }] },
     'time-request': { type: 'time-request', sentMs: 7.5 },
     'time-response': { type: 'time-response', sentMs: 7.5, term: 3, swarmMs: 1000.25 },
     'vote-request': { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 },
