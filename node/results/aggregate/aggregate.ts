@@ -21,6 +21,7 @@ import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/wors
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
 import { addToLocations, type LocationAggregates, type LocationRules } from './locations.ts';
+import { addNodeErrors, type NodeErrors } from './node-errors.ts';
 import { addPeak, createPeaks, PEAK_OF_ALL_GROUPS, type Peaks } from './peaks.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
@@ -117,6 +118,7 @@ export interface Aggregate {
   readonly series: Map<string, SeriesTotals>;
   readonly groups: Map<string, GroupTotals>;
   readonly errors: Map<string, ErrorCount>;
+  readonly nodeErrors: NodeErrors;
   readonly timeline: Timeline;
   readonly places: LocationAggregates;
   /**
@@ -155,6 +157,7 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   series: new Map(),
   groups: new Map(),
   errors: new Map(),
+  nodeErrors: new Map(),
   timeline: createTimeline({ pointsMax: init.pointsMax ?? TIMELINE_LIMITS.pointsMax }),
   places: new Map(),
   hosts: null,
@@ -480,6 +483,7 @@ export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window:
     totals.failed += part.failed;
   }
   if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, isGroupCounted);
+  addNodeErrors(aggregate.nodeErrors, node, window, isGroupCounted);
   addToRegion(aggregate, node, window, isGroupCounted);
   addByLabels(aggregate, node, window, isGroupCounted);
   if (isNewest) {

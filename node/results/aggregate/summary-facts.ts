@@ -38,6 +38,8 @@ export interface NodeFacts {
   readonly isVoter?: true;
   readonly labels: Tags;
   readonly cores: number;
+  /** What the node reported about itself, and its crashes. */
+  readonly troubles?: string[];
   /** Last window number from the node's done entry, or 0 if there is none. */
   readonly windowLast: number;
   /** For a lost node, the swarm time of its `down`, which limits the length of its gap. */

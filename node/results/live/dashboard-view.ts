@@ -7,9 +7,11 @@ import { valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { mean } from '../../stats/numbers.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
+import { troubleSentences } from '../../stats/trouble-sentences.ts';
 import { formatCount, plural, truncatedList } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { LEVEL_STALE_MS, liveLoad, type RecentValues, readRecent, selectMetric } from '../aggregate/aggregate-query.ts';
+import { withErrorTroubles } from '../aggregate/node-errors.ts';
 import { recentRequests, trackRecentRequests } from '../aggregate/recent-requests.ts';
 import { requestRules } from '../aggregate/request-tally.ts';
 import { type Spending, withProjectedCost } from '../aggregate/spending.ts';
@@ -53,6 +55,8 @@ export interface DashboardFacts {
   /** Short names of the nodes that are down. */
   readonly nodesLost: readonly string[];
   readonly nodeNames: ReadonlyMap<NodeId, string>;
+  /** What nodes have reported about themselves, and their crashes. */
+  readonly nodeTroubles?: ReadonlyMap<NodeId, readonly string[]>;
   /** The results of the latest evaluation. */
   readonly thresholds: readonly ThresholdResult[];
   readonly note: string | null;
@@ -157,6 +161,11 @@ function taintProblems(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>)
   return [{ level: 'warning', text: `load generator overloaded${nodesText}, results tainted: ${shown}` }];
 }
 
+function nodeProblems({ nodeErrors }: Aggregate, { nodeNames, nodeTroubles }: DashboardFacts): DashboardAlert[] {
+  const nodes = [...nodeNames].map(([node, name]) => ({ node, name, troubles: nodeTroubles?.get(node) }));
+  return troubleSentences(withErrorTroubles(nodes, nodeErrors)).map((text) => ({ kind: 'node', level: 'error', text }));
+}
+
 /** Thresholds are meaningless before the first request is sent. */
 const isUnderLoad = ({ phase }: DashboardFacts): boolean => phase === 'running' || phase === 'draining';
 
@@ -166,7 +175,7 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
   const lost = facts.nodesLost.length > NODES_SHOWN * 2 ? plural(facts.nodesLost.length, 'node') : 'nodes';
   if (facts.nodesLost.length > 0)
     problems.push({ level: 'error', text: `${lost} lost: ${truncatedList(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
-  problems.push(...alarmProblems(aggregate, facts));
+  problems.push(...nodeProblems(aggregate, facts), ...alarmProblems(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedRecentMin, 0);
   const { owned } = liveLoad(aggregate);
   // The tolerance is 2 % or two endpoints, because each node samples a ramp at a slightly different time.

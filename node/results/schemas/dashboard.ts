@@ -47,7 +47,10 @@ export const dashboardViewSchema = named(
     troubles: rows('Current warnings and errors.', {
       level: z.enum(['warning', 'error']).describe('Severity.'),
       text: text('The message.'),
-      kind: z.literal('threshold').optional().describe('Set if `thresholds` has the same information.'),
+      kind: z
+        .enum(['threshold', 'node'])
+        .optional()
+        .describe('threshold: `thresholds` has the same information. node: a problem of the named nodes.'),
     }),
     note: nullable(text('A status note such as "paused" or "load scaled to 120 %". Null if there is none.')),
     spending: nullable(spendingSchema),

@@ -44,6 +44,10 @@ export const nodeSummarySchema = named(
     isVoter: z.literal(true).optional().describe('Set if the node was in the committee at the end. Absent in runs of earlier releases.'),
     labels: labels('Labels given with --label.'),
     cores: numeric('CPU cores available to the node.'),
+    troubles: z
+      .array(z.string())
+      .optional()
+      .describe('Problems of this node alone: what it could not run, its crashes, and errors that other nodes did not have.'),
     windows: count('One-second windows that the node reported.'),
     windowsTainted: count('Tainted windows among them.'),
     started: nullable(count('Endpoint sessions that the node started. Null if unknown.')),

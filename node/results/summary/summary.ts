@@ -6,9 +6,11 @@ import type { NodeId } from '../../core/messages.ts';
 import { BUILTIN_METRICS, HOOK_ABORTED, HOOK_THREW, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { SCRIPT_ERROR } from '../../stats/metrics/journey-metrics.ts';
 import type { ErrorCount, MetricDeclaration } from '../../stats/stats-types.ts';
+import { troubleSentences } from '../../stats/trouble-sentences.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { abortReasonOf, gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
 import { incidentEvents } from '../aggregate/incidents.ts';
+import { withErrorTroubles } from '../aggregate/node-errors.ts';
 import { outagesOf } from '../aggregate/outages.ts';
 import { spendingOf } from '../aggregate/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
@@ -365,6 +367,9 @@ const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<t
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];
 
+const nodesOf = ({ nodeErrors }: Aggregate, facts: SummaryFacts): readonly NodeFacts[] =>
+  revisionOf(facts) < REVISION.declarations ? facts.nodes : withErrorTroubles(facts.nodes, nodeErrors);
+
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
   if (revisionOf(facts) < REVISION.declarations) return computeVerdict(found);
@@ -373,7 +378,8 @@ function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFact
     ...(facts.end === 'completed' ? idleStopConditionNotes(aggregate, facts.stopConditions ?? [], metrics) : []),
     ...guessedScaleNotes(facts.thresholds, found.thresholds, metrics),
   ];
-  const declared = { ...withDeclarations(found, aggregate, facts), thresholdWarnings };
+  const nodeTroubles = troubleSentences(nodesOf(aggregate, facts)).filter((sentence) => !facts.endMessage.includes(sentence));
+  const declared = { ...withDeclarations(found, aggregate, facts), thresholdWarnings, nodeTroubles };
   const verdict = computeVerdict(declared);
   // A queue only makes results worse, so it casts no doubt on a pass.
   const hasFailed = verdict.reasons.some(({ level }) => level === 'fail');
@@ -452,7 +458,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     load,
     categories: categoriesOf(aggregate, facts.types, durationMs),
     errors,
-    nodes: facts.nodes.map((node) => nodeSummary(aggregate, node)),
+    nodes: nodesOf(aggregate, facts).map((node) => nodeSummary(aggregate, node)),
     places: locationsSummary(aggregate.places, facts.nodes, facts.types, durationMs),
     events: eventsOf(aggregate, facts, thresholds),
     integrity,

@@ -74,6 +74,7 @@ export interface VerdictFacts {
   readonly exhaustedPools?: string;
   readonly thresholdWarnings?: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;
+  readonly nodeTroubles?: readonly string[];
   /** The number of load nodes in the roster, and the number of them that were lost. */
   readonly nodesLoad: number;
   readonly nodesLost: number;

@@ -9,6 +9,12 @@ import { describeGroups, faultRow, textRow, type VerdictRule } from './rule.ts';
 import { allowedStreamsText, interruptedGroups, interruptedText, streamsToExplain } from './target-reasons.ts';
 
 export const NOTE_RULES: readonly VerdictRule[] = [
+  textRow(
+    'node-trouble',
+    'pass',
+    'A node could not run a part of the scenario, crashed, or had errors that the other nodes did not have.',
+    ({ nodeTroubles = [] }) => nodeTroubles.join('; '),
+  ),
   faultRow('fault-forced-kill', 'pass', 'A fault killed a service that did not shut down in time.'),
   faultRow('fault-ended-early', 'pass', 'A host healed a scheduled fault before its time was up.'),
   textRow('proxy-errors', 'pass', 'A fault proxy could not forward some connections.', ({ proxyErrors }) => proxyErrors ?? ''),

@@ -3,9 +3,10 @@
 // second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { STALL_MS_MIN } from '../../results/aggregate/incidents.ts';
 import { TAINT_CAUSES, WORKER_LOOP_DELAY_MS_MAX } from '../../results/schemas/taint-causes.ts';
 import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
-import { BYTES_PER_MB } from '../../stats/units.ts';
+import { BYTES_PER_MB, formatElapsed } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
 import type { StealTime } from './machine-limits.ts';
 import type { AllowanceMonitor } from './network-allowances.ts';
@@ -49,15 +50,18 @@ export interface HealthOptions {
   readonly throttling?: (() => number) | null;
   /** Returns the CPU time that the hypervisor withheld since its last call. */
   readonly steal?: (() => StealTime) | null;
+  /** Receives a description of a long pause of this process that did not affect the load. */
+  readonly onPause?: (message: string) => void;
 }
 
 export function createHealthMonitor(
   startMs: number,
-  { watchesLoop = true, cores = 0, allowances = null, throttling = null, steal = null }: HealthOptions = {},
+  { watchesLoop = true, cores = 0, allowances = null, throttling = null, steal = null, onPause }: HealthOptions = {},
 ): HealthMonitor {
   const loopDelays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) loopDelays.enable();
   const workers = new Map<number, WorkerHealth>();
+  const reportCounts = new Map<number, number>();
   let cpu = process.cpuUsage();
   let takenAtMs = startMs;
   let residentMb = 0;
@@ -80,9 +84,26 @@ export function createHealthMonitor(
     return (cpu.user - previous.user + cpu.system - previous.system) / US_PER_MS / elapsedMs;
   };
 
+  /** A long delay counts as time without load, so it is omitted if every worker kept reporting meanwhile. */
+  const takeProcessDelayMs = (durationMs: number): number => {
+    const delayMs = Math.max(0, loopDelays.max / NS_PER_MS - RESOLUTION_MS);
+    const reportsMin = Math.max(2, Math.floor(durationMs / WORKER_PERIOD_MS) - 1);
+    const haveWorkersRun =
+      workers.size > 0 &&
+      workers
+        .entries()
+        .every(([worker, { loopDelayMsMax }]) => (reportCounts.get(worker) ?? 0) >= reportsMin && loopDelayMsMax < WORKER_PERIOD_MS);
+    loopDelays.reset();
+    reportCounts.clear();
+    if (durationMs < STALL_MS_MIN || !haveWorkersRun) return delayMs;
+    if (delayMs >= STALL_MS_MIN) onPause?.(`stalled for ${formatElapsed(delayMs)} in the main process, but not in the workers`);
+    return 0;
+  };
+
   return {
     add(worker, health, load = []) {
       for (const { started, finished, failed } of load) turnover += started + finished + failed;
+      reportCounts.set(worker, (reportCounts.get(worker) ?? 0) + 1);
       const previous = workers.get(worker);
       workers.set(worker, previous === undefined ? health : mergeWorst(previous, health));
     },
@@ -90,9 +111,8 @@ export function createHealthMonitor(
       const reports = [...workers.values()];
       const highest = (pick: (health: WorkerHealth) => number): number => reports.reduce((max, report) => Math.max(max, pick(report)), 0);
       const sum = (pick: (health: WorkerHealth) => number): number => reports.reduce((total, report) => total + pick(report), 0);
-      const processDelayMs = Math.max(0, loopDelays.max / NS_PER_MS - RESOLUTION_MS);
-      loopDelays.reset();
       const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
+      const processDelayMs = takeProcessDelayMs(durationMs);
       const cpuCores = processCpuCores(nowMs) + sum((report) => report.cpuCores);
       const tainted = taintReasonsOf(reports);
       const usage = {

@@ -49,6 +49,8 @@ const WINDOW_MS = 1000;
 const WINDOW_MS_MIN = 100;
 /** How long a window waits for a late worker. Any longer, and a stalled worker would delay the metrics of all others. */
 const LATE_WORKER_WAIT_MS = 400;
+/** After a pause of this process, the window stays open for this long to receive the deltas that queued up meanwhile. */
+const BACKLOG_WAIT_MS = 100;
 /** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
 
@@ -105,6 +107,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let dueAtMs = 0;
   let state: 'idle' | 'open' | 'stopped' = 'idle';
   let isClosing = false;
+  let backlogReadAtMs: number | null = null;
   let cancelTimer: () => void = () => {};
 
   const schedule = (atMs: number): void => {
@@ -138,9 +141,12 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
 
   const close = async (): Promise<void> => {
     if (isClosing || state !== 'open') return;
+    const nowMs = clock.nowMs();
+    if (nowMs - dueAtMs >= WINDOW_MS) backlogReadAtMs ??= nowMs + BACKLOG_WAIT_MS;
+    if (backlogReadAtMs !== null && nowMs < backlogReadAtMs) return schedule(backlogReadAtMs);
+    backlogReadAtMs = null;
     isClosing = true;
     cancelTimer();
-    const nowMs = clock.nowMs();
     // Seconds missed during a pause are not made up. One longer window covers them.
     dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - LATE_WORKER_WAIT_MS - dueAtMs) / WINDOW_MS));
     const window = buildWindow(nowMs);

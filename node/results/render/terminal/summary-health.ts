@@ -4,7 +4,7 @@
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../../stats/units.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
-import { locationTable, nodeTable } from '../view/nodes.ts';
+import { byTrouble, locationTable, nodeTable } from '../view/nodes.ts';
 import { errorTable, eventTable } from '../view/run.ts';
 import { omittedLines, type TerminalPage } from './page.ts';
 import { sectionHeading, sectionLines, tableLines } from './sections.ts';
@@ -85,7 +85,10 @@ function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
   const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
   const others = nodes
     .filter((node) => !committee.includes(node))
-    .sort((left, right) => right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max);
+    .sort(
+      (left, right) =>
+        byTrouble(left, right) || right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max,
+    );
   const rows = Math.max(NODES_SHOWN - committee.length, NODES_SHOWN / 2);
   const survivors = others.filter(({ state }) => state !== 'lost');
   const reservedRows = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);

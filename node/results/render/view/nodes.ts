@@ -9,10 +9,13 @@ const MISSING: TableCell = { text: EMPTY_CELL, short: '' };
 
 const committeeRank = ({ isCoordinator, isVoter }: NodeSummary): number => (isCoordinator ? 0 : isVoter ? 1 : 2);
 
-/** Sorts the committee first, then lost nodes, then the most tainted ones. */
+export const byTrouble = (left: NodeSummary, right: NodeSummary): number => (right.troubles?.length ?? 0) - (left.troubles?.length ?? 0);
+
+/** Sorts the committee first, then lost and troubled nodes, then the most tainted ones. */
 export const byImportance = (left: NodeSummary, right: NodeSummary): number =>
   committeeRank(left) - committeeRank(right) ||
   Number(right.state === 'lost') - Number(left.state === 'lost') ||
+  byTrouble(left, right) ||
   right.windowsTainted - left.windowsTainted;
 
 const toneOf = ({ state }: NodeSummary, normal?: CellTone): CellTone | undefined => (state === 'lost' ? 'bad' : normal);
@@ -68,7 +71,16 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   { title: 'tainted windows', short: 'tainted', cell: ifMeasured(taintedCell) },
 ];
 
-export const nodeTable = (nodes: readonly NodeSummary[]): TableSection => ({ title: 'Nodes', ...buildTable(nodes, NODE_COLUMNS) });
+const TROUBLE_COLUMN: ColumnDefinition<NodeSummary> = {
+  title: 'problems',
+  kind: 'text',
+  cell: ({ troubles = [] }) => problemCell(troubles.length, 'bad', troubles.join('; '), formatCount(troubles.length)),
+};
+
+export function nodeTable(nodes: readonly NodeSummary[]): TableSection {
+  const hasTroubles = nodes.some(({ troubles }) => troubles !== undefined);
+  return { title: 'Nodes', ...buildTable(nodes, hasTroubles ? [...NODE_COLUMNS, TROUBLE_COLUMN] : NODE_COLUMNS) };
+}
 
 /** Shows a latency as its median and 95th percentile, a score as its mean, and a rate as a percentage. */
 function locationMetricCell({ metrics }: LocationSummary, name: string): TableCell | string {

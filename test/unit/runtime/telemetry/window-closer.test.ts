@@ -39,6 +39,15 @@ function delta(active: number, started: number) {
 const loadValues = (windows: readonly Window[]) => windows.map(({ load }) => [load[0]?.active ?? null, load[0]?.started ?? null]);
 
 describe('windows', () => {
+  it('hold all deltas that queued up while the process was paused', async () => {
+    const { clock, windows, closed } = createFixture();
+    windows.start();
+    clock.jump(5000);
+    for (let second = 0; second < 5; second++) windows.add(0, delta(10, 1));
+    await clock.advance(200);
+    expect(loadValues(closed())).toEqual([[10, 5]]);
+  });
+
   it('close once per second in swarm time, with numbers that continue from the spool', async () => {
     const { clock, windows, closed } = createFixture();
     const startMs = clock.nowMs();
