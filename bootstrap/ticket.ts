@@ -64,11 +64,18 @@ const VERSION_WITH_OPTIONS = 3;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
+/** What remains of TEXT_LENGTH_MAX after base64 and the largest values of the other fields. */
+const SEEDS_BYTES_MAX = 1000;
+const isSeedList = listShape(textOf(256), 8);
+
+export const fitsInTicket = (seeds: readonly string[]): boolean =>
+  isSeedList(seeds) && Buffer.byteLength(seeds.join('')) <= SEEDS_BYTES_MAX;
+
 const contentShapes: readonly Shape[] = [
   (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
   bytesOf(32, 32),
   bytesOf(PUBLIC_KEY_BYTES, PUBLIC_KEY_BYTES),
-  (value) => Array.isArray(value) && value.length > 0 && listShape(textOf(256), 8)(value),
+  (value) => Array.isArray(value) && value.length > 0 && isSeedList(value),
   integerOf(1, 4096),
   integerOf(0, 64),
   integerOf(1000, 7 * 86_400_000),

@@ -10,7 +10,7 @@ import { childEnvironment } from '../adapters/environment.ts';
 import { createPersistedText } from '../adapters/persisted-text.ts';
 import { err } from '../adapters/terminal.ts';
 import { type ControlTarget, queryNode } from '../app/control/control-client.ts';
-import { runIdOf, sendOperatorCommandTo, unknownGroupProblem } from '../app/control/send-command.ts';
+import { runIdOf, sendOperatorCommand, sendOperatorCommandTo, unknownGroupProblem } from '../app/control/send-command.ts';
 import { entryPaths } from '../app/entry-paths.ts';
 import { buildBreakCommand, buildHealCommand, makeCommandId } from '../app/faults/fault-commands.ts';
 import { programVersion } from '../app/program-version.ts';
@@ -18,6 +18,7 @@ import { reportOf, timelineOf } from '../app/report/run-results.ts';
 import { readStartRecord } from '../app/report/start-record.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { shellJoin } from '../base/shell-quote.ts';
+import type { OperatorCommand } from '../core/messages.ts';
 import { breakArgv } from '../plan/fault-format.ts';
 import type { NodeLogTail, StatusView } from '../runtime/control-handler.ts';
 import { loadFaultTypes } from '../runtime/registry/fault-registry.ts';
@@ -193,14 +194,13 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
 const SCALE_LEAD_MS = 1500;
 
 async function executeCommand(
-  { runLocation, keyPath, catapult }: ConsoleOptions,
+  { target, runLocation, keyPath, catapult }: ConsoleOptions,
   request: CommandRequest,
 ): Promise<Result<ActionResponse>> {
   if (request.order === 'interrupt') return interruptStarted(catapult) ?? fail(NOTHING_STARTED);
-  const location = runLocation();
   const faultId = makeCommandId();
   const types = request.order === 'break' ? await loadFaultTypes() : new Map();
-  const result = await sendOperatorCommandTo(location ?? undefined, keyPath, (status) => {
+  const buildCommand = (status: StatusView): Result<OperatorCommand> => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
     if (request.runId !== undefined && request.runId !== runId.value) return fail(otherRunProblem(request.runId, runId.value));
@@ -217,7 +217,12 @@ async function executeCommand(
     if (groupProblem !== null) return fail(groupProblem);
     const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + SCALE_LEAD_MS };
     return ok({ order: 'scale', runId: runId.value, scale });
-  });
+  };
+  // The watched target knows the current members, which a ticket may not name.
+  const watched = target();
+  const result = await (watched === null
+    ? sendOperatorCommandTo(undefined, keyPath, buildCommand)
+    : sendOperatorCommand(watched, keyPath, buildCommand, { isUrgent: request.order === 'stop' }));
   // While instances are being launched there is no run to stop, so interrupt the launcher.
   const isStopWithoutRunId = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
   if (!result.ok) return (isStopWithoutRunId ? interruptStarted(catapult) : null) ?? result;

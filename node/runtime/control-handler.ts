@@ -14,8 +14,11 @@ import type { FaultableGroup } from '../plan/client-fault.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
 import type { LocationLatency } from '../results/aggregate/locations.ts';
 import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
-import type { ControlRequest, ControlResponse } from './control.ts';
+import { type ControlRequest, type ControlResponse, nodeLeaving } from './control.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import type { EventNote } from './event-notes.ts';
+import type { MemberDirectory } from './members/member-directory.ts';
+import { within } from './runtime-clock.ts';
 import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './statistics/collector.ts';
 
 export interface StatusNode {
@@ -188,10 +191,13 @@ function shardMapOf(state: NodeState, nowMs: number): StatusView['shardMap'] {
 }
 
 export interface ControlContext {
-  readonly self: NodeId;
-  readonly coordinator: () => NodeId | null;
+  readonly state: NodeState;
+  readonly clock: RuntimeClock;
+  readonly directory: MemberDirectory;
+  /** Whether the run folder holds all files of the report. */
+  readonly isReportStored: boolean;
   /** Forwards a request to another node. */
-  readonly forward: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
+  readonly forward: (peer: NodeId, request: ControlRequest) => Promise<Result<ControlResponse>>;
   readonly status: () => StatusView;
   readonly statistics: {
     report(): RunReport | null;
@@ -200,11 +206,16 @@ export interface ControlContext {
   };
   /** Returns the most recent lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
-  readonly verifyCommand: (command: SignedCommand) => boolean;
   readonly submitCommand: (command: SignedCommand) => void;
 }
 
 const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
+
+const NO_REPORT = errorResponse('QUILT_NO_REPORT', 'there is no report yet');
+const SILENCE_POLL_MS = 100;
+
+const responsiveCoordinator = ({ state, clock }: ControlContext): NodeId | null =>
+  coordinatorSilentMs(state, clock.nowMs()) === 0 ? (state.coordinator?.node ?? null) : null;
 
 /** Returns the coordinator's response, or the local one if the coordinator is unreachable. */
 async function forwardToCoordinator(
@@ -212,23 +223,28 @@ async function forwardToCoordinator(
   context: ControlContext,
   respondLocally: () => ControlResponse | Promise<ControlResponse>,
 ): Promise<ControlResponse> {
-  const coordinator = context.coordinator();
+  const coordinator = responsiveCoordinator(context);
   // `direct` prevents a forwarding loop between two nodes that disagree on the coordinator.
-  if (coordinator === null || coordinator === context.self || request.direct === true) return respondLocally();
-  const response = await context.forward(coordinator, { ...request, direct: true });
-  if (!response.ok) return respondLocally();
-  return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
+  if (coordinator === null || coordinator === context.state.config.self || request.direct === true) return respondLocally();
+  const forwarded = context.forward(coordinator, { ...request, direct: true });
+  // A request to a machine that has lost power would stay pending long after a successor is elected.
+  while (responsiveCoordinator(context) === coordinator) {
+    const response = await within(context.clock, SILENCE_POLL_MS, forwarded);
+    if (response !== null) return response.ok ? response.value : respondLocally();
+  }
+  return respondLocally();
 }
 
 /** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
 async function fetchLog(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
-  const { self, forward, coordinator } = context;
+  const { state, forward } = context;
+  const { self } = state.config;
   const node = request.node ?? self;
   if (node === self) return { ok: true, value: { node, lines: context.log() } satisfies NodeLogTail };
-  const routes = request.direct === true ? [node] : [node, coordinator() ?? node];
+  const routes = request.direct === true ? [node] : [node, state.coordinator?.node ?? node];
   for (const peer of new Set(routes)) {
     const response = await forward(peer, { ...request, direct: true });
-    if (response.ok) return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
+    if (response.ok) return response.value;
   }
   return errorResponse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
 }
@@ -240,10 +256,18 @@ function submitCommand(text: string | undefined, context: ControlContext): Contr
   } catch {
     return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
   }
-  if (!context.verifyCommand(command))
+  if (!context.state.config.verifyCommand(command))
     return errorResponse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
+  if (context.state.exited && context.state.leave === 'released') return nodeLeaving;
   context.submitCommand(command);
   return { ok: true, value: null };
+}
+
+/** Returns the report of a sealed run once its files can be fetched. A coordinator writes them before it seals the run. */
+function finalReport({ state, statistics, isReportStored }: ControlContext): ControlResponse {
+  const hasFiles = isReportStored || state.coordinator?.node === state.config.self;
+  const report = state.chain.phase === 'sealed' && hasFiles ? statistics.report() : null;
+  return report === null ? NO_REPORT : { ok: true, value: report };
 }
 
 export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
@@ -256,13 +280,19 @@ export async function handleControlRequest(request: ControlRequest, context: Con
     case 'report':
       return forwardToCoordinator(request, context, () => {
         const report = context.statistics.report();
-        return report === null ? errorResponse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
+        return report === null ? NO_REPORT : { ok: true, value: report };
       });
     case 'timeline':
       return forwardToCoordinator(request, context, async () => {
         const timeline = await context.statistics.timeline(request.fromMs);
         return timeline === null ? errorResponse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
       });
+    case 'follow':
+      return finalReport(context);
+    case 'members':
+      return { ok: true, value: await context.directory.list() };
+    case 'location':
+      return { ok: true, value: context.directory.location };
     case 'log':
       return fetchLog(request, context);
     case 'order':

@@ -9,8 +9,9 @@ import { createConnection, createServer, type Server, type Socket } from 'node:n
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
+import type { RuntimeMesh } from './dependencies.ts';
 
-export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log'] as const;
+export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow'] as const;
 export interface ControlRequest {
   readonly ask: (typeof CONTROL_REQUEST_TYPES)[number];
   /** For `order`: the encoded signed command, in base64. */
@@ -64,6 +65,31 @@ export function parseControlRequest(text: string): ControlRequest | undefined {
 }
 
 export const badRequest: ControlResponse = { ok: false, code: 'QUILT_CONTROL_BAD', message: 'this node does not understand the request' };
+
+/** The response of a node that can no longer pass a command on. */
+export const nodeLeaving = { ok: false, code: 'QUILT_NODE_LEAVING', message: 'the node is leaving the swarm' } as const;
+
+/** Fails if the request should go to another node. */
+function parseControlResponse(text: string): Result<ControlResponse> {
+  try {
+    const response = JSON.parse(text) as ControlResponse;
+    if (response.ok === true) return ok(response);
+    if (response.code === nodeLeaving.code) return fail({ code: nodeLeaving.code, message: nodeLeaving.message });
+    if (response.ok === false && typeof response.message === 'string') return ok(response);
+  } catch {
+    // Reported below.
+  }
+  return fail({ code: 'QUILT_NODE_AWAY', message: 'the response of the node is invalid' });
+}
+
+export async function requestOverMesh(
+  mesh: Pick<RuntimeMesh, 'request'>,
+  peer: string,
+  request: ControlRequest,
+): Promise<Result<ControlResponse>> {
+  const response = await mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(request)));
+  return response.ok ? parseControlResponse(new TextDecoder().decode(response.value)) : response;
+}
 
 /** Calls `onLine` with the first line. Destroys a connection that exceeds the line size limit. */
 function readLine(socket: Socket, onLine: (line: string) => void): void {
@@ -131,12 +157,8 @@ export function sendControlRequest(path: string, request: ControlRequest): Promi
     socket.on('close', () => failUnreachable('it closed the connection'));
     socket.on('connect', () => socket.write(`${JSON.stringify(request)}\n`));
     readLine(socket, (line) => {
-      try {
-        settle(ok(JSON.parse(line) as ControlResponse));
-        socket.destroy();
-      } catch {
-        failUnreachable('its response is not valid JSON');
-      }
+      settle(parseControlResponse(line));
+      socket.destroy();
     });
   });
 }

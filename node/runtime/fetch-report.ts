@@ -6,7 +6,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Analysis } from '../results/schemas/analysis-types.ts';
-import type { RuntimeClock } from './dependencies.ts';
+import type { RuntimeClock, RuntimeMesh } from './dependencies.ts';
 import { decodeFilePart, type FilePart, PART_BYTES, type RunFileRequest, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES } from './run-folder.ts';
 
@@ -19,6 +19,13 @@ export interface FetchInit {
   readonly hasWindows: boolean;
   readonly hasArtifactStore: boolean;
 }
+
+export const fileRequester =
+  (mesh: Pick<RuntimeMesh, 'request'>, peer: string): FetchInit['request'] =>
+  async (request) => {
+    const part = await mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(request)));
+    return part.ok ? part.value : null;
+  };
 
 /** Concurrent requests. The mesh serves 16 per peer. The limit starts low, so that a slow link is not flooded. */
 const IN_FLIGHT = { first: 4, max: 14 } as const;

@@ -20,18 +20,19 @@ import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
 import { ActivityRelay, activityBatchMs } from './activity-relay.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
-import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
+import { type ControlRequest, type ControlResponse, parseControlRequest, requestOverMesh } from './control.ts';
 import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
 import type { RuntimeLogFields } from './dependencies.ts';
 import { noteOf } from './event-notes.ts';
 import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
 import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
 import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
-import { fetchReportFiles } from './fetch-report.ts';
 import { createInbound } from './inbound.ts';
 import { LeftMeetings, TEARDOWN_MS_MAX } from './left-meetings.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
 import { writeLocalReport } from './local-report.ts';
+import { MemberDirectory } from './members/member-directory.ts';
+import { ReportCopier } from './members/report-copier.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
@@ -41,10 +42,9 @@ import { encryptedEvent, ProvisioningRelay } from './provisioning-relay.ts';
 import { bundlesFolderOf, removeBundles } from './remove-bundles.ts';
 import { encodeFilePart, parseFileRequest, ReportServer } from './run-files.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
-import type { RunReport } from './statistics/collector.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
-import { createReportRequester, fetchingWitnesses, findSurvivingReport, hasFailed, reportHandoverOf } from './surviving-report.ts';
+import { hasFailed, reportHandoverOf, reportKeepers } from './surviving-report.ts';
 import { createHealthMonitor } from './telemetry/health.ts';
 import { createStealMeter, createThrottlingMeter } from './telemetry/machine-limits.ts';
 import { monitorAllowances } from './telemetry/network-allowances.ts';
@@ -61,7 +61,6 @@ const TIME_LIMIT_SLACK_MS = 120_000;
 const LEAVE_MS_MAX = 5_000;
 /** Time allowed for a voter's checkpoint, or for its report if it ends alone. Either may cover hours of a large swarm. */
 const REPORT_MS_MAX = 60_000;
-const REPORT_ATTEMPTS_MAX = 3;
 
 /** A scout has no load to start or stop on time, and neither does a large swarm while it forms. Every tick costs CPU time. */
 const needsFewTicks = ({ config, chain: { phase } }: NodeState): boolean =>
@@ -95,8 +94,9 @@ class RunningNode {
   #relay: ProvisioningRelay | null = null;
   #activity: ActivityRelay | null = null;
   #run: LoadedRun | null = null;
-  #pendingAdoption: Promise<void> = Promise.resolve();
+  readonly #reportCopier: ReportCopier;
   readonly #reportServer: ReportServer;
+  readonly #directory: MemberDirectory;
   #isEnding = false;
   #hasExited = false;
   #isSignaled = false;
@@ -109,6 +109,7 @@ class RunningNode {
     this.#state = createNode(config, clock.nowMs(), init.restored);
     this.#cipher = createValueCipher(init.swarmKey);
     this.#reportServer = new ReportServer(clock);
+    this.#directory = new MemberDirectory(init, this.#state);
     this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
     const perform = createPerformer({
       mesh,
@@ -179,6 +180,7 @@ class RunningNode {
       emit: (event) => this.#push(event),
       onInternalError: (error) => this.#onInternalError(error),
     });
+    this.#reportCopier = new ReportCopier(init, this.#state, this.#statistics);
     this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#faultScheduler = this.#createFaultScheduler();
@@ -412,72 +414,38 @@ class RunningNode {
     const note = noteOf(report, (node) => nodeName(this.#state, node), this.#init.config.self);
     this.#note(note, report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
-    const isWitness = this.#init.config.role === 'witness';
-    if (report.event === 'phase' && report.phase === 'sealed' && isWitness) this.#pendingAdoption = this.#adoptReport();
-  }
-
-  /** Operators look for the report on witnesses, so witnesses copy it from the coordinator before it exits. */
-  async #adoptReport(): Promise<void> {
-    const coordinator = this.#state.coordinator?.node;
-    if (this.#statistics.report() !== null || coordinator === undefined) return;
-    let result = await this.#onControl({ ask: 'report' });
-    for (let attempt = 1; !result.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) result = await this.#onControl({ ask: 'report' });
-    if (result.ok) await this.#copyReport(coordinator, result.value as RunReport);
+    if (report.event === 'phase' && report.phase === 'sealed') this.#reportCopier.onSealed();
   }
 
   async #endWithSurvivingReport(): Promise<void> {
-    const { clock, mesh } = this.#init;
-    const found = await findSurvivingReport({
-      state: this.#state,
-      clock,
-      requestReport: createReportRequester(mesh),
-      isCancelled: () => this.#isEnding,
-    });
-    if (found === null) return;
-    const { voter, report } = found;
-    this.#pendingAdoption = this.#copyReport(voter, report);
-    this.#end({ exit: report.summary.verdict.exit, message: 'a majority of the committee was lost', hasSurvivingReport: true });
-  }
-
-  async #copyReport(from: NodeId, report: RunReport): Promise<void> {
-    const { runFolder, clock, mesh, artifacts } = this.#init;
-    this.#statistics.adopt(report);
-    const hasWindows = await fetchReportFiles({
-      folder: runFolder.path,
-      clock,
-      hasWindows: await this.#statistics.hasWindowsOf(report.summary),
-      hasArtifactStore: artifacts !== undefined,
-      request: async (request) => {
-        const part = await mesh.request(from, 'control', new TextEncoder().encode(JSON.stringify(request)));
-        return part.ok ? part.value : null;
-      },
-    });
-    if (hasWindows) await this.#statistics.completeOutputFiles();
-    else this.#statistics.noteWindowsAbsent();
+    const exit = await this.#reportCopier.copySurvivingReport(() => this.#isEnding);
+    if (exit !== null) this.#end(exit);
   }
 
   async #onRequest(from: NodeId, protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
     if (protocol === 'blob') return this.#blobs.serve(from, bytes);
     const text = new TextDecoder().decode(bytes);
     const request = parseControlRequest(text);
+    if (request?.ask === 'follow') this.#reportServer.addFollower(from);
     if (request !== undefined) return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
     const fileRequest = parseFileRequest(text);
-    if (fileRequest === null || !fetchingWitnesses(this.#state).includes(from)) throw new Error('not a control request');
+    const followers = this.#state.chain.phase === 'sealed' ? this.#reportServer.followers() : [];
+    if (fileRequest === null || ![...reportKeepers(this.#state), ...followers].includes(from)) throw new Error('not a control request');
     this.#reportServer.recordRequest(from);
     return encodeFilePart(this.#init.runFolder.path, fileRequest);
   }
 
   #onControl(request: ControlRequest): Promise<ControlResponse> {
     return handleControlRequest(request, {
-      self: this.#init.config.self,
-      coordinator: () => this.#state.coordinator?.node ?? null,
-      forward: (peer, forwardedRequest) =>
-        this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(forwardedRequest))),
+      state: this.#state,
+      clock: this.#init.clock,
+      directory: this.#directory,
+      isReportStored: this.#init.runFolder.isClosed(),
+      forward: (peer, forwardedRequest) => requestOverMesh(this.#init.mesh, peer, forwardedRequest),
       status: () => this.#status(),
       statistics: this.#statistics,
       log: () => this.#init.log.tail(),
       submitCommand: (command) => this.#push({ type: 'order', order: command }),
-      verifyCommand: this.#init.config.verifyCommand,
     });
   }
 
@@ -551,12 +519,13 @@ class RunningNode {
       this.#exited.resolve(exit);
     };
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
-    const { witnesses, observer, observerWaitMs, isServingReport, msMax } = reportHandoverOf(this.#state, exit.exit, this.#run !== null);
+    const followers = this.#reportServer.followers();
+    const { recipients, observer, observerWaitMs, msMax } = reportHandoverOf(this.#state, exit.exit, this.#run !== null, followers);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
     const tearsDown = config.isLedBySeed === true && config.role === 'witness' && hasFailed(exit.exit);
     clock.after(LEAVE_MS_MAX + (tearsDown ? TEARDOWN_MS_MAX : 0) + reportMsMax + sendMsMax + msMax, this.#resolveExit);
     const reportSteps = [
-      () => this.#pendingAdoption,
+      () => this.#reportCopier.finished(),
       () => (tearsDown && this.#statistics.report() === null ? this.#leftMeetings.tearDown() : undefined),
       () => writeLocalReport(exit, { state: this.#state, statistics: this.#statistics, store, isSignaled: this.#isSignaled }),
       () => this.#statistics.close(),
@@ -568,7 +537,7 @@ class RunningNode {
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
       () => (observer === null ? undefined : this.#reportServer.waitForRequest(observer, observerWaitMs, () => this.#isSignaled)),
-      () => (isServingReport ? this.#reportServer.waitUntilIdle(witnesses, () => mesh.peers()) : undefined),
+      () => this.#reportServer.waitUntilIdle(recipients, () => mesh.peers()),
     ];
     void runShutdownSteps(log, [
       () => this.#faultScheduler.close(),

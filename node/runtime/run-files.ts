@@ -82,13 +82,27 @@ const POLL_MS = 100;
 /** Limited because an instance that is no longer needed still costs money. */
 export const SERVE_REPORT_MS_MAX = 60_000;
 
-/** Decides how long a coordinator stays up for the witnesses. */
+const FOLLOWERS_MAX = 8;
+
+/** Decides how long a node stays up for those that fetch its report: witnesses, voters, and commands that follow the run. */
 export class ReportServer {
   readonly #clock: RuntimeClock;
   readonly #requestedMs = new Map<NodeId, number>();
+  #followers: readonly NodeId[] = [];
 
   constructor(clock: RuntimeClock) {
     this.#clock = clock;
+  }
+
+  /** Registers a command that waits for the report. Beyond the limit, the one that has been silent for the longest is dropped. */
+  addFollower(peer: NodeId): void {
+    const followers = [peer, ...this.#followers.filter((each) => each !== peer)];
+    for (const dropped of followers.splice(FOLLOWERS_MAX)) this.#requestedMs.delete(dropped);
+    this.#followers = followers;
+  }
+
+  followers(): readonly NodeId[] {
+    return this.#followers;
   }
 
   recordRequest(witness: NodeId): void {

@@ -42,6 +42,8 @@ export const RUN_FILES = {
   /** The command that started the run. */
   started: 'started.json',
   ticket: 'ticket',
+  /** The swarm's members, as JSON. Without an extension, it stays out of the artifact store. */
+  members: 'members',
   operatorKey: 'operator.key',
   nodes: 'nodes',
 } as const;
@@ -69,6 +71,7 @@ export interface RunFolder {
   flush(): void;
   /** Syncs appended data to disk and closes the files. */
   close(): void;
+  isClosed(): boolean;
 }
 
 /** Write buffer size. Entries arrive one at a time, and a system call for each would dominate their cost. */
@@ -85,7 +88,7 @@ function jsonLine(entry: Entry): string {
 
 /** Replaces a file by rename. The new inode keeps a collector that tails the file from treating the new content as a continuation. */
 export function replaceFile(path: string, text: string, mode = 0o666): void {
-  const part = join(dirname(path), `.${basename(path)}.part`);
+  const part = join(dirname(path), `.${basename(path)}.${process.pid}.part`);
   try {
     writeFileSync(part, text, { mode });
     renameSync(part, path);
@@ -147,6 +150,12 @@ export function writeSummaryTo(path: string, summary: unknown, text: string): vo
   replaceFile(join(path, RUN_FILES.summaryText), text);
 }
 
+/** Deletes what was computed from the folder's windows, before more complete results replace it. */
+export function removeResults(path: string): void {
+  const { summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint } = RUN_FILES;
+  for (const name of [summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint]) rmSync(join(path, name), { force: true });
+}
+
 export function openRunFolder(path: string): RunFolder {
   makeFolder(path, 0o700);
   let failure: string | null = null;
@@ -169,6 +178,7 @@ export function openRunFolder(path: string): RunFolder {
   let isClosed = false;
   return {
     path,
+    isClosed: () => isClosed,
     failure: () => failure,
     onFailure: (listener) => void listeners.push(listener),
     writeManifest: (manifest) => replace(RUN_FILES.manifest, prettyJson(manifest)),

@@ -7,7 +7,7 @@ import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { sum } from '../stats/numbers.ts';
-import type { ControlRequest, ControlResponse } from './control.ts';
+import { type ControlResponse, requestOverMesh } from './control.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import type { NodeProcessInit } from './node-contract.ts';
 import { SERVE_REPORT_MS_MAX } from './run-files.ts';
@@ -16,6 +16,8 @@ import type { EvaluationInput, RunReport } from './statistics/collector.ts';
 import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 
 const POLL_MS = 2000;
+
+export const COMMITTEE_LOST = 'a majority of the committee was lost';
 
 /** Whether a node exits because of a failure of its own. */
 export const hasFailed = (exit: ExitName): boolean => exit === 'internalFault' || exit === 'storageFailed';
@@ -45,6 +47,13 @@ export function fetchingWitnesses(state: NodeState): NodeId[] {
   return [...facts.hellos.values()].flatMap(({ author, body }) => (body.role === 'witness' && author !== coordinator?.node ? author : []));
 }
 
+/** Returns all nodes that fetch the report. Voters do, because an operator who is away knows only them, and not who will coordinate. */
+export function reportKeepers(state: NodeState): NodeId[] {
+  const { chain, coordinator } = state;
+  const voters = chain.phase === 'sealed' ? [...chain.voters].filter((node) => node !== coordinator?.node && !chain.down.has(node)) : [];
+  return [...new Set([...fetchingWitnesses(state), ...voters])];
+}
+
 /**
  * Returns how a sealed run ended, for a witness that has counted the windows, and null for any other node. Such a
  * witness writes its own report if the coordinator died before transferring one.
@@ -58,22 +67,23 @@ export function substituteReportInput({ chain, config }: NodeState): Pick<Evalua
 }
 
 export function createReportRequester(mesh: NodeProcessInit['mesh']): SurvivorSearch['requestReport'] {
-  const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
   return async (voter) => {
-    const response = await mesh.request(voter, 'control', request);
-    return response.ok ? (JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse) : null;
+    const response = await requestOverMesh(mesh, voter, { ask: 'report', direct: true });
+    return response.ok ? response.value : null;
   };
 }
 
 /** Returns whom a node that exits hands its report to, and the time that this and its own fetching may take. */
-export function reportHandoverOf(state: NodeState, exit: ExitName, hasRun: boolean) {
+export function reportHandoverOf(state: NodeState, exit: ExitName, hasRun: boolean, followers: readonly NodeId[] = []) {
   const { config, chain, coordinator } = state;
-  const witnesses = fetchingWitnesses(state);
+  const keepers = reportKeepers(state);
   const observer = hasRun ? awaitedObserver(state, exit) : null;
   const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
-  const isServingReport = observer !== null || (chain.phase === 'sealed' && witnesses.length > 0 && coordinator?.node === config.self);
-  const transferMsMax = isServingReport || witnesses.includes(config.self) ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0;
-  return { witnesses, observer, observerWaitMs, isServingReport, msMax: observerWaitMs + transferMsMax };
+  const isSealed = chain.phase === 'sealed';
+  const servesKeepers = observer !== null || (isSealed && coordinator?.node === config.self);
+  const recipients = [...(servesKeepers ? keepers : []), ...(isSealed && chain.voters.has(config.self) ? followers : [])];
+  const transferMsMax = recipients.length > 0 || keepers.includes(config.self) ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0;
+  return { recipients, observer, observerWaitMs, msMax: observerWaitMs + transferMsMax };
 }
 
 export interface SurvivingReport {

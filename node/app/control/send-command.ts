@@ -2,7 +2,7 @@
 // and submits it. The key is in the folder of a local run; for a remote run it is given with --key.
 
 import { Option } from 'commander';
-import { loadIdentity } from '../../adapters/identity.ts';
+import { type Identity, loadIdentity } from '../../adapters/identity.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
@@ -13,19 +13,21 @@ import { encodeSignedCommand, loadOperatorKey, signOperatorCommand } from './ope
 export const keyOption = (): Option =>
   new Option('--key <file>', 'operator key, which authorizes control of the run (default: from the run folder)').env('QUILT_OPERATOR_KEY');
 
+export function operatorKeyOf({ folder }: ControlTarget, keyPath: string | undefined): Result<Identity> {
+  if (keyPath !== undefined) return loadIdentity(keyPath);
+  return folder === null ? NO_KEY : loadOperatorKey(folder);
+}
+
+/** With `isUrgent`, the command is built from the status of the node that responds, without waiting for a coordinator that may be gone. */
 export async function sendOperatorCommand(
   target: ControlTarget,
   keyPath: string | undefined,
   buildCommand: (status: StatusView) => Result<OperatorCommand>,
+  { isUrgent = false } = {},
 ): Promise<Result<StatusView>> {
-  const key =
-    keyPath === undefined && target.folder !== null
-      ? loadOperatorKey(target.folder)
-      : keyPath === undefined
-        ? NO_KEY
-        : loadIdentity(keyPath);
+  const key = operatorKeyOf(target, keyPath);
   if (!key.ok) return key;
-  const status = await queryNode<StatusView>(target, { ask: 'status' });
+  const status = await queryNode<StatusView>(target, { ask: 'status', direct: isUrgent });
   if (!status.ok) return status;
   const operatorCommand = buildCommand(status.value);
   if (!operatorCommand.ok) return operatorCommand;
@@ -33,7 +35,11 @@ export async function sendOperatorCommand(
     ask: 'order',
     order: encodeSignedCommand(signOperatorCommand(status.value.swarmId, key.value, operatorCommand.value)),
   });
-  return sent.ok ? status : sent;
+  if (sent.ok) return status;
+  const [problem] = sent.problems;
+  if (problem?.code !== 'QUILT_ORDER_UNSIGNED') return sent;
+  const message = `${target.describe?.() ?? 'the node'} refused the key: ${problem.message}`;
+  return fail({ ...problem, message, hint: `use operator.key from the folder in which swarm ${status.value.swarmId} was created` });
 }
 
 const NO_KEY = fail({
@@ -47,11 +53,12 @@ export async function sendOperatorCommandTo(
   targetArgument: string | undefined,
   keyPath: string | undefined,
   buildCommand: (status: StatusView) => Result<OperatorCommand>,
+  options?: { readonly isUrgent: boolean },
 ): Promise<Result<StatusView>> {
   const target = await findTarget(targetArgument);
   if (!target.ok) return target;
   try {
-    return await sendOperatorCommand(target.value, keyPath, buildCommand);
+    return await sendOperatorCommand(target.value, keyPath, buildCommand, options);
   } finally {
     await target.value.close();
   }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { type ComposedNode, type ComposeInit, composeNode } from '../compose/compose-node.ts';
+import { recordMembers } from '../control/member-file.ts';
 import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from '../control/operator.ts';
 import { programVersion } from '../program-version.ts';
 
@@ -62,7 +63,8 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     return ticket;
   }
   const localAddresses = node.announce.length > 0 ? node.listen : composed.value.addresses();
-  return ok({ ...composed.value, swarm, ticket: ticket.value, localAddresses });
+  const exited = recordMembers(folder, composed.value.node).then(() => composed.value.exited);
+  return ok({ ...composed.value, exited, swarm, ticket: ticket.value, localAddresses });
 }
 
 /** Saves the ticket for a console or `status` on another computer. It contains the swarm key, so only the owner may read it. */

@@ -4,7 +4,9 @@
 
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
-import { latestRun, localTarget } from '../../app/control/control-client.ts';
+import { latestRun } from '../../app/control/control-client.ts';
+import { FolderTarget, hasLocalNode } from '../../app/control/folder-target.ts';
+import { operatorFolderOf, readDetachedSwarm, reportLocationLines, resultsFolderOf } from '../../app/control/report-location.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -47,25 +49,35 @@ interface Flags extends OpenFlags, SourceFlags {
   readonly color: boolean;
 }
 
-/** An active run has no metadata yet, so it would be mistaken for one that lost its coordinator. */
-const isActive = async (folder: string): Promise<boolean> => (await localTarget(folder).request({ ask: 'status' })).ok;
+/** Fetches the report of a run that has outlived its seed, or else says where that report is. */
+async function collectFromSwarm(folder: string): Promise<void> {
+  if (readDetachedSwarm(folder) === null || (await hasLocalNode(folder))) return;
+  const target = new FolderTarget(folder, { followsReport: true });
+  const reached = await target.request({ ask: 'members' });
+  if (reached.ok) err(`the run continues without its seed: waiting for its report from ${target.describe()}; Ctrl-C leaves it running`);
+  await target.followed();
+  await target.close();
+  for (const line of reached.ok ? reportLocationLines(folder) : reached.problems.map(({ message }) => message)) err(line);
+}
 
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (flags.schema) {
     const { describeAnalysis } = await import('../../results/schemas/analysis.ts');
     return out(JSON.stringify(describeAnalysis(), null, 2));
   }
-  const location = folder ?? latestRun();
-  if (location === null) {
+  const argument = folder ?? latestRun();
+  if (argument === null) {
     return finishWithProblems([
       { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'specify a run folder, or start a run with quilt-swarm run' },
     ]);
   }
+  const location = resultsFolderOf(argument);
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
   const outputs = (flags.out ?? []).map(({ format, path }) => ({ label: `--out ${format}=${path}`, path }));
   const pathProblems = outputPathProblems(outputs, [...runInputsOf(location), ...sources.value.addresses]);
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
+  if (!flags.timeline) await collectFromSwarm(operatorFolderOf(location));
   const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
   const fetched = needsWindows || isStoreAddress(location) ? null : readFetchedReport(location);
   if (fetched !== null) return reportFetched(location, fetched, sources.value, flags);
@@ -73,7 +85,8 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const rebuilt = await openRun(location, flags, { raw: flags.raw, onWindow: watch.onWindow });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
   const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
-  if (factsFlaw !== null && !flags.timeline && (await isActive(location))) {
+  // An active run has no metadata yet, so it would be mistaken for one that lost its coordinator.
+  if (factsFlaw !== null && !flags.timeline && (await hasLocalNode(operatorFolderOf(location)))) {
     const hint = 'use quilt-swarm status to watch it, or --timeline for its metrics so far';
     return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${location} is still active`, hint }]);
   }

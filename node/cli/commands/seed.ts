@@ -19,7 +19,7 @@ import type { Extras } from '../../app/options/extras.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
-import { composeSeed } from '../../app/run/compose-seed.ts';
+import { composeSeed, saveTicket } from '../../app/run/compose-seed.ts';
 import { driveRun } from '../../app/run/drive-run.ts';
 import { prepareRun } from '../../app/run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
@@ -107,6 +107,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     dropFolder();
     return finishWithProblems(invited.problems, exitOfAbsence(invited.problems));
   }
+  saveTicket(folder, seed.value);
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const minNodesNote = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';

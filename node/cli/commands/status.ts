@@ -3,27 +3,32 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import { columns, isTty, out, write } from '../../adapters/terminal.ts';
+import { columns, err, isTty, out, write } from '../../adapters/terminal.ts';
 import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
-import { keyOption, sendOperatorCommandTo } from '../../app/control/send-command.ts';
+import { currentTicket } from '../../app/control/current-ticket.ts';
+import { readRememberedSwarm } from '../../app/control/member-file.ts';
+import { readSwarmSummary, reportLocationLines, resultsFolderOf } from '../../app/control/report-location.ts';
+import { keyOption, operatorKeyOf, sendOperatorCommand } from '../../app/control/send-command.ts';
 import { statusNodeLines } from '../../app/control/status-nodes.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { startLiveDashboard, wantsColor } from '../../app/run/live-dashboard.ts';
 import { listenToRunKeys } from '../../app/run/run-keys.ts';
-import { ok, type Problem } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
 import { renderDashboard } from '../../results/render/terminal/live/dashboard.ts';
 import { createStyle, type Style } from '../../results/render/terminal/style.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
+import type { MemberList } from '../../runtime/members/member-directory.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 
 interface Flags {
   readonly watch?: boolean;
+  readonly ticket?: boolean;
   readonly key?: string;
   readonly json?: boolean;
   readonly color: boolean;
@@ -55,19 +60,22 @@ function show(status: StatusView, flags: Flags, style: Style): void {
 /** Prints the summary of a finished run. Returns false if its folder has none. */
 function showFinished(folder: string | null, flags: Flags): boolean {
   if (folder === null) return false;
-  const path = join(folder, flags.json ? RUN_FILES.summary : RUN_FILES.summaryText);
+  // What a single node left in its data folder says nothing about the state of the run.
+  const resultsFolder = readSwarmSummary(folder) === null ? folder : resultsFolderOf(folder);
+  const path = join(resultsFolder, flags.json ? RUN_FILES.summary : RUN_FILES.summaryText);
   if (!existsSync(path)) return false;
   const text = readFileSync(path, 'utf8');
   // Strip control characters, because the folder may be untrusted.
   write(flags.json ? text : text.split('\n').map(sanitizeLine).join('\n'));
+  for (const line of reportLocationLines(folder)) err(line);
   return true;
 }
 
 /** Shows the live dashboard, as `run` does, until the run ends. Keys control the run if the operator's key is available. */
-async function watchLive(target: ControlTarget, targetArgument: string | undefined, flags: Flags): Promise<Problem | null> {
+async function watchLive(target: ControlTarget, flags: Flags): Promise<readonly Problem[] | null> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let last: StatusView | null = null;
-  let problem: Problem | null = null;
+  let problems: readonly Problem[] | null = null;
   const dashboard = startLiveDashboard({
     clock,
     color: wantsColor(flags.color),
@@ -75,13 +83,13 @@ async function watchLive(target: ControlTarget, targetArgument: string | undefin
     async status() {
       const status = await queryNode<StatusView>(target, { ask: 'status' });
       if (status.ok) last = status.value;
-      else problem = status.problems[0] ?? null;
+      else problems = status.problems;
       return last;
     },
   });
   let isInterrupted = false;
   const sendCommand = (operatorCommand: OperatorCommand): void => {
-    sendOperatorCommandTo(targetArgument, flags.key, () => ok(operatorCommand)).then((sent) => {
+    sendOperatorCommand(target, flags.key, () => ok(operatorCommand)).then((sent) => {
       for (const { message, hint } of sent.ok ? [] : sent.problems) dashboard.print(`${message}  (${hint ?? ''})`);
     });
   };
@@ -95,13 +103,13 @@ async function watchLive(target: ControlTarget, targetArgument: string | undefin
     },
     print: (text) => dashboard.print(text),
   });
-  while (problem === null && !isInterrupted) await wait(clock, POLL_MS);
+  while (problems === null && !isInterrupted) await wait(clock, POLL_MS);
   stopKeys();
   dashboard.stop();
-  return isInterrupted ? null : problem;
+  return isInterrupted ? null : problems;
 }
 
-async function watch(target: ControlTarget, targetArgument: string | undefined, flags: Flags): Promise<void> {
+async function watch(target: ControlTarget, flags: Flags): Promise<void> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const style = createStyle(wantsColor(flags.color));
   for (;;) {
@@ -111,8 +119,8 @@ async function watch(target: ControlTarget, targetArgument: string | undefined, 
       return;
     }
     if (flags.watch && !flags.json && isTty()) {
-      const endProblem = await watchLive(target, targetArgument, flags);
-      if (endProblem !== null && !showFinished(target.folder, flags)) finishWithProblems([endProblem]);
+      const endProblems = await watchLive(target, flags);
+      if (endProblems !== null && !showFinished(target.folder, flags)) finishWithProblems(endProblems);
       return;
     }
     show(status.value, flags, style);
@@ -121,10 +129,27 @@ async function watch(target: ControlTarget, targetArgument: string | undefined, 
   }
 }
 
+async function issueTicket(target: ControlTarget, keyPath: string | undefined): Promise<Result<string>> {
+  const list = await queryNode<MemberList>(target, { ask: 'members' });
+  if (!list.ok) return list;
+  const first = target.folder === null ? target.ticket : readRememberedSwarm(target.folder)?.ticket;
+  if (first === undefined)
+    return fail({ code: 'QUILT_TICKET_MISSING', message: `${target.folder} holds no ticket`, hint: 'use the folder of the seed' });
+  const key = operatorKeyOf(target, keyPath);
+  return key.ok ? currentTicket(first, list.value.members, key.value, wallNowMs()) : key;
+}
+
+async function printTicket(target: ControlTarget, { key }: Flags): Promise<void> {
+  const ticket = await issueTicket(target, key);
+  if (ticket.ok) out(ticket.value);
+  else finishWithProblems(ticket.problems);
+}
+
 async function status(targetArgument: string | undefined, flags: Flags): Promise<void> {
-  const target = await findTarget(targetArgument);
+  const target = await findTarget(targetArgument, { followsReport: flags.watch === true });
   if (!target.ok) return finishWithProblems(target.problems);
-  await watch(target.value, targetArgument, flags);
+  if (flags.ticket) await printTicket(target.value, flags);
+  else await watch(target.value, flags);
   await target.value.close();
 }
 
@@ -133,6 +158,7 @@ export function command(): Command {
     .description('show the status of a swarm')
     .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
     .option('-w, --watch', 'show the live view; with the operator key, press + - p q Q to control the run')
+    .addOption(new Option('--ticket', 'print a ticket that names the current members; needs the operator key').conflicts(['watch', 'json']))
     .addOption(keyOption())
     .option('--json', 'print the status as JSON, one line per update')
     .option('--no-color', 'disable colored output')

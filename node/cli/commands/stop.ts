@@ -6,7 +6,9 @@ import { err } from '../../adapters/terminal.ts';
 import { keyOption, noCoordinatorText, runIdOf, sendOperatorCommandTo } from '../../app/control/send-command.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
-import { ok } from '../../base/errors.ts';
+import { ok, type Result } from '../../base/errors.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
 
 interface Flags {
   readonly now?: boolean;
@@ -16,10 +18,11 @@ interface Flags {
 
 async function stop(targetArgument: string | undefined, flags: Flags): Promise<void> {
   const mode = flags.now ? 'now' : 'drain';
-  const sent = await sendOperatorCommandTo(targetArgument, flags.key, (status) => {
+  const buildCommand = (status: StatusView): Result<OperatorCommand> => {
     const runId = runIdOf(status);
     return runId.ok ? ok({ order: 'stop', runId: runId.value, mode, reason: flags.reason }) : runId;
-  });
+  };
+  const sent = await sendOperatorCommandTo(targetArgument, flags.key, buildCommand, { isUrgent: true });
   if (!sent.ok) return finishWithProblems(sent.problems);
   const { runId, silentMs } = sent.value;
   err(`run ${runId}: requested to ${mode === 'now' ? 'stop now' : 'drain and stop'}`);

@@ -156,6 +156,7 @@ function trackingRunFolder(path: string, tracker: LogTracker): RunFolder {
     path,
     appendEntries: (entries) => tracker.add(entries),
     failure: () => null,
+    isClosed: () => false,
     onFailure: noop,
     writeManifest: noop,
     writeScenario: noop,

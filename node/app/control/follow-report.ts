@@ -1,0 +1,81 @@
+// Waits for the end of a run whose seed is gone, and copies the swarm's report into the operator's folder. Every voter
+// is polled, because a voter that knows of a follower stays up after the run until that follower has the files.
+
+import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import { requestOverMesh } from '../../runtime/control.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import { fetchReportFiles, fileRequester } from '../../runtime/fetch-report.ts';
+import type { Member } from '../../runtime/members/member-directory.ts';
+import { RUN_FILES, removeResults, writeSummaryTo } from '../../runtime/run-folder.ts';
+import { createRuntimeClock, wait, within } from '../../runtime/runtime-clock.ts';
+import { type RunReport, runFileList } from '../../runtime/statistics/collector.ts';
+import { summaryText } from '../run-report.ts';
+import { firstSuccess } from './hedge.ts';
+import type { SwarmClient } from './swarm-client.ts';
+
+const POLL_MS = 500;
+
+interface Offer {
+  readonly summary: Summary;
+  readonly requestFile: ReturnType<typeof fileRequester>;
+}
+
+async function requestOffer(client: SwarmClient, voter: Member, runId: string | null): Promise<Result<Offer>> {
+  const mesh = await client.connectTo(voter);
+  if (!mesh.ok) return mesh;
+  const response = await requestOverMesh(mesh.value, voter.node, { ask: 'follow' });
+  const summary = response.ok && response.value.ok ? (response.value.value as Partial<RunReport> | null)?.summary : undefined;
+  return summary?.run?.runId === runId ? ok({ summary, requestFile: fileRequester(mesh.value, voter.node) }) : fail();
+}
+
+/** Replaces the folder's results only when enough for a full report has arrived. The summary is written last. */
+async function download(clock: RuntimeClock, offer: Offer, folder: string): Promise<Summary | null> {
+  const staging = mkdtempSync(join(folder, '.fetching-'));
+  try {
+    const request = offer.requestFile;
+    const hasWindows = await fetchReportFiles({ folder: staging, clock, request, hasWindows: false, hasArtifactStore: false });
+    const names = readdirSync(staging);
+    if (!names.includes(RUN_FILES.facts) || !(hasWindows || names.includes(RUN_FILES.fetchedAnalysis))) return null;
+    const summary = { ...offer.summary, files: runFileList(folder) };
+    const text = summaryText(summary);
+    removeResults(folder);
+    for (const name of names) renameSync(join(staging, name), join(folder, name));
+    writeSummaryTo(folder, summary, text);
+    return summary;
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+export interface FollowInit {
+  readonly client: SwarmClient;
+  readonly runId: string | null;
+  readonly resultsFolder: string;
+  /** Whether to stop, because the command is ending or a restarted seed writes to the folder. */
+  readonly isCancelled: () => Promise<boolean>;
+}
+
+/** Resolves to null if it is canceled, or if the swarm is gone before the report has arrived. */
+export async function followReport({ client, runId, resultsFolder, isCancelled }: FollowInit): Promise<Summary | null> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  // At most one request per voter is pending, and a response that took longer than a poll is still used.
+  const pending = new Map<string, Promise<Result<Offer>>>();
+  const poll = async (voter: Member): Promise<Result<Offer>> => {
+    const attempt = pending.get(voter.node) ?? requestOffer(client, voter, runId);
+    pending.set(voter.node, attempt);
+    const offer = await within(clock, POLL_MS, attempt);
+    if (offer !== null) pending.delete(voter.node);
+    return offer ?? fail();
+  };
+  while (!(await isCancelled()) && (await client.request({ ask: 'members' })).ok) {
+    const offer = await firstSuccess(client.voters().map(poll));
+    const summary = offer.ok ? await download(clock, offer.value, resultsFolder) : null;
+    if (summary !== null) return summary;
+    await wait(clock, POLL_MS);
+  }
+  return null;
+}

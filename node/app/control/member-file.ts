@@ -1,0 +1,76 @@
+// Remembers a swarm's members in the operator's folder, so that commands can reach the swarm without its seed. The seed
+// keeps the file current while it runs, and so does every command that reaches another member.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { decodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { fields, numberShape, oneOf } from '../../base/binary/shape-check.ts';
+import { isMemberList, type MemberList } from '../../runtime/members/member-directory.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { RUN_FILES, replaceFile } from '../../runtime/run-folder.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+
+interface MemberFile {
+  readonly membersVersion: 1;
+  readonly seenWallMs: number;
+  readonly list: MemberList;
+}
+
+export interface RememberedSwarm extends Omit<MemberFile, 'membersVersion'> {
+  readonly ticket: Ticket;
+}
+
+const isMemberFile = fields<MemberFile>({ membersVersion: oneOf(1), seenWallMs: numberShape, list: isMemberList });
+
+/** Before the load, the list changes quickly, and a seed that is killed in the first second must know the voters. */
+const POLL_MS = { starting: 100, running: 500 } as const;
+/** An unchanged list is written this often, which tells a restarted seed how long it was away. */
+export const REWRITE_MS = 5000;
+
+/** The expiry of a ticket limits joining, and must not lock the operator out of a run that lasts longer. */
+const IGNORE_EXPIRY_WALL_MS = 0;
+
+/** Returns null if the folder has no valid ticket and member list. */
+export function readRememberedSwarm(folder: string): RememberedSwarm | null {
+  try {
+    const ticket = decodeTicket(readFileSync(join(folder, RUN_FILES.ticket), 'utf8'), IGNORE_EXPIRY_WALL_MS);
+    const file = JSON.parse(readFileSync(join(folder, RUN_FILES.members), 'utf8')) as MemberFile;
+    return ticket.ok && isMemberFile(file) ? { ticket: ticket.value, seenWallMs: file.seenWallMs, list: file.list } : null;
+  } catch {
+    return null;
+  }
+}
+
+export function writeMembers(folder: string, list: MemberList): void {
+  const file: MemberFile = { membersVersion: 1, seenWallMs: wallNowMs(), list };
+  try {
+    replaceFile(join(folder, RUN_FILES.members), `${JSON.stringify(file, null, 2)}\n`, 0o600);
+  } catch {
+    // A full or read-only disk must not keep the operator from stopping the load. The previous list remains.
+  }
+}
+
+/** Keeps the file current. Resolves once the node has exited and its last list is written. */
+export async function recordMembers(folder: string, node: Pick<NodeProcess, 'control' | 'exited'>): Promise<void> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  let written = { text: '', atMs: 0 };
+  let cancelTimer = (): void => {};
+  let hasExited = false;
+  const record = async (): Promise<void> => {
+    const response = await node.control({ ask: 'members' });
+    if (!response.ok) return;
+    const list = response.value as MemberList;
+    const text = JSON.stringify(list);
+    if (text !== written.text || clock.nowMs() >= written.atMs + REWRITE_MS) {
+      writeMembers(folder, list);
+      written = { text, atMs: clock.nowMs() };
+    }
+    const isStarting = list.phase === 'forming' || list.phase === 'claiming';
+    if (!hasExited) cancelTimer = clock.after(isStarting ? POLL_MS.starting : POLL_MS.running, () => void record());
+  };
+  await Promise.all([record(), node.exited]);
+  hasExited = true;
+  cancelTimer();
+  await record();
+}

@@ -1,0 +1,70 @@
+// Copies the report of another node into this node's run folder: the coordinator's once the run is sealed, or for an
+// observer without a coordinator, that of a surviving voter.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import { fetchReportFiles, fileRequester } from '../fetch-report.ts';
+import type { NodeExit, NodeProcessInit } from '../node-contract.ts';
+import type { RunReport } from '../statistics/collector.ts';
+import type { NodeStatistics } from '../statistics/statistics.ts';
+import { COMMITTEE_LOST, createReportRequester, findSurvivingReport, reportKeepers } from '../surviving-report.ts';
+
+const ATTEMPTS_MAX = 3;
+
+type CopierInit = Pick<NodeProcessInit, 'runFolder' | 'clock' | 'mesh' | 'artifacts'>;
+
+export class ReportCopier {
+  readonly #init: CopierInit;
+  readonly #state: NodeState;
+  readonly #statistics: NodeStatistics;
+  #pending: Promise<void> = Promise.resolve();
+
+  constructor(init: CopierInit, state: NodeState, statistics: NodeStatistics) {
+    this.#init = init;
+    this.#state = state;
+    this.#statistics = statistics;
+  }
+
+  /** Resolves when no copy is in progress. */
+  finished(): Promise<void> {
+    return this.#pending;
+  }
+
+  onSealed(): void {
+    const { coordinator, config } = this.#state;
+    if (coordinator === null || !reportKeepers(this.#state).includes(config.self)) return;
+    this.#pending = this.#pending.then(() => this.#copyFromCoordinator(coordinator.node));
+  }
+
+  /** Resolves to the observer's exit if the surviving voters prove that the run has ended, and otherwise to null. */
+  async copySurvivingReport(isCancelled: () => boolean): Promise<NodeExit | null> {
+    const { clock, mesh } = this.#init;
+    const found = await findSurvivingReport({ state: this.#state, clock, requestReport: createReportRequester(mesh), isCancelled });
+    if (found === null) return null;
+    const { voter, report } = found;
+    this.#pending = this.#copy(voter, report);
+    return { exit: report.summary.verdict.exit, message: COMMITTEE_LOST, hasSurvivingReport: true };
+  }
+
+  async #copyFromCoordinator(coordinator: NodeId): Promise<void> {
+    const requestReport = createReportRequester(this.#init.mesh);
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const response = await requestReport(coordinator);
+      if (response?.ok) return this.#copy(coordinator, response.value as RunReport);
+    }
+  }
+
+  async #copy(from: NodeId, report: RunReport): Promise<void> {
+    const { runFolder, clock, mesh, artifacts } = this.#init;
+    this.#statistics.adopt(report);
+    const hasWindows = await fetchReportFiles({
+      folder: runFolder.path,
+      clock,
+      hasWindows: await this.#statistics.hasWindowsOf(report.summary),
+      hasArtifactStore: artifacts !== undefined,
+      request: fileRequester(mesh, from),
+    });
+    if (hasWindows) await this.#statistics.completeOutputFiles();
+    else this.#statistics.noteWindowsAbsent();
+  }
+}
