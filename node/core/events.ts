@@ -183,6 +183,8 @@ export type NodeReportEvent =
   /** The silent coordinator is responsive again, without an election. */
   | { readonly event: 'coordinator-heard'; readonly node: NodeId }
   | { readonly event: 'committee'; readonly voters: readonly NodeId[] }
+  /** Why the run would not survive the loss of one node, or null if that no longer holds. */
+  | { readonly event: 'redundancy'; readonly warning: string | null }
   | { readonly event: 'joined'; readonly node: NodeId }
   /** `shards` is the number of shards that the node owned. */
   | { readonly event: 'down'; readonly node: NodeId; readonly silentMs: number; readonly shards: number }

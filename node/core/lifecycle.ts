@@ -5,7 +5,7 @@
 
 import type { ExitName } from '../base/errors.ts';
 import { append } from './append.ts';
-import { isCommitteeChanging, reviewCommittee } from './committee.ts';
+import { isCommitteeChanging, isHandingOver, reviewCommittee } from './committee.ts';
 import { isLoadComplete } from './completion.ts';
 import { isLargeSwarm } from './config.ts';
 import { absentTerms, coordinatorLossEnd, lostTerm } from './coordinator-loss.ts';
@@ -16,6 +16,7 @@ import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leade
 import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
+import { assessBeforeStart } from './reachability/redundancy.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
 import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
@@ -69,8 +70,7 @@ function advanceForming(state: NodeState, effects: Effects, leader: LeaderState)
   const members = applicants(state);
   const obstacle = formingBlocker(state, leader, members);
   // An observer leaves the roster to its successor, which then has no earlier leases to wait for.
-  const isHandingOver = !state.config.voter && isCommitteeChanging(state, leader);
-  if (obstacle === null && submitted !== null && !isHandingOver) {
+  if (obstacle === null && submitted !== null && !isHandingOver(state, leader)) {
     append(state, effects, 'roster', {
       term: leader.term,
       previous: state.chain.tip,
@@ -176,7 +176,7 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
   const obstacle = readinessObstacle(state) ?? (isCommitteeChanging(state, leader) ? 'waiting' : null);
   const { manifest } = state.chain;
   if (obstacle === null) {
-    const leadMs = measureStartLeadMs(state, effects, leader);
+    const leadMs = assessBeforeStart(state, effects, leader) ? measureStartLeadMs(state, effects, leader) : null;
     if (leadMs !== null) startRun(state, effects, leader, leadMs, 'all nodes are ready');
     return;
   }

@@ -32,6 +32,7 @@ import { onHookFinished } from './provisioning.ts';
 import { announceAddressesIfDue, onAddressesChanged } from './reachability/announce.ts';
 import { noteConnection, noteUnreachable, onProbeRequest } from './reachability/probe.ts';
 import { createReachabilityState } from './reachability/state.ts';
+import { onProbeResult } from './reachability/survey.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
@@ -167,7 +168,7 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
     case 'probe-request':
       return onProbeRequest(state, effects, from, message.peers);
     case 'probe-result':
-      return;
+      return onProbeResult(state, from, message);
     case 'status-report':
       requestTimeIfLost(state, effects, from);
       return onStatusReport(state, effects, from, message);

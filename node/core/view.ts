@@ -6,6 +6,7 @@ import { isActingLeader } from './leader.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole, Phase } from './messages.ts';
 import { provisionedMeetings, setupProgress } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
+import { redundancyWarning } from './reachability/warning.ts';
 import type { NodeState } from './state.ts';
 
 export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } | null => state.coordinator;
@@ -117,6 +118,8 @@ export function viewDigest(state: NodeState): string {
     [...facts.claims].map(([key, authors]) => `${key}:${[...authors].sort().join('+')}`).sort(),
     [...facts.accepted].map(([node, { term, length }]) => `${node}:${term}.${length}`).sort(),
     [...facts.returned].map(([node, term]) => `${node}:${term}`).sort(),
+    [...facts.changedAddresses].sort(),
+    redundancyWarning(state),
     [...facts.releases].sort(),
     [...meetings.facts].map(([meeting, { author, lamport }]) => `${meeting}:${author}:${lamport}`).sort(),
     [...meetings.torndown].sort(),

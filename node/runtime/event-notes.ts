@@ -93,6 +93,10 @@ export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string
       };
     case 'committee':
       return { kind: 'election', level: 'info', text: `the voters are ${report.voters.map(nameOf).join(', ')}` };
+    case 'redundancy':
+      return report.warning === null
+        ? { kind: 'election', level: 'info', text: 'the run no longer depends on a single node' }
+        : { kind: 'election', level: 'warning', text: report.warning };
     case 'joined':
       return { kind: 'join', level: 'info', text: `${nameOf(report.node)} joined` };
     case 'down':

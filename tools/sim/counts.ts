@@ -10,6 +10,8 @@ export const COUNTED = [
   'minNodeSwarms',
   'harmlessStalls',
   'turnovers',
+  'lossesSurvived',
+  'lossesWarnedOf',
   'elections',
   'committees',
   'downs',

@@ -11,6 +11,7 @@ import { startDelivery } from './delivery.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
 import { createBacklog, hasWork, occupy, type SimWork, stepCostMs, syncTimeMs, takeWork } from './event-loop.ts';
 import { mockVerifyCommand, seal } from './mock-crypto.ts';
+import { discoverAddresses, firstAddresses } from './network/firewall.ts';
 import { createGossipPeers } from './network/gossip-mesh.ts';
 import { connect, dropLinks, isLinked, topologyChanged } from './network/network.ts';
 import { makeDurable, performEffects } from './perform.ts';
@@ -132,7 +133,7 @@ function configOf(world: SimWorld, node: SimNode): NodeConfig {
     voter: spec.voter,
     founder: founderOf(world.spec),
     capabilities: spec.capabilities,
-    addresses: spec.isBehindNat === true ? [] : [`sim/${node.id}`],
+    addresses: firstAddresses(spec),
     version: 'sim',
     expectNodes: world.spec.expectNodes,
     expectWitnesses: world.spec.expectWitnesses,
@@ -179,6 +180,7 @@ export function startNode(world: SimWorld, node: SimNode): void {
   topologyChanged(world.network);
   deliver(world, node, { type: 'tick', nowMs: 0 });
   joinMesh(world, node, node.incarnation);
+  discoverAddresses(world, node);
   closeWindows(world, node);
 }
 
@@ -197,7 +199,7 @@ function dialSeeds(world: SimWorld, node: SimNode, indexes: readonly number[]): 
  */
 function joinMesh(world: SimWorld, node: SimNode, incarnation: number): void {
   if (node.incarnation !== incarnation || !isUp(node)) return;
-  const { ticketSeeds } = world.spec;
+  const { ticketSeeds = world.spec.ticketSeeds } = node.spec;
   if (ticketSeeds !== undefined) {
     if (node.status === 'live') dialSeeds(world, node, ticketSeeds);
     return world.eventQueue.after(DEFAULT_MESH_LIMITS.sweepMs, () => joinMesh(world, node, incarnation));

@@ -9,7 +9,7 @@ import type { MeetingFacts } from '../../node/plan/plan-types.ts';
 import { bundleRetryMs } from '../../node/runtime/load-run.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
-import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network/network.ts';
+import { dialPeer, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network/network.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
@@ -43,7 +43,7 @@ export function performEffects(world: SimWorld, node: SimNode, effects: Effects)
   for (const gossip of effects.publish) publishGossip(world, node, gossip);
   for (const dial of effects.dial) {
     const peer = world.nodeById.get(dial.peer);
-    if (dial.connect && peer !== undefined) connect(world, node, peer);
+    if (dial.connect && peer !== undefined) dialPeer(world, node, peer);
   }
   for (const { to, message } of effects.send) sendMessage(world, node, to, message);
   updateDeliveryView(world, node);

@@ -40,4 +40,5 @@ export const RANDOM_STREAM = {
   costs: 10,
   variants: 11,
   setup: 12,
+  singleLoss: 20,
 } as const;

@@ -14,6 +14,7 @@ import { checkNothingLost } from './checkers/p6-nothing-lost.ts';
 import { checkOnlyInvited } from './checkers/p7-only-invited.ts';
 import { checkReport } from './checkers/report.ts';
 import { checkSetup } from './checkers/setup.ts';
+import { checkSingleLoss } from './checkers/single-loss.ts';
 import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
@@ -140,6 +141,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Si
     checkOnlyInvited,
     checkReport,
     checkAvailability,
+    checkSingleLoss,
   ];
   world.checkers = combineCheckers(checks.map((check) => check(world)));
   return world;

@@ -14,6 +14,12 @@ export interface NodeSpec {
   readonly voter: boolean;
   /** The node can dial out but accepts no inbound connections. */
   readonly isBehindNat?: boolean;
+  /** Indexes of the nodes whose connections a firewall or a NAT rejects. */
+  readonly closedTo?: readonly number[];
+  /** Behind 1:1 NAT: the time from the node's start until it knows its public address. */
+  readonly learnsAddressMs?: number;
+  /** Replaces the swarm's `ticketSeeds`, for a node with a ticket that was printed during the run. */
+  readonly ticketSeeds?: readonly number[];
   /** True start time. Infinity for an expected node that never starts. */
   readonly bornMs: number;
   readonly clock: SimClock;
@@ -109,6 +115,8 @@ export interface SimSpec {
   readonly isHarmless: boolean;
   /** The faults reduce the load, but the run must reach its planned end. */
   readonly mustComplete?: boolean;
+  /** Index of the only node that is lost. The run must survive that, unless the operator was warned. */
+  readonly onlyLoss?: number;
 }
 
 /** Returns the first witness, or the first node if the swarm has no witness. */

@@ -13,6 +13,53 @@ export interface Probe {
   hasFailed: boolean;
 }
 
+/** survey.ts: the last request to one node, and its last result. */
+export interface Respondent {
+  readonly incarnation: number;
+  askedFor: readonly NodeId[];
+  askedMs: number;
+  reached: readonly NodeId[];
+  unreachable: readonly NodeId[];
+}
+
+/** What the coordinator of `term` has measured. */
+export interface Survey {
+  readonly term: number;
+  targets: readonly NodeId[];
+  respondents: Map<NodeId, Respondent>;
+  /** The facts.version for which the respondents were chosen. */
+  factsVersion: number;
+  /** Whether every responsive node has a result for every responsive target, and since when that is awaited. */
+  isComplete: boolean;
+  waitingSinceMs: number;
+  advancedMs: number;
+  /** committee.ts: whether the choice of voters waits for the survey, and when to review a committee that needs no change. */
+  isChoosing: boolean;
+  reviewAtMs: number;
+  /** voter-choice.ts: whether the shortlist is longer than the committee, and since when a silent candidate is awaited. */
+  isExtended: boolean;
+  candidateAwaitedMs: number;
+  /** redundancy.ts: since when the start has waited, and since when the assessment has differed from the one in the log. */
+  startHeldMs: number;
+  changedSinceMs: number;
+}
+
+export const createSurvey = (term: number): Survey => ({
+  term,
+  targets: [],
+  respondents: new Map(),
+  factsVersion: -1,
+  isComplete: true,
+  waitingSinceMs: 0,
+  advancedMs: 0,
+  isChoosing: false,
+  reviewAtMs: 0,
+  isExtended: false,
+  candidateAwaitedMs: Number.POSITIVE_INFINITY,
+  startHeldMs: Number.POSITIVE_INFINITY,
+  changedSinceMs: Number.POSITIVE_INFINITY,
+});
+
 export interface ReachabilityState {
   /** This node's current addresses. */
   addresses: readonly string[];
@@ -27,6 +74,9 @@ export interface ReachabilityState {
   checkAtMs: number;
   /** The result that the coordinator has. Null after each request, which must be answered. */
   sentResult: string | null;
+  survey: Survey | null;
+  /** warning.ts: the warning as last reported. */
+  reportedWarning: string | null;
 }
 
 export const createReachabilityState = (addresses: readonly string[]): ReachabilityState => ({
@@ -38,4 +88,6 @@ export const createReachabilityState = (addresses: readonly string[]): Reachabil
   probes: new Map(),
   checkAtMs: Number.POSITIVE_INFINITY,
   sentResult: null,
+  survey: null,
+  reportedWarning: null,
 });

@@ -8,6 +8,7 @@ import type { MissingWindows } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import { isMerging } from '../delivery.ts';
 import { numbersOf } from '../disk.ts';
+import { isFirewalled } from '../network/network.ts';
 import { isUnknownToSwarm, isUp, type SimNode, type SimWorld } from '../world.ts';
 import { type Checker, failGuarantee } from './checker.ts';
 
@@ -68,7 +69,8 @@ export function checkNothingLost(world: SimWorld): Checker {
       if (!isListed && hasLoad(node, number))
         failGuarantee('P6', `window ${number} of ${node.id} is neither in the report of ${evaluator.id} nor listed as missing`);
       world.counts.windowsOfLostNodes += 1;
-      if ((isDone && eventQueue.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node))
+      const hadTime = (isDone && eventQueue.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node);
+      if (hadTime && !isFirewalled(world, node, evaluator))
         failGuarantee('P6', `window ${number} of surviving ${node.id} is missing in the report of ${evaluator.id}`);
       if (isHeldElsewhere(evaluator, node, number) && !isInRejectedGroup(evaluator, node, number))
         failGuarantee('P6', `window ${number} of lost ${node.id} is still held, but missing in the report of ${evaluator.id}`);

@@ -10,6 +10,7 @@ import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import type { NetworkSpec, NodeSpec, SimSpec } from '../spec.ts';
 import { ALL_FAULTS, drawFaults, HARMLESS_FAULTS } from './draw-faults.ts';
 import { drawPlan } from './draw-plan.ts';
+import { drawSingleLoss } from './draw-single-loss.ts';
 import { withVariants } from './draw-variants.ts';
 
 interface ClusterSizes {
@@ -110,7 +111,13 @@ function drawManifest(random: SimRandom, seed: number, plan: Plan, isFaultFree: 
   };
 }
 
-export const drawSpec = (seed: number): SimSpec => withVariants(drawPlainSpec(seed));
+export function drawSpec(seed: number): SimSpec {
+  const spec = drawOpenNetworkSpec(seed);
+  return drawSingleLoss(spec) ?? spec;
+}
+
+/** Draws a spec in which every node can dial every other, except during a fault. */
+export const drawOpenNetworkSpec = (seed: number): SimSpec => withVariants(drawPlainSpec(seed));
 
 /** Draws a spec with the default timing, every node eligible to vote, and no cost model. */
 export function drawPlainSpec(seed: number): SimSpec {

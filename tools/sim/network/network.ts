@@ -3,11 +3,13 @@
 // linked node, with independent delay and loss per delivery.
 //
 // `blocked` is directed, so partitions can be one-way. A link across a partition breaks after a delay, and both ends
-// are notified. Under the cost model, wan.ts and gossip-mesh.ts determine the latencies.
+// are notified. Under the cost model, wan.ts and gossip-mesh.ts determine the latencies. Nodes that firewall.ts
+// separates connect through a seed or a voter, and lose that link with it.
 
 import type { Gossip, Message, NodeId } from '../../../node/core/messages.ts';
 import type { SimWork } from '../event-loop.ts';
 import { isUp, type SimNode, type SimWorld } from '../world.ts';
+import { canDial, DIAL_TIMEOUT_MS } from './firewall.ts';
 import { addPeer, floodMesh, removePeer } from './gossip-mesh.ts';
 import { messageBytes } from './message-size.ts';
 import { deliverAfter, pairKey, receiveCostMs, simulateHandshake, transitMs } from './wan.ts';
@@ -22,6 +24,8 @@ export interface SimNetwork {
   readonly lastArrivalMs: Float64Array;
   /** The nodes that each node's gossip reaches. Computed lazily after a topology change. */
   readonly reach: (readonly number[] | null)[];
+  /** The links that pass through a relay, by node pair. */
+  readonly relayed: Map<number, { readonly a: SimNode; readonly b: SimNode; readonly relay: SimNode }>;
   /** Callbacks waiting for a pending handshake, by node pair. */
   readonly opening: Map<number, (() => void)[]>;
 }
@@ -34,6 +38,7 @@ export const createNetwork = (size: number): SimNetwork => ({
   blocked: new Uint8Array(size * size),
   lastArrivalMs: new Float64Array(size * size),
   reach: new Array<readonly number[] | null>(size).fill(null),
+  relayed: new Map(),
   opening: new Map(),
 });
 
@@ -45,7 +50,12 @@ export const topologyChanged = (network: SimNetwork): void => {
 function notify(world: SimWorld, node: SimNode, peer: SimNode, type: 'peer-up' | 'peer-down', delayMs: number): void {
   const run = (): void => {
     if (world.spec.costs !== undefined) (type === 'peer-up' ? addPeer : removePeer)(node, peer);
-    world.step(node, { type, nowMs: 0, peer: peer.id });
+    // A late notice of a closed connection must not outlive its replacement, which libp2p reports in order.
+    world.step(
+      node,
+      type === 'peer-up' ? { type, nowMs: 0, peer: peer.id, isRelayed: isRelayed(world, node, peer) } : { type, nowMs: 0, peer: peer.id },
+    );
+    if (type === 'peer-down' && isLinked(world.network, node.index, peer.index)) notify(world, node, peer, 'peer-up', 0);
   };
   // A connection that has been reopened in the meantime stays in the gossip mesh.
   const isStale = (): boolean => world.spec.costs !== undefined && (type === 'peer-up') !== isLinked(world.network, node.index, peer.index);
@@ -55,18 +65,41 @@ function notify(world: SimWorld, node: SimNode, peer: SimNode, type: 'peer-up' |
 export const isLinked = (network: SimNetwork, a: number, b: number): boolean => network.links[a * network.size + b] === 1;
 export const isBlocked = (network: SimNetwork, a: number, b: number): boolean => network.blocked[a * network.size + b]! > 0;
 
-/** Connects two nodes if they can reach each other. Returns true if they are connected afterward. */
+const isRelayed = (world: SimWorld, a: SimNode, b: SimNode): boolean =>
+  world.network.relayed.size > 0 && world.network.relayed.has(pairKey(world, a, b));
+const isDirect = (world: SimWorld, a: SimNode, b: SimNode): boolean => isLinked(world.network, a.index, b.index) && !isRelayed(world, a, b);
+
+/** Returns whether a firewall keeps `node` from `peer`, and no relay connects them. Healing does not change that. */
+export const isFirewalled = (world: SimWorld, node: SimNode, peer: SimNode): boolean =>
+  node !== peer && peer.spec.closedTo?.includes(node.index) === true && !isLinked(world.network, node.index, peer.index);
+
+function findRelay(world: SimWorld, a: SimNode, b: SimNode): SimNode | undefined {
+  if (b.spec.isBehindNat === true) return undefined;
+  const isRelay = ({ id, spec }: SimNode): boolean => spec.role === 'witness' || a.state!.chain.voters.has(id);
+  return world.nodes.find((node) => isRelay(node) && isDirect(world, a, node) && isDirect(world, node, b));
+}
+
+/** Performs a `dial` effect. The kernel of a paused node still accepts connections, so that dial does not fail. */
+export function dialPeer(world: SimWorld, node: SimNode, peer: SimNode): void {
+  connect(world, node, peer);
+  if (isDirect(world, node, peer) || peer.status === 'paused' || !node.state!.reachability.probes.has(peer.id)) return;
+  deliverAfter(world, node, DIAL_TIMEOUT_MS, { type: 'peer-unreachable', nowMs: 0, peer: peer.id });
+}
+
+/** Connects two nodes if they can reach each other, directly if possible. Returns true if they are connected afterward. */
 export function connect(world: SimWorld, a: SimNode, b: SimNode): boolean {
   const { network } = world;
-  if (a === b || isLinked(network, a.index, b.index)) return a !== b;
-  if (
-    !isUp(a) ||
-    b.status !== 'live' ||
-    b.spec.isBehindNat === true ||
-    isBlocked(network, a.index, b.index) ||
-    isBlocked(network, b.index, a.index)
-  )
-    return false;
+  if (a === b || isDirect(world, a, b)) return a !== b;
+  if (!isUp(a) || b.status !== 'live' || isBlocked(network, a.index, b.index) || isBlocked(network, b.index, a.index)) return false;
+  const key = pairKey(world, a, b);
+  if (canDial(a, b)) network.relayed.delete(key);
+  else {
+    if (network.relayed.has(key)) return true;
+    const relay = findRelay(world, a, b);
+    if (relay === undefined) return false;
+    // A node that is reached through a relay dials back.
+    if (!canDial(b, a)) network.relayed.set(key, { a, b, relay });
+  }
   network.links[a.index * network.size + b.index] = 1;
   network.links[b.index * network.size + a.index] = 1;
   topologyChanged(network);
@@ -86,6 +119,7 @@ export function disconnect(world: SimWorld, a: SimNode, b: SimNode, noticeMs: nu
   network.links[b.index * network.size + a.index] = 0;
   topologyChanged(network);
   network.opening.delete(pairKey(world, a, b));
+  network.relayed.delete(pairKey(world, a, b));
   notify(world, a, b, 'peer-down', world.random.network.between(0, noticeMs));
   notify(world, b, a, 'peer-down', world.random.network.between(0, noticeMs));
 }
@@ -96,6 +130,7 @@ export function disconnect(world: SimWorld, a: SimNode, b: SimNode, noticeMs: nu
  */
 export function dropLinks(world: SimWorld, node: SimNode, noticeMs: number): void {
   for (const peer of world.nodes) disconnect(world, node, peer, noticeMs);
+  for (const { a, b, relay } of world.network.relayed.values()) if (relay === node) disconnect(world, a, b, noticeMs);
 }
 
 function delayMs(world: SimWorld): number {

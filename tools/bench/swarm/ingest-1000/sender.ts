@@ -56,9 +56,12 @@ export async function createIngestSender({ swarmId, swarmKey }: Ticket, listener
   const entryCodec = createEntryCodec(swarmId);
   const codec = createMessageCodec(entryCodec);
   const handlers: MeshHandlers = {
-    message(_from, bytes) {
+    message(from, bytes) {
       const decoded = codec.decodeMessage(bytes);
-      if (decoded.ok) listener.message(decoded.value.message);
+      if (!decoded.ok) return;
+      const { message } = decoded.value;
+      if (message.type !== 'probe-request') return listener.message(message);
+      send(from, { type: 'probe-result', reached: host.getPeers().map(String), unreachable: [] });
     },
     delivery(from, bytes) {
       const ack = decodeDelivery(bytes);
