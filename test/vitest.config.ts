@@ -27,6 +27,8 @@ export default defineConfig({
   resolve: { tsconfigPaths: true },
   test: {
     pool: 'forks',
+    // Swarms of different test files must not follow each other on one port.
+    env: { QUILT_DEFAULT_PORT: '0' },
     setupFiles: [
       'test/support/hang-guard.ts',
       'test/support/cpu-share-setup.ts',

@@ -3,28 +3,33 @@
 // mesh/gossip.ts explain the settings and known pitfalls. Payloads are opaque here: the mesh counts them and the
 // receiver validates them. A single timer sweeps stalled frames and dead connections, and keeps one seed connected.
 
+import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
 import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { type NodeId, WIRE_VERSION } from '../core/messages.ts';
 import { type ConnectionMonitor, createConnectionMonitor } from './mesh/connection-monitor.ts';
+import { bestConnection, sleep } from './mesh/connections.ts';
 import {
   type AddressBook,
-  addressProblem,
   announceProblem,
   createAddressBook,
-  dialProblem,
+  dialableAddresses,
   NO_ADDRESS,
-  parseAddresses,
   parsePeer,
+  peerOf,
   versionProblem,
 } from './mesh/dial.ts';
+import { serveDialBacks } from './mesh/dial-back.ts';
+import { Dialer } from './mesh/dialer.ts';
 import { createDirectChannel, type DirectChannel } from './mesh/direct.ts';
 import { reopenGossip, wireGossip } from './mesh/gossip.ts';
 import { createHost, type Libp2pHost } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
+import { listenEverywhere, listenProblem, listenSettingProblem } from './mesh/listen.ts';
+import { OwnAddresses } from './mesh/own-addresses.ts';
 import { ConnectionRecovery } from './mesh/recovery.ts';
-import { createRelays, type Relays } from './mesh/relays.ts';
+import { Relays } from './mesh/relays.ts';
 import { requestOnStream } from './mesh/request.ts';
 import { createSeedConnector } from './mesh/seeds.ts';
 import {
@@ -50,7 +55,8 @@ interface MeshContext {
   readonly addressBook: AddressBook;
   /** Peers registered through `learn`. */
   readonly members: Set<NodeId>;
-  readonly pendingDials: Map<NodeId, Promise<Result<null>>>;
+  readonly dialer: Dialer;
+  readonly ownAddresses: OwnAddresses;
   readonly recovery: ConnectionRecovery;
   readonly relays: Relays;
   /** Connected peers with a matching wire version, and the problem from the most recent mismatch. */
@@ -59,11 +65,11 @@ interface MeshContext {
 
 /** Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. An invalid key in `init` is a programming error and throws. */
 export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
-  const addressError = addressProblem(init.listen) ?? announceProblem(init.announce ?? []);
+  const addressError = listenSettingProblem(init.listen) ?? announceProblem(init.announce ?? []);
   if (addressError !== null) return fail(addressError);
   const limits: MeshLimits = { ...DEFAULT_MESH_LIMITS, ...init.limits };
   const counters = newCounters();
-  const monitor = createConnectionMonitor(limits, counters);
+  const monitor = createConnectionMonitor(limits, counters, (token) => ownAddresses.onToken(token));
   const members = new Set<NodeId>();
   const host = await createHost(
     init,
@@ -76,7 +82,18 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const addressBook = createAddressBook(limits.addressBookPeersMax);
   const recovery = new ConnectionRecovery(host, limits, counters);
   const identified = { peers: new Set<NodeId>(), problem: null };
-  const relays = createRelays(host, (peer, addresses) => void dialAddresses(context, peer, dialableAddresses(addresses)));
+  const relays = new Relays({ host, limits, counters, addressBook });
+  for (const seed of init.seeds.flatMap((address) => peerOf(address) ?? [])) relays.add(seed);
+  const relayRoutes = (): string[] => relays.routes();
+  const onUnreachable = (peer: NodeId): void => init.handlers.peerUnreachable?.(peer);
+  const dialer = new Dialer({ host, limits, counters, addressBook, tunnels: init.tunnels ?? [], relayRoutes, onUnreachable });
+  const ownAddresses: OwnAddresses = new OwnAddresses({
+    init,
+    host,
+    limits,
+    relayRoutes,
+    dialBackProtocol: protocolName(init.swarmId, 'dial-back'),
+  });
   const context: MeshContext = {
     init,
     limits,
@@ -86,7 +103,8 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     inbound,
     addressBook,
     members,
-    pendingDials: new Map(),
+    dialer,
+    ownAddresses,
     recovery,
     relays,
     identified,
@@ -98,7 +116,9 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   listenForPeerEvents(context, [direct, delivery]);
   try {
     await host.start();
+    if ('preferredPort' in init.listen) await listenEverywhere(host.services.transports, init.listen.preferredPort);
   } catch (error) {
+    await host.stop();
     return fail(listenProblem(error, init.listen));
   }
   return ok(assemble(context, direct, delivery));
@@ -113,12 +133,13 @@ function protocolName(swarmId: string, name: string): string {
   return `/quilt/${WIRE_VERSION}/${swarmId}/${name}`;
 }
 
-async function handleProtocols({ init, limits, host, inbound }: MeshContext): Promise<void> {
+async function handleProtocols({ init, limits, counters, host, inbound }: MeshContext): Promise<void> {
   // Allow two direct streams per connection: a reconnecting sender may open the new stream before the old one's close
   // arrives.
   const longLived = { maxInboundStreams: 2, maxOutboundStreams: 2, runOnLimitedConnection: true };
   await host.handle(protocolName(init.swarmId, 'direct'), inbound.onDirect, longLived);
   await host.handle(protocolName(init.swarmId, 'delivery'), inbound.onDelivery, longLived);
+  await host.handle(protocolName(init.swarmId, 'dial-back'), serveDialBacks(limits, counters), { maxInboundStreams: 1 });
   const options = { maxInboundStreams: limits.requestsPerPeerMax, maxOutboundStreams: 64, runOnLimitedConnection: true };
   for (const protocol of REQUEST_PROTOCOLS) {
     await host.handle(
@@ -138,28 +159,35 @@ function subscribeGossip({ init, limits, counters, host }: MeshContext): () => v
 }
 
 function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel): Mesh {
-  const { init, limits, counters, host, monitor, inbound, addressBook, recovery, identified } = context;
+  const { init, limits, counters, host, monitor, inbound, addressBook, recovery, identified, relays, ownAddresses } = context;
   const self = host.peerId.toString();
   const sweepGossip = subscribeGossip(context);
   const seeds = createSeedConnector({
     self,
     seeds: init.seeds,
-    isConnected: (peer) => openConnection(context, peer) !== undefined,
+    isConnected: (peer) => bestConnection(host, peer) !== undefined,
     dial: (peer, addresses) => dial(context, peer, addresses),
   });
-  void seeds.connectFirst((ms) => new Promise((resolve) => setTimeout(() => resolve(host.status === 'started'), ms).unref()));
+  const firstRoundFailed = Promise.withResolvers<void>();
+  void seeds.connectFirst(async (pauseMs) => {
+    firstRoundFailed.resolve();
+    await sleep(pauseMs);
+    return host.status === 'started';
+  });
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
     monitor.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
     void seeds.ensureConnected();
-    if (init.relayed === true) context.relays.retryReservations();
+    ownAddresses.sweep();
   }, limits.sweepMs);
   sweeper.unref();
 
   return {
     self,
-    addresses: () => dialableAddresses(host.getMultiaddrs().map(String)),
+    addresses: () => ownAddresses.list(),
+    listenAddresses: host.services.transports.listenAddresses,
+    addressesSettled: () => Promise.race([ownAddresses.settled(), firstRoundFailed.promise, sleep(limits.sweepMs)]),
     dial: (peer, addresses) => dial(context, peer, addresses),
     async publish(topic, bytes) {
       if (bytes.byteLength > limits.gossipBytesMax) {
@@ -179,6 +207,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     },
     send(peer, bytes) {
       recovery.expectResponse(peer);
+      relays.expectResponse(peer);
       return direct.send(peer, bytes);
     },
     sendDelivery: (peer, bytes) => delivery.send(peer, bytes),
@@ -192,7 +221,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
       return opened.stream === null ? fail(opened.problem) : requestOnStream(opened.stream, bytes, limits);
     },
     learn(peer, addresses, isRelay = false) {
-      if (isRelay) context.relays.add(peer);
+      if (isRelay) relays.add(peer);
       addressBook.learn(peer, addresses);
       if (addresses.length > 0 && context.members.size < limits.addressBookPeersMax) context.members.add(peer);
     },
@@ -209,6 +238,7 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
     },
     async stop() {
       clearInterval(sweeper);
+      context.dialer.stop();
       direct.stop();
       delivery.stop();
       await host.stop();
@@ -216,7 +246,8 @@ function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectC
   };
 }
 
-function listenForPeerEvents({ init, host, addressBook, counters, identified }: MeshContext, channels: readonly DirectChannel[]): void {
+function listenForPeerEvents(context: MeshContext, channels: readonly DirectChannel[]): void {
+  const { init, host, addressBook, counters, identified, dialer, relays } = context;
   // An inbound peer reports its addresses through identify. They are used to dial it until its hello entry arrives.
   host.addEventListener('peer:identify', (event) => {
     const peer = event.detail.peerId.toString();
@@ -228,61 +259,43 @@ function listenForPeerEvents({ init, host, addressBook, counters, identified }: 
     }
     if (event.detail.connection.status === 'open') identified.peers.add(peer);
     if (addressBook.lookUp(peer).length === 0) addressBook.learn(peer, dialableAddresses(event.detail.listenAddrs.map(String)));
+    const { direct, direction, status } = event.detail.connection;
+    if (direction === 'outbound' && event.detail.protocols.includes(RELAY_V2_HOP_CODEC)) relays.add(peer);
+    // A peer that needed a relay to reach this node may itself be reachable (connection reversal, RFC 5128, section 3.2).
+    if (direction === 'inbound' && !direct && status === 'open') void dialer.dial(peer);
   });
-  host.addEventListener('peer:connect', (event) => init.handlers.peerUp(event.detail.toString()));
+  const isDirectByPeer = new Map<NodeId, boolean>();
+  const reportConnection = (event: CustomEvent<Connection>): void => {
+    const peer = event.detail.remotePeer.toString();
+    const isDirect = bestConnection(host, peer)?.direct;
+    if (isDirect === undefined || isDirect === isDirectByPeer.get(peer)) return;
+    isDirectByPeer.set(peer, isDirect);
+    init.handlers.peerUp(peer, !isDirect);
+  };
+  host.addEventListener('connection:open', reportConnection);
+  host.addEventListener('connection:close', reportConnection);
   host.addEventListener('peer:disconnect', (event) => {
     const peer = event.detail.toString();
     for (const channel of channels) channel.forget(peer);
     identified.peers.delete(peer);
+    isDirectByPeer.delete(peer);
+    dialer.forget(peer);
     init.handlers.peerDown(peer);
   });
 }
 
-/** Concurrent dials of one peer share a single attempt, because the core repeats its dial requests every round. */
-function dial(context: MeshContext, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
-  context.addressBook.learn(peer, addresses);
-  const pendingDial = context.pendingDials.get(peer);
-  if (pendingDial !== undefined) return pendingDial;
-  const dialResult = dialPeer(context, peer).finally(() => context.pendingDials.delete(peer));
-  context.pendingDials.set(peer, dialResult);
-  return dialResult;
-}
-
-async function dialPeer(context: MeshContext, peer: NodeId): Promise<Result<null>> {
-  const { host, addressBook, relays } = context;
-  const id = parsePeer(peer);
-  if (id === null || id.equals(host.peerId)) return fail(NO_ADDRESS);
-  if (host.getConnections(id).length > 0) return ok(null);
-  return dialAddresses(context, peer, relays.routesTo(addressBook.lookUp(peer)));
-}
-
-async function dialAddresses(
-  { init, limits, counters, host, monitor }: MeshContext,
-  peer: NodeId,
-  addresses: readonly string[],
-): Promise<Result<null>> {
-  const tunnels = parseAddresses(peer, init.tunnels ?? []);
-  const targets = tunnels.length > 0 ? tunnels : parseAddresses(peer, addresses);
-  if (targets.length === 0) return fail(NO_ADDRESS);
-  counters.dials += 1;
-  try {
-    await host.dial(targets, { signal: AbortSignal.timeout(limits.dialMsMax) });
-    return ok(null);
-  } catch (error) {
-    counters.dialsFailed += 1;
-    return fail(dialProblem(error, monitor.wasReached(peer)));
-  } finally {
-    monitor.forgetReached(peer);
-  }
+function dial({ addressBook, dialer }: MeshContext, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
+  addressBook.learn(peer, addresses);
+  return dialer.dial(peer);
 }
 
 type OpenStreamResult = { readonly stream: Stream; readonly problem?: undefined } | { readonly stream: null; readonly problem: Problem };
 
 async function openStream(context: MeshContext, peer: NodeId, name: string): Promise<OpenStreamResult> {
   const { init, limits, host } = context;
-  const dialResult = await dial(context, peer, []);
+  const dialResult = bestConnection(host, peer) === undefined ? await context.dialer.dial(peer) : ok(null);
   if (!dialResult.ok) return { stream: null, problem: dialResult.problems[0] ?? NO_ADDRESS };
-  const connection = openConnection(context, peer);
+  const connection = bestConnection(host, peer);
   if (connection === undefined || host.status !== 'started') return { stream: null, problem: NO_STREAM };
   try {
     const options = { signal: AbortSignal.timeout(limits.dialMsMax), runOnLimitedConnection: true };
@@ -294,40 +307,6 @@ async function openStream(context: MeshContext, peer: NodeId, name: string): Pro
 
 async function openDirect(context: MeshContext, peer: NodeId, name: 'direct' | 'delivery'): Promise<Stream | null> {
   return (await openStream(context, peer, name)).stream;
-}
-
-/** Returns the preferred connection: direct before relayed, then oldest first, so that both ends tend to use the same one. */
-function openConnection({ host }: MeshContext, peer: NodeId): Connection | undefined {
-  const id = parsePeer(peer);
-  const open = id === null ? [] : host.getConnections(id).filter((connection) => connection.status === 'open');
-  return open.find((connection) => connection.direct) ?? open[0];
-}
-
-/** Omits loopback addresses unless there are no others, because a remote peer would dial itself. */
-function dialableAddresses(addresses: readonly string[]): string[] {
-  const remote = addresses.filter((address) => !/^\/ip4\/127\.|^\/ip6\/::1\//.test(address));
-  return remote.length > 0 ? remote : [...addresses];
-}
-
-function listenProblem(error: unknown, listen: readonly string[]): Problem {
-  const text = error instanceof Error ? error.message : String(error);
-  if (text.includes('EADDRINUSE')) {
-    return {
-      code: 'QUILT_PORT_IN_USE',
-      message: `cannot listen on ${listen.join(', ')}: the port is in use`,
-      hint: 'stop the other process, choose another port, or use port 0 for any free port',
-    };
-  }
-  return {
-    code: 'QUILT_LISTEN_FAILED',
-    message: `cannot listen on ${listen.join(', ')}: ${
-      text
-        .split('\n')
-        .find((line) => line.includes('Error:'))
-        ?.trim() ?? text
-    }`,
-    hint: 'the address must belong to this machine, and ports below 1024 need privileges',
-  };
 }
 
 const REQUEST_TOO_LARGE: Problem = {

@@ -36,8 +36,10 @@ export interface RuntimeMeshHandlers {
   message(from: NodeId, bytes: Uint8Array): unknown;
   delivery?(from: NodeId, bytes: Uint8Array): unknown;
   request(from: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Uint8Array>;
-  peerUp(peer: NodeId): void;
+  peerUp(peer: NodeId, isRelayed?: boolean): void;
   peerDown(peer: NodeId): void;
+  peerUnreachable?(peer: NodeId): void;
+  addressesChanged?(addresses: readonly string[]): void;
 }
 
 export interface RuntimeMesh {

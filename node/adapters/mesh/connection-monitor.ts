@@ -6,6 +6,7 @@
 
 import type { Socket } from 'node:net';
 import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@libp2p/interface';
+import { TOKEN_BYTES } from './dial-back.ts';
 import { carriesGossip } from './gossip.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
@@ -18,20 +19,17 @@ interface MonitoredConnection {
 
 export interface ConnectionMonitor {
   readonly gater: ConnectionGater;
-  /** Returns whether the peer accepted a TCP connection. Distinguishes a rejected key from an unreachable peer. */
-  wasReached(peer: string): boolean;
-  forgetReached(peer: string): void;
   /** Calls `reopenGossip` for each connection whose peer gets no gossip. If that does not help, the connection is closed. */
   sweep(connections: readonly Connection[], reopenGossip: (connection: Connection) => void): void;
   /** Updates the counters with the bytes of all sockets, open and closed. */
   updateWireCounters(): void;
 }
 
-export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters): ConnectionMonitor {
+/** `onToken` receives, in hexadecimal, the content of each inbound connection that looks like a dial-back. */
+export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters, onToken: (token: string) => void): ConnectionMonitor {
   const watched = new Map<MultiaddrConnection, MonitoredConnection>();
   const upgraded = new WeakSet<MultiaddrConnection>();
   const gossiplessSweeps = new WeakMap<Connection, number>();
-  const reachedPeers = new Set<string>();
   const closedTotals = { inBytes: 0, outBytes: 0 };
   const sweepsMax = Math.max(1, Math.ceil(limits.silenceMsMax / limits.sweepMs));
 
@@ -40,11 +38,13 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
     // to its relay.
     const socket = (wire as { socket?: Socket }).socket;
     watched.set(wire, { wire, socket, readBytes: 0, silentSweeps: 0 });
+    if (inbound) socket?.once('data', (bytes: Buffer) => bytes.byteLength === TOKEN_BYTES && onToken(bytes.toString('hex')));
     wire.addEventListener('close', () => {
       watched.delete(wire);
       closedTotals.inBytes += socket?.bytesRead ?? 0;
       closedTotals.outBytes += socket?.bytesWritten ?? 0;
-      if (inbound && !upgraded.has(wire)) counters.refusedConnections += 1;
+      const isDialBack = socket?.bytesRead === TOKEN_BYTES;
+      if (inbound && !upgraded.has(wire) && !isDialBack) counters.refusedConnections += 1;
     });
     return false;
   };
@@ -77,18 +77,11 @@ export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounte
   return {
     gater: {
       denyInboundConnection: (wire) => watch(wire, true),
-      denyOutboundConnection: (peer, wire) => {
-        reachedPeers.add(peer.toString());
-        return watch(wire, false);
-      },
+      denyOutboundConnection: (_peer, wire) => watch(wire, false),
       denyInboundUpgradedConnection: (_peer: PeerId, wire) => {
         upgraded.add(wire);
         return false;
       },
-    },
-    wasReached: (peer) => reachedPeers.has(peer),
-    forgetReached: (peer) => {
-      reachedPeers.delete(peer);
     },
     sweep(connections, reopenGossip) {
       sweepSilent();

@@ -6,9 +6,11 @@ import type { PeerId } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { Problem } from '../../base/errors.ts';
+import { hostPortOf, isLoopbackAddress, isRelayedAddress } from '../../base/multiaddr.ts';
 import { type NodeId, WIRE_VERSION } from '../../core/messages.ts';
 
 const ADDRESSES_PER_PEER_MAX = 16;
+const NO_ROUTE_ERROR = /ENETUNREACH|EADDRNOTAVAIL|EAFNOSUPPORT/;
 
 /** Parses a node ID, or returns null if it is invalid. IDs come from tickets and from other nodes' log entries. */
 export function parsePeer(peer: NodeId): PeerId | null {
@@ -63,6 +65,21 @@ export function peerOf(address: string): NodeId | null {
   return parts.at(-2) === 'p2p' ? (parts.at(-1) ?? null) : null;
 }
 
+/** Returns the part of a relayed address that leads to the relay. */
+export const relayAddressOf = (address: string): string => address.split('/p2p-circuit')[0] ?? '';
+
+/** Splits an address of the form /ip4/HOST/tcp/PORT or /ip6/HOST/tcp/PORT. */
+export function tcpPartsOf(address: string): { readonly host: string; readonly port: number } {
+  const [, , host = '', , port] = address.split('/');
+  return { host, port: Number(port) };
+}
+
+/** Omits loopback addresses unless there are no others, because a remote peer would dial itself. */
+export function dialableAddresses(addresses: readonly string[]): string[] {
+  const remote = addresses.filter((address) => !isLoopbackAddress(address));
+  return remote.length > 0 ? remote : [...addresses];
+}
+
 export interface AddressBook {
   learn(peer: NodeId, addresses: readonly string[]): void;
   lookUp(peer: NodeId): readonly string[];
@@ -86,7 +103,7 @@ export function createAddressBook(peersMax: number): AddressBook {
 export const NO_ADDRESS: Problem = {
   code: 'QUILT_DIAL_NO_ADDRESS',
   message: 'no usable address is known for the peer',
-  hint: 'it has not announced one yet; a node behind NAT needs a seed that relays',
+  hint: 'it has not announced one yet',
 };
 
 /** Returns a problem if the peer's protocols belong to another wire version, otherwise null. */
@@ -100,8 +117,35 @@ export function versionProblem(protocols: readonly string[]): Problem | null {
   };
 }
 
-/** Classifies a dial error. `reached` means that the TCP connection was accepted, so the failure is in a higher layer. */
-export function dialProblem(error: unknown, reached: boolean): Problem {
+export interface DialFailure {
+  readonly address: string;
+  readonly error: unknown;
+  /** Whether the connection was accepted, so that the failure is in a higher layer. */
+  readonly wasAccepted: boolean;
+}
+
+export const isRefused = ({ error }: DialFailure): boolean => describeError(error).includes('ECONNREFUSED');
+
+const describeAddress = (address: string): string => `${isRelayedAddress(address) ? 'the relay at ' : ''}${hostPortOf(address)}`;
+
+/**
+ * Explains a failed dial by the peer's best address that this machine has a route to, and lists the others. Those may be
+ * private addresses that lead to another machine here, so their errors would mislead.
+ */
+export function dialProblem(addresses: readonly string[], failures: readonly DialFailure[]): Problem {
+  const outcomes = addresses.map(
+    (address) => failures.find((each) => each.address === address) ?? { address, error: 'timeout', wasAccepted: false },
+  );
+  const main = outcomes.find(({ error }) => !NO_ROUTE_ERROR.test(describeError(error))) ?? outcomes[0];
+  if (main === undefined) return NO_ADDRESS;
+  const others = addresses.filter((address) => address !== main.address).map(describeAddress);
+  const alsoTried = others.length > 0 ? `; also tried ${others.join(', ')}` : '';
+  const cause = causeOf(main);
+  return { ...cause, message: `${cause.message} (${describeAddress(main.address)}${alsoTried})` };
+}
+
+function causeOf(failure: DialFailure): Problem {
+  const { error, wasAccepted } = failure;
   const text = describeError(error);
   if (/UnexpectedPeer|expected peer|identity key/i.test(text)) {
     return {
@@ -110,14 +154,14 @@ export function dialProblem(error: unknown, reached: boolean): Problem {
       hint: 'the address has been reused: the ticket or the data folder is older than the node that listens there',
     };
   }
-  if (reached) {
+  if (wasAccepted) {
     return {
       code: 'QUILT_DIAL_HANDSHAKE',
       message: 'connected, but the handshake failed: the peer does not have this swarm key, or is not a quilt-swarm node',
       hint: 'use a ticket for this swarm; a node from another run may be listening on that port',
     };
   }
-  if (/ECONNREFUSED/.test(text)) {
+  if (isRefused(failure)) {
     return {
       code: 'QUILT_DIAL_REFUSED',
       message: 'nothing is listening at that address',
@@ -126,7 +170,7 @@ export function dialProblem(error: unknown, reached: boolean): Problem {
   }
   return {
     code: 'QUILT_DIAL_UNREACHABLE',
-    message: 'the peer could not be reached in time',
+    message: NO_ROUTE_ERROR.test(text) ? 'this machine has no route to that address' : 'the peer could not be reached in time',
     hint: 'check routes, firewalls and security groups for the TCP port in the ticket',
   };
 }

@@ -1,4 +1,4 @@
-// Admission control for inbound handshakes. Each costs several milliseconds of CPU time, and a new voter receives one
+// Admission control for handshakes. Each costs several milliseconds of CPU time, and a new voter receives one
 // from every node in the same second. Run concurrently, they would block its event loop and time out together, so a
 // limited number run at a time, in order of arrival. Only peers with the swarm key reach this stage, so outsiders
 // cannot occupy the slots.
@@ -11,7 +11,13 @@ export const HANDSHAKES_MAX = 32;
 const SLOT_MS_MAX = 1000;
 
 export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter: Encrypter): Encrypter {
-  const secureInbound = encrypter.secureInbound.bind(encrypter);
+  limitDirection(encrypter, 'secureInbound');
+  limitDirection(encrypter, 'secureOutbound');
+  return encrypter;
+}
+
+function limitDirection(encrypter: ConnectionEncrypter, direction: 'secureInbound' | 'secureOutbound'): void {
+  const secure = encrypter[direction].bind(encrypter);
   const waiting: (() => void)[] = [];
   let running = 0;
 
@@ -21,7 +27,7 @@ export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter
     else setImmediate(next);
   };
 
-  encrypter.secureInbound = async (connection, options) => {
+  encrypter[direction] = async (connection, options) => {
     if (running < HANDSHAKES_MAX) running += 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     const slot = Promise.withResolvers<void>();
@@ -29,11 +35,10 @@ export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter
     void slot.promise.then(release);
     try {
       if (connection.status !== 'open') throw new Error('the peer disconnected before its handshake began');
-      return await secureInbound(connection, options);
+      return await secure(connection, options);
     } finally {
       clearTimeout(timer);
       slot.resolve();
     }
   };
-  return encrypter;
 }

@@ -9,34 +9,30 @@
 //   the connection monitor (a new stream per ping) is not needed.
 // - Gossipsub learns of peers through identify. If identify times out, the connection stays open but never carries
 //   gossip (see connection-monitor.ts).
-// - By default, the relay server limits a relayed connection to 2 minutes and 128 KiB.
 // - Loggers are created per stream even when logging is off, so a no-op logger is passed in.
 // - After a single input of 640 KB, the pre-shared key cipher fails for all connections of the process within a few
 //   hundred messages (in xsalsa20 1.2, an instance that grows the shared memory detaches the views of all others).
 
-import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Identify } from '@libp2p/identify';
-import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger, TopologyFilter } from '@libp2p/interface';
+import type { ComponentLogger, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
-import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../base/binary/ed25519.ts';
 import { acceptService } from './accept.ts';
+import { relayServer, relayTransport } from './circuit.ts';
 import { type GossipService, gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';
 import { type IdentifyInit, identifyService } from './identify.ts';
+import { explicitAddressesOf } from './listen.ts';
 import { streamMuxer } from './muxer.ts';
 import { noiseEncrypter } from './noise.ts';
 import { swarmKeyProtector } from './swarm-key.ts';
+import { type Transports, transportsService } from './transports.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-
-interface Transports {
-  dial(address: Multiaddr, options: { signal: AbortSignal; onProgress: (event: { type: string }) => void }): Promise<Connection>;
-}
 
 export type Libp2pHost = Libp2p<{ gossip: GossipService; identify: Identify; transports: Transports }>;
 
@@ -49,11 +45,9 @@ export async function createHost(
   isMember: IdentifyInit['isMember'] = () => false,
 ): Promise<Libp2pHost> {
   const services = {
-    identify: identifyService({ limits, isRelayed: init.relayed === true, isMember }),
+    identify: identifyService({ limits, isMember }),
     gossip: gossipService(topics, limits),
-    transports: ({ transportManager }: { transportManager: Transports }): Transports => ({
-      dial: (address, options) => transportManager.dial(address, options),
-    }),
+    transports: transportsService,
     accept: acceptService,
     ...(init.relay === true ? { relay: relayServer(limits) } : {}),
   };
@@ -61,7 +55,7 @@ export async function createHost(
     start: false,
     // libp2p would derive the public key in JavaScript, which takes a tenth of a node's startup time.
     privateKey: privateKeyFromRaw(Buffer.concat([init.privateKey, publicKeyOf(privateKeyObject(init.privateKey))])),
-    addresses: { listen: listenAddresses(init), announce: [...(init.announce ?? [])] },
+    addresses: { listen: explicitAddressesOf(init.listen), announce: [...(init.announce ?? [])] },
     transports: [
       // A burst of joining nodes waits in the kernel's accept queue instead of being reset.
       tcp({
@@ -69,11 +63,7 @@ export async function createHost(
         inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
         outboundSocketInactivityTimeout: limits.silenceMsMax * 2,
       }),
-      circuitRelayTransport({
-        maxInboundStopStreams: limits.connectionsMax,
-        maxOutboundStopStreams: limits.connectionsMax,
-        discoveryFilter: NO_DISCOVERY_FILTER,
-      }),
+      relayTransport(limits),
     ],
     connectionProtector: swarmKeyProtector(init.swarmKey),
     connectionEncrypters: [(components) => limitHandshakes(noiseEncrypter(components))],
@@ -87,23 +77,6 @@ export async function createHost(
   }) as unknown as Libp2pHost;
 }
 
-/**
- * Relay reservations per node. Every seed is a relay, including seeds that join later. A second relay keeps the node
- * reachable if the first seed fails; a third adds nothing.
- */
-export const RELAYS = 2;
-
-/**
- * By default, a node asks a relay for a reservation only when it first identifies it. If that connection is itself
- * relayed, the attempt fails, and the direct connection that follows would not lead to another.
- */
-const NO_DISCOVERY_FILTER: TopologyFilter = { has: () => false, add: () => {}, remove: () => {} };
-
-const listenAddresses = ({ listen, relayed }: MeshInit): string[] => [
-  ...listen,
-  ...Array<string>(relayed === true ? RELAYS : 0).fill('/p2p-circuit'),
-];
-
 function connectionManagerOptions(limits: MeshLimits) {
   return {
     maxConnections: limits.connectionsMax,
@@ -114,11 +87,6 @@ function connectionManagerOptions(limits: MeshLimits) {
     maxIncomingPendingConnections: limits.connectionsMax,
     inboundUpgradeTimeout: limits.dialMsMax,
     dialTimeout: limits.dialMsMax,
-    // One unreachable address, such as a private one dialed from outside, must not use up the whole dial timeout.
-    addressDialTimeout: Math.ceil(limits.dialMsMax / 2),
-    maxParallelDials: 32,
-    maxDialQueueLength: 1024,
-    maxPeerAddrsToDial: 16,
     outboundStreamProtocolNegotiationTimeout: limits.dialMsMax,
     inboundStreamProtocolNegotiationTimeout: limits.dialMsMax,
     // The core decides which peers to stay connected to (effects.dial), not libp2p.
@@ -143,16 +111,6 @@ function muxerOptions({ relay, relayed }: MeshInit, limits: MeshLimits) {
       maxWriteBufferLength: limits.responseBytesMax + limits.messageBytesMax,
     },
   };
-}
-
-/** Only swarm members use a seed's relay, so it has no data or duration limit, and one reservation for every node. */
-function relayServer({ connectionsMax }: MeshLimits) {
-  return circuitRelayServer({
-    maxInboundHopStreams: connectionsMax,
-    maxOutboundHopStreams: connectionsMax,
-    maxOutboundStopStreams: connectionsMax,
-    reservations: { maxReservations: connectionsMax, applyDefaultLimit: false },
-  });
 }
 
 const silentLogger: Logger = Object.assign(() => {}, {

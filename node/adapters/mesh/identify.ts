@@ -1,6 +1,5 @@
 // Runs libp2p's identify protocol only when it can provide new information. It costs a third of a connection's CPU time
-// and delays gossip by two round trips, and the log already holds every member's wire version and addresses. A node
-// behind NAT identifies all its peers, because libp2p discovers relays that way.
+// and delays gossip by two round trips, and the log already holds every member's wire version and addresses.
 
 import { identify } from '@libp2p/identify';
 import type { Connection, IdentifyResult, PeerId, PeerStore } from '@libp2p/interface';
@@ -12,7 +11,6 @@ const MESSAGE_BYTES_MAX = 16 * 1024;
 
 export interface IdentifyInit {
   readonly limits: MeshLimits;
-  readonly isRelayed: boolean;
   /** Whether the peer's hello is in the log. */
   readonly isMember: (peer: NodeId) => boolean;
 }
@@ -27,7 +25,7 @@ interface Gossipsub {
 
 /**
  * Skips the peer store writes that record a protocol or timestamp. libp2p rewrites a peer's whole record for every
- * stream and dial, and only relay discovery reads those fields.
+ * stream and dial, and nothing here reads those fields.
  */
 function skipMetadataWrites(peerStore: PeerStore, self: PeerId): void {
   const merge = peerStore.merge.bind(peerStore);
@@ -39,13 +37,12 @@ function skipMetadataWrites(peerStore: PeerStore, self: PeerId): void {
 }
 
 export const identifyService =
-  ({ limits, isRelayed, isMember }: IdentifyInit) =>
+  ({ limits, isMember }: IdentifyInit) =>
   (components: Components): unknown => {
     const { events, peerStore, peerId } = components;
     // The default of 5 s is too short when many nodes start together, and a connection carries no gossip until it is
     // identified.
-    const service = identify({ timeout: limits.dialMsMax, maxMessageSize: MESSAGE_BYTES_MAX, runOnConnectionOpen: isRelayed })(components);
-    if (isRelayed) return service;
+    const service = identify({ timeout: limits.dialMsMax, maxMessageSize: MESSAGE_BYTES_MAX, runOnConnectionOpen: false })(components);
     const gossipsub = (): Gossipsub => (components as unknown as { gossip: GossipService }).gossip as unknown as Gossipsub;
     const resultOf = (connection: Connection): IdentifyResult => ({
       peerId: connection.remotePeer,

@@ -5,8 +5,9 @@
 // every node would slow it further.
 
 import { connect, type Socket } from 'node:net';
-import type { Connection, StreamMuxer } from '@libp2p/interface';
+import type { Connection } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
+import { ping, sleep, socketOf } from './connections.ts';
 import type { Libp2pHost } from './host.ts';
 import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
@@ -19,16 +20,6 @@ const DIAL_TIMEOUT_FACTOR = 2;
 const SLOW_PEER_FACTOR = 12;
 /** Connections opened within this time of each other are a simultaneous dial by both peers. */
 const SIMULTANEOUS_DIAL_FACTOR = 2;
-
-/** The private members of libp2p's connection. A relayed connection has no socket. */
-interface ConnectionInternals {
-  readonly maConn: { readonly socket?: Socket };
-  readonly muxer: StreamMuxer & { ping(): Promise<number> };
-}
-const internalsOf = (connection: Connection): ConnectionInternals => connection as unknown as ConnectionInternals;
-
-/** Lets the event loop poll sockets once more after the timer, because in a busy process the response may already be waiting. */
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(setImmediate, ms, resolve).unref());
 
 /** Returns whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
 function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
@@ -82,10 +73,12 @@ export class ConnectionRecovery {
 
   /** Closes older connections to the same peer, because a peer redials only after abandoning its previous connection. */
   #onOpen(connection: Connection): void {
-    const { socket } = internalsOf(connection).maConn;
+    const socket = socketOf(connection);
     if (socket !== undefined) capRetransmissionTimeout(socket);
-    if (connection.direction === 'outbound') this.#dialed.set(connection.remotePeer.toString(), connection);
+    if (connection.direct && connection.direction === 'outbound') this.#dialed.set(connection.remotePeer.toString(), connection);
     for (const existing of this.#host.getConnections(connection.remotePeer)) {
+      // relays.ts replaces a relayed connection with a direct one.
+      if (connection.direct && !existing.direct) continue;
       if (connection.timeline.open - existing.timeline.open < SIMULTANEOUS_DIAL_FACTOR * this.#limits.responseMsMax) continue;
       this.#counters.replaced += 1;
       existing.abort(new Error('replaced by a newer connection'));
@@ -94,15 +87,13 @@ export class ConnectionRecovery {
 
   async #watch(peer: NodeId, connection: Connection): Promise<void> {
     const { responseMsMax } = this.#limits;
-    const { socket } = internalsOf(connection).maConn;
+    const socket = socketOf(connection);
     if (socket === undefined) return;
     const readBytes = socket.bytesRead;
     await sleep(responseMsMax);
     const isSilent = (): boolean => connection.status === 'open' && socket.bytesRead === readBytes;
     if (!isSilent()) return;
-    internalsOf(connection)
-      .muxer.ping()
-      .catch(() => {});
+    ping(connection);
     await sleep(responseMsMax);
     if (isSilent() && (await isPathIntact(socket, responseMsMax))) {
       for (let waited = 0; waited < SLOW_PEER_FACTOR && isSilent(); waited++) await sleep(responseMsMax);
@@ -143,7 +134,7 @@ export class ConnectionRecovery {
     for (const dial of [...pendingDials, ...(silentConnection.status === 'open' ? connectedDials : [])]) dial.abort();
   }
 
-  /** Bypasses libp2p's dial queue, which would merge concurrent dials to one peer. */
+  /** Bypasses the dialer, which would merge concurrent dials to one peer. */
   async #dial({ remoteAddr }: Connection, signal: AbortSignal, onResponse: () => void): Promise<void> {
     this.#counters.redials += 1;
     await this.#host.services.transports

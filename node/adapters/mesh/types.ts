@@ -29,9 +29,14 @@ export interface MeshHandlers {
   delivery?(from: NodeId, bytes: Uint8Array): unknown;
   /** If the promise rejects, the requester receives QUILT_REQUEST_REFUSED. */
   request(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array>;
-  /** Called when the first connection to a peer opens. `peerDown` is called when the last one closes. */
-  peerUp(peer: NodeId): void;
+  /** Called when the first connection to a peer opens, and again when its best connection changes between relayed and direct. */
+  peerUp(peer: NodeId, isRelayed: boolean): void;
+  /** Called when the last connection to a peer closes. */
   peerDown(peer: NodeId): void;
+  /** Called when no direct address of a dialed peer accepts a connection. A peer that is only busy still accepts them. */
+  peerUnreachable?(peer: NodeId): void;
+  /** Called when this node's direct addresses change, or when it starts or stops needing a relay. */
+  addressesChanged?(addresses: readonly string[]): void;
 }
 
 export interface MeshLimits {
@@ -64,23 +69,28 @@ export interface MeshLimits {
   readonly silenceMsMax: number;
 }
 
+/**
+ * Either multiaddrs, such as /ip4/0.0.0.0/tcp/0, or all IPv4 and IPv6 addresses with a port that is replaced by a free
+ * one if it is in use. With an empty list, the node only dials.
+ */
+export type MeshListen = readonly string[] | { readonly preferredPort: number };
+
 export interface MeshInit {
   /** The 32-byte Ed25519 seed of this node (identity.ts). */
   readonly privateKey: Uint8Array;
   /** The swarm's 32-byte pre-shared key. A peer without it cannot start a handshake. */
   readonly swarmKey: Uint8Array;
   readonly swarmId: string;
-  /** Multiaddrs to listen on, such as /ip4/0.0.0.0/tcp/0. If empty, the node only dials. */
-  readonly listen: readonly string[];
-  /** Multiaddrs to announce instead of the listen addresses, such as the public address of an instance behind NAT. */
+  readonly listen: MeshListen;
+  /** Multiaddrs to announce instead of those that the node finds itself. They are not verified. */
   readonly announce?: readonly string[];
   /** Multiaddrs with /p2p/ID. Up to three of these seeds are kept connected. */
   readonly seeds: readonly string[];
   /** Multiaddrs with /p2p/ID at which these peers are always dialed, because the addresses that they announce are out of reach. */
   readonly tunnels?: readonly string[] | undefined;
-  /** Whether to act as a circuit relay for nodes that cannot be dialed. Seeds do. */
+  /** Whether to act as a circuit relay for nodes that cannot be dialed. Every node that may become a voter does. */
   readonly relay?: boolean;
-  /** Set if this node cannot be dialed. It then makes relay reservations on the seeds and announces the relayed address. */
+  /** Makes a node that only dials announce its relays. A node that listens finds out by dial-back whether it needs them. */
   readonly relayed?: boolean;
   readonly limits?: Partial<MeshLimits>;
   readonly handlers: MeshHandlers;
@@ -127,9 +137,13 @@ export type MeshCounters = {
 
 export interface Mesh {
   readonly self: NodeId;
-  /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node. They change with its relay reservations. */
+  /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node, best first (own-addresses.ts). */
   addresses(): string[];
-  /** Connects to a peer unless already connected. Resolves within limits.dialMsMax. */
+  /** Returns the multiaddrs at which this machine reaches the node. */
+  listenAddresses(): string[];
+  /** Resolves once `addresses` reflects the first dial-back, or no seed is reachable, and within limits.sweepMs. */
+  addressesSettled(): Promise<void>;
+  /** Connects to a peer unless it is connected directly. Resolves when any connection is open, and within limits.dialMsMax. */
   dial(peer: NodeId, addresses: readonly string[]): Promise<Result<null>>;
   /** Resolves to true if gossipsub accepted the message, even if it has no peers yet, and to false if the message is too large. */
   publish(topic: GossipTopic, bytes: Uint8Array): Promise<boolean>;

@@ -7,6 +7,7 @@ import { dropRunFolder } from '../../runtime/run-folder.ts';
 import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { Extras } from '../options/extras.ts';
+import { listenOf, warnOfLoopbackTicket } from '../options/listen-option.ts';
 import type { RunFlags } from '../options/run-flags.ts';
 import type { SwarmFlags } from '../options/swarm-options.ts';
 import { startRunFolder } from '../report/start-record.ts';
@@ -16,7 +17,7 @@ import type { PreparedRun } from '../run/prepare-run.ts';
 import { holdSignals, leaveEarly } from '../signals.ts';
 
 export interface JoinedFlags extends RunFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
-  readonly listen: string;
+  readonly listen?: string;
   readonly announce?: string;
   readonly joinWithin: number;
   readonly runFolder: string;
@@ -42,7 +43,7 @@ export async function runJoined(
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const seed = await composeSeedIn(folder, {
-    listen: [flags.listen],
+    listen: listenOf(flags.listen),
     announce: flags.announce === undefined ? [] : [flags.announce],
     expectNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
@@ -58,6 +59,7 @@ export async function runJoined(
   }
   saveTicket(folder, seed.value);
   out(seed.value.ticket);
+  warnOfLoopbackTicket(seed.value.addresses(), flags);
   if (!flags.quiet) err(`waiting for ${plural(expectNodes, 'node')}; on each machine: quilt-swarm join TICKET`);
   finish(await drive({ seed: seed.value, prepared, folder, flags, managed: null }));
 }

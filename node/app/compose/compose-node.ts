@@ -9,11 +9,10 @@ import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
 import { createLogger } from '../../adapters/logger.ts';
-import type { Mesh } from '../../adapters/mesh/types.ts';
+import type { Mesh, MeshListen } from '../../adapters/mesh/types.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { isRelayedAddress } from '../../base/multiaddr.ts';
 import { isSignedCommand } from '../../core/codec/command-signing.ts';
 import { createEntryCodec } from '../../core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../core/codec/message-codec.ts';
@@ -23,14 +22,14 @@ import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
 import { PLUGIN_TYPE } from '../../plan/scenario-types.ts';
 import type { MachinePrice } from '../../results/aggregate/spending.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
-import type { RuntimeMeshHandlers, SpawnWorker } from '../../runtime/dependencies.ts';
+import type { SpawnWorker } from '../../runtime/dependencies.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
 import { endpointTypeNames } from '../../runtime/registry/endpoint-registry.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { machineMemoryBytes } from '../../runtime/telemetry/machine-limits.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
 import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
@@ -38,6 +37,7 @@ import { startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
 import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts';
 import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
+import { bufferedHandlers } from './buffered-handlers.ts';
 import { defaultNodeName } from './default-name.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
 import { limitYoungGeneration } from './young-generation.ts';
@@ -73,7 +73,7 @@ export interface ComposeInit {
   readonly dataFolder: string;
   /** Receives the log entries, and the report if this node coordinates. */
   readonly runFolder: string;
-  readonly listen: readonly string[];
+  readonly listen: MeshListen;
   readonly announce: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
   /** Price of this node's machine, or null if it is free or unknown. */
@@ -82,7 +82,7 @@ export interface ComposeInit {
   /** Cores that a load node may use. Fractional if several nodes share the machine. */
   readonly cores?: number;
   readonly workers?: number;
-  /** Peers cannot dial this node, so it reserves a relay slot at the seeds before it sends its hello. */
+  /** This node only dials, and announces its relays. */
   readonly isRelayed?: boolean;
   /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
   readonly isVoter?: boolean;
@@ -100,6 +100,7 @@ export interface ComposeInit {
 export interface ComposedNode {
   readonly node: NodeProcess;
   readonly addresses: () => readonly string[];
+  readonly listenAddresses: Mesh['listenAddresses'];
   /** Whether the mesh has any peer, and if not, why. */
   readonly seedState: Mesh['seedState'];
   /** Resolves after the control socket is closed. */
@@ -128,24 +129,6 @@ async function capabilitiesOf({ role, cores = 0, labels: given }: ComposeInit, n
   const memoryMb = Math.round(machineMemoryBytes() / BYTES_PER_MB);
   if (role !== 'load') return { types: [], cores: 0, memoryMb, capacityMillicores: 0, labels };
   return { types: [...(await endpointTypeNames()), PLUGIN_TYPE], cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
-}
-
-/** Buffers mesh events until the node exists. Only connections occur in that time. */
-function bufferedHandlers(): RuntimeMeshHandlers & { bind(handlers: RuntimeMeshHandlers): void } {
-  let target: RuntimeMeshHandlers | null = null;
-  const connectedPeers = new Set<string>();
-  return {
-    bind(handlers) {
-      target = handlers;
-      for (const peer of connectedPeers) handlers.peerUp(peer);
-    },
-    gossip: (from, topic, bytes) => target?.gossip(from, topic, bytes),
-    message: (from, bytes) => target?.message(from, bytes),
-    delivery: (from, bytes) => target?.delivery?.(from, bytes),
-    request: (from, protocol, bytes) => target?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
-    peerUp: (peer) => (target === null ? connectedPeers.add(peer) : target.peerUp(peer)),
-    peerDown: (peer) => (target === null ? connectedPeers.delete(peer) : target.peerDown(peer)),
-  };
 }
 
 const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
@@ -181,7 +164,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     announce: init.announce,
     seeds: init.seeds,
     tunnels: init.tunnels,
-    relay: init.role === 'witness',
+    relay: init.role === 'witness' || membershipConfigOf(init).voter,
     relayed: init.isRelayed === true,
     handlers,
   });
@@ -189,12 +172,13 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     await store.value.close();
     return mesh;
   }
+  await mesh.value.addressesSettled();
   const config: NodeConfig = {
     self: self.nodeId,
     ...membershipConfigOf(init),
     founder: init.founder ?? self.nodeId,
     capabilities: await capabilitiesOf(init, self.nodeId),
-    addresses: init.isRelayed === true ? await relayedAddresses(mesh.value) : mesh.value.addresses(),
+    addresses: mesh.value.addresses(),
     version: init.version,
     ...timingConfigOf(init),
     randomSeed: randomBytes(4).readUInt32LE(),
@@ -234,7 +218,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   if (!config.voter || isUnthreaded(init)) limitYoungGeneration(clock, node.exited);
   const control = await openControl(dataFolder, node);
   const exited = node.exited.finally(() => control?.close());
-  return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
+  const { addresses, listenAddresses, seedState } = mesh.value;
+  return ok({ node, addresses, listenAddresses, seedState, exited });
 }
 
 /** Whether a voter processes the statistics on its main thread. */
@@ -264,23 +249,6 @@ function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries']
     ...(role === 'load' ? [createMachineMeter()] : []),
   ];
   return (durationMs) => meters.flatMap((meter) => meter(durationMs));
-}
-
-const RELAY_POLL_MS = 100;
-const RELAY_POLLS_MAX = 150;
-
-/**
- * Waits for a relay slot, because the hello carries the addresses. Without one after 15 s the node can still dial out,
- * which suffices for membership.
- */
-async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  for (let polls = 0; polls < RELAY_POLLS_MAX; polls++) {
-    const relayed = mesh.addresses().filter((address) => isRelayedAddress(address));
-    if (relayed.length > 0) return relayed;
-    await wait(clock, RELAY_POLL_MS);
-  }
-  return [];
 }
 
 /** Loaded lazily: the parser is a third of the program, and a node that is waiting for its run does not need it. */

@@ -6,6 +6,7 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
+import { isLoopbackAddress } from '../../base/multiaddr.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
@@ -167,8 +168,7 @@ function remoteScoutsOf({ clients, close }: HostClients, clock: RuntimeClock, lo
   };
 }
 
-const isLoopbackOnly = ({ localAddresses }: Seed): boolean =>
-  localAddresses.length > 0 && localAddresses.every((address) => address.startsWith('/ip4/127.'));
+const isLoopbackOnly = ({ localAddresses }: Seed): boolean => localAddresses.length > 0 && localAddresses.every(isLoopbackAddress);
 
 export const exitOfAbsence = (problems: readonly Problem[]): ExitName =>
   problems.some(({ code }) => code === 'QUILT_HOST_UNHEALED') ? 'faultNotReverted' : 'badConfiguration';

@@ -62,7 +62,7 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     await composed.value.exited;
     return ticket;
   }
-  const localAddresses = node.announce.length > 0 ? node.listen : composed.value.addresses();
+  const localAddresses = composed.value.listenAddresses();
   const exited = recordMembers(folder, composed.value.node).then(() => composed.value.exited);
   return ok({ ...composed.value, exited, swarm, ticket: ticket.value, localAddresses });
 }

@@ -16,6 +16,7 @@ import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
+import { listenOf, listenOption } from '../../app/options/listen-option.ts';
 import { durationArgument, labelOption, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
@@ -34,7 +35,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   label: Record<string, string>;
   workers?: number;
   cores?: number;
-  listen: string;
+  listen?: string;
   announce?: string;
   usdPerHour?: number;
   usdPerGb?: number;
@@ -93,7 +94,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     ...settingsOf(ticket.value),
     dataFolder,
     runFolder: join(dataFolder, 'report'),
-    listen: options.behindNat === true ? [] : [options.listen],
+    listen: options.behindNat === true ? [] : listenOf(options.listen),
     announce: options.announce === undefined ? [] : [options.announce],
     labels: options.label,
     price: priceOf(options),
@@ -142,8 +143,8 @@ export function command(): Command {
     .addOption(labelOption().default({}))
     .addOption(workersOption())
     .option('--cores <count>', 'number of CPU cores that this node may use (default: all, or the container CPU limit)', Number.parseFloat)
-    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
-    .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
+    .addOption(listenOption())
+    .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a forwarded port (default: found automatically)')
     .option('--extras <folder>', 'folder that the scenario uses as ./extras (default: fetch the folders of --with from the swarm)')
     .addOption(
       new Option(
@@ -156,7 +157,7 @@ export function command(): Command {
       'time between SIGTERM and SIGKILL, as in a pod; the node hands over its load within it',
       durationArgument,
     )
-    .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
+    .option('--behind-nat', 'open no port and make only outbound connections; other nodes reach this one through relays')
     .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
     .option('--non-voter', 'never choose this node as a voter, e.g. because its machine may disappear')
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)

@@ -16,6 +16,7 @@ import { runGateOf } from '../../app/history/run-gate.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
+import { listenOf, listenOption, warnOfLoopbackTicket } from '../../app/options/listen-option.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
@@ -33,7 +34,7 @@ import { plural } from '../../stats/units.ts';
 interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly expectNodes: number;
   readonly seeds: number;
-  readonly listen: string;
+  readonly listen?: string;
   readonly announce?: string;
   readonly data?: string;
   readonly label: Readonly<Record<string, string>>;
@@ -74,7 +75,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     folder,
     dataFolder: folder,
     runFolder,
-    listen: [flags.listen],
+    listen: listenOf(flags.listen),
     announce: flags.announce === undefined ? [] : [flags.announce],
     labels: flags.label,
     expectNodes: flags.expectNodes,
@@ -109,6 +110,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   }
   saveTicket(folder, seed.value);
   out(seed.value.ticket);
+  warnOfLoopbackTicket(seed.value.addresses(), flags);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const minNodesNote = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
@@ -142,7 +144,7 @@ export function command(): Command {
       wholeNumber(1, SEEDS_MAX),
       1,
     )
-    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .addOption(listenOption())
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .option('--data <folder>', 'data folder of this node')
     .addOption(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)').argParser(durationArgument))

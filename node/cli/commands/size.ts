@@ -14,6 +14,7 @@ import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
 import type { Extras } from '../../app/options/extras.ts';
+import { listenOption } from '../../app/options/listen-option.ts';
 import {
   durationArgument,
   joinWithinOption,
@@ -199,7 +200,7 @@ export function command(): Command {
       'print a ticket and wait for this many nodes to join, instead of starting local nodes',
       wholeNumber(1, SHARDS_MAX),
     )
-    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .addOption(listenOption())
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .addOption(joinWithinOption())
     .addOption(coordinatorTimeoutOption())

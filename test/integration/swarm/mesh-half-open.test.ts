@@ -83,14 +83,14 @@ describe('a connection', () => {
     const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
     const seeds = [`/ip4/127.0.0.1/tcp/${proxy.port}/p2p/${seed.mesh.self}`];
     const node = await startMesh({ limits, listen: [], relayed: true, seeds });
-    await until('it has a relay reservation', () => node.mesh.addresses().length > 0);
+    await until('it announces a relay', () => node.mesh.addresses().length > 0);
     const send = (message: string) => node.mesh.send(seed.mesh.self, text(message));
     await send('before');
     await until('the stream is open', () => seed.messages.length === 1);
     return { seed, node, proxy, send };
   }
 
-  it('is replaced after an outage, including its messages, gossip and relay reservation', async () => {
+  it('is replaced after an outage, including its messages, gossip and relaying', async () => {
     const { seed, node, proxy, send } = await startBehindProxy();
     proxy.cut();
     await until('it redials repeatedly', () => {

@@ -113,7 +113,10 @@ it('limits concurrent inbound handshakes and eventually completes all of them', 
     await new Promise(setImmediate);
     running -= 1;
   };
-  const encrypter = limitHandshakes({ secureInbound } as unknown as Parameters<typeof limitHandshakes>[0]);
+  const encrypter = limitHandshakes({
+    secureOutbound: async () => {},
+    secureInbound,
+  } as unknown as Parameters<typeof limitHandshakes>[0]);
   await Promise.all(Array.from({ length: 1000 }, () => encrypter.secureInbound({ status: 'open' } as never)));
   expect([running, runningMax]).toEqual([0, HANDSHAKES_MAX]);
 });

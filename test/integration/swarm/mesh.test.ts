@@ -189,7 +189,7 @@ describe('an outbound-only node', () => {
     const seed = await startMesh({ relay: true });
     const seeds = seed.mesh.addresses();
     const natted = await startMesh({ listen: [], relayed: true, seeds });
-    await until('it has a relay reservation', () => natted.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
+    await until('it announces a relay', () => natted.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
     const other = await startMesh();
     other.mesh.learn(natted.mesh.self, natted.mesh.addresses());
     // This exceeds the default circuit relay limit of 128 KiB.
@@ -206,10 +206,10 @@ describe('an outbound-only node', () => {
   it('is reachable through another relay when its announced relay is down', async () => {
     const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
     const natted = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
-    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    await until('it announces a relay', () => natted.mesh.addresses().length > 0);
     const announced = natted.mesh.addresses();
     await natted.mesh.dial(second.mesh.self, second.mesh.addresses());
-    await until('it has a second reservation', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    await until('it announces a second relay', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
     await stopMesh(first);
     const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
     other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
@@ -220,10 +220,10 @@ describe('an outbound-only node', () => {
   it('is reachable through a second relay that first reached it through the failed one', async () => {
     const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
     const natted = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
-    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    await until('it announces a relay', () => natted.mesh.addresses().length > 0);
     const announced = natted.mesh.addresses();
     await second.mesh.dial(natted.mesh.self, announced);
-    await until('it has a second reservation', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    await until('it announces a second relay', () => natted.mesh.addresses().some((address) => address.includes(second.mesh.self)));
     await stopMesh(first);
     const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
     other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
@@ -231,7 +231,7 @@ describe('an outbound-only node', () => {
     expect(codeOf(await other.mesh.dial(natted.mesh.self, announced))).toBe('ok');
   });
 
-  it('asks a relay again after a request for a reservation failed', async () => {
+  it('is reachable through a relay after a request to that relay failed', async () => {
     const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: ['/ip4/127.0.0.1/tcp/0'], seeds: [] };
     const relay = await createHost({ ...init, relay: true, handlers: undefined as never }, DEFAULT_MESH_LIMITS, [], {});
     onTestFinished(() => relay.stop());
@@ -243,23 +243,27 @@ describe('an outbound-only node', () => {
       stream.abort(new Error('the relay is busy'));
       next(stream, connection);
     });
-    const natted = await startMesh({ listen: [], relayed: true, limits: { sweepMs: 500 } });
+    const natted = await startMesh({ listen: [], relayed: true });
     const addresses = relay.getMultiaddrs().map(String);
     await natted.mesh.dial(relay.peerId.toString(), addresses);
-    await until('the first request has failed', () => requests === 1);
     natted.mesh.learn(relay.peerId.toString(), addresses, true);
-    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    const other = await startMesh({ listen: [] });
+    expect(codeOf(await other.mesh.dial(natted.mesh.self, natted.mesh.addresses()))).toBe('QUILT_DIAL_UNREACHABLE');
+    expect(requests).toBe(1);
+    expect(codeOf(await other.mesh.dial(natted.mesh.self, natted.mesh.addresses()))).toBe('ok');
     expect(natted.downs).toEqual([]);
   });
 
   it('dials back a relayed peer, and stays connected when the relay goes down', async () => {
     const seed = await startMesh({ relay: true });
     const natted = await startMesh({ listen: [], relayed: true, seeds: seed.mesh.addresses() });
-    await until('it has a relay reservation', () => natted.mesh.addresses().length > 0);
+    await until('it announces a relay', () => natted.mesh.addresses().length > 0);
     const other = await startMesh();
     await other.mesh.dial(natted.mesh.self, natted.mesh.addresses());
-    await until('it is connected to the seed, through the seed, and directly', () => natted.mesh.counters().connections === 3);
-    // Gossipsub keeps the streams that it opened first, which are those on the relayed connection.
+    await until('it is connected directly', () => other.directUps.includes(natted.mesh.self));
+    expect(other.ups.filter((peer) => peer === natted.mesh.self)).toHaveLength(2);
+    await until('the relayed connection is closed', () => other.mesh.counters().connections === 2);
+    // Gossipsub opened its streams on the relayed connection.
     await until('gossip arrives', async () => (await other.mesh.publish('entries', text('early'))) && natted.gossip.length > 0);
     await stopMesh(seed);
     await until('only the direct connection is left', () => other.mesh.counters().connections === 1);

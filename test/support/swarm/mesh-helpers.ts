@@ -9,7 +9,10 @@ export interface RecordingMesh {
   readonly gossip: { from: string; topic: string; text: string }[];
   readonly messages: { from: string; bytes: Uint8Array }[];
   readonly ups: string[];
+  /** The subset of `ups` with a direct connection. */
+  readonly directUps: string[];
   readonly downs: string[];
+  readonly unreachable: string[];
 }
 
 export const SWARM_ID = 'test-swarm';
@@ -30,7 +33,10 @@ export interface TestMeshInit extends Partial<Omit<MeshInit, 'handlers'>> {
 
 /** Starts a mesh. By default it listens on a free loopback port. */
 export async function startMesh(init: TestMeshInit = {}): Promise<RecordingMesh> {
-  const recorded = { gossip: [], messages: [], ups: [], downs: [] } as unknown as Omit<RecordingMesh, 'mesh'>;
+  const recorded = { gossip: [], messages: [], ups: [], directUps: [], downs: [], unreachable: [] } as unknown as Omit<
+    RecordingMesh,
+    'mesh'
+  >;
   const created = await createMesh({
     privateKey: randomBytes(32),
     swarmKey: SWARM_KEY,
@@ -42,7 +48,11 @@ export async function startMesh(init: TestMeshInit = {}): Promise<RecordingMesh>
       gossip: (from, topic, bytes) => recorded.gossip.push({ from, topic, text: fromText(bytes) }),
       message: init.message ?? ((from, bytes) => recorded.messages.push({ from, bytes })),
       request: init.request ?? ((_from, _protocol, bytes) => Promise.resolve(bytes)),
-      peerUp: (peer) => recorded.ups.push(peer),
+      peerUp(peer, isRelayed) {
+        recorded.ups.push(peer);
+        if (!isRelayed) recorded.directUps.push(peer);
+      },
+      peerUnreachable: (peer) => recorded.unreachable.push(peer),
       peerDown: (peer) => recorded.downs.push(peer),
     },
   });

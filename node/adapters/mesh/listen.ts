@@ -1,0 +1,54 @@
+// Opens the default listeners of a node, and explains why a listener could not be opened.
+
+import type { Problem } from '../../base/errors.ts';
+import { addressProblem, tcpPartsOf } from './dial.ts';
+import type { Transports } from './transports.ts';
+import type { MeshListen } from './types.ts';
+
+const PORT_MAX = 65_535;
+
+export const explicitAddressesOf = (listen: MeshListen): string[] => ('preferredPort' in listen ? [] : [...listen]);
+
+export function listenSettingProblem(listen: MeshListen): Problem | null {
+  if (!('preferredPort' in listen)) return addressProblem(listen);
+  const port = listen.preferredPort;
+  if (Number.isInteger(port) && port >= 0 && port <= PORT_MAX) return null;
+  return { code: 'QUILT_ADDRESS', message: 'QUILT_DEFAULT_PORT is not a port', hint: `use 1 to ${PORT_MAX}, or 0 for any free port` };
+}
+
+/** Listens on all IPv4 and IPv6 addresses, on one port if possible. A host may lack either family, but not both. */
+export async function listenEverywhere(transports: Pick<Transports, 'listen' | 'listenAddresses'>, preferredPort: number): Promise<void> {
+  const wildcards = ['/ip4/0.0.0.0', '/ip6/::'];
+  const errors: unknown[] = [];
+  for (const wildcard of wildcards) {
+    const [firstAddress] = transports.listenAddresses();
+    const port = firstAddress === undefined ? preferredPort : tcpPartsOf(firstAddress).port;
+    await transports
+      .listen(`${wildcard}/tcp/${port}`)
+      .catch(() => transports.listen(`${wildcard}/tcp/0`))
+      .catch((error) => errors.push(error));
+  }
+  if (errors.length === wildcards.length) throw errors[0];
+}
+
+export function listenProblem(error: unknown, listen: MeshListen): Problem {
+  const where = 'preferredPort' in listen ? 'any address' : listen.join(', ');
+  const text = error instanceof Error ? error.message : String(error);
+  if (text.includes('EADDRINUSE')) {
+    return {
+      code: 'QUILT_PORT_IN_USE',
+      message: `cannot listen on ${where}: the port is in use`,
+      hint: 'stop the other process, choose another port, or use port 0 for any free port',
+    };
+  }
+  return {
+    code: 'QUILT_LISTEN_FAILED',
+    message: `cannot listen on ${where}: ${
+      text
+        .split('\n')
+        .find((line) => line.includes('Error:'))
+        ?.trim() ?? text
+    }`,
+    hint: 'the address must belong to this machine, and ports below 1024 need privileges',
+  };
+}

@@ -1,0 +1,144 @@
+// Decides which addresses this node announces: the one that a dial-back verified, then those of its interfaces, which
+// serve peers in its own network, and relays if the dial-back failed. The first peer that the node dials is its
+// observer. A peer with a public address replaces a private one, because only it sees the node from outside its NAT.
+
+import type { Connection } from '@libp2p/interface';
+import { isPrivateIp } from '@libp2p/utils';
+import { isLoopbackAddress } from '../../base/multiaddr.ts';
+import { sleep, socketOf } from './connections.ts';
+import { dialableAddresses, tcpPartsOf } from './dial.ts';
+import { type Observation, requestDialBack, showsPeerAddress } from './dial-back.ts';
+import type { Libp2pHost } from './host.ts';
+import { rankAddresses, readInterfaces } from './interfaces.ts';
+import type { MeshInit, MeshLimits } from './types.ts';
+
+/** As many as a ticket holds. */
+const DIRECT_ADDRESSES_MAX = 8;
+/** Members also try the relays that they are connected to, so these mainly serve newcomers. */
+const RELAYED_ADDRESSES_MAX = 2;
+/** A failed dial-back is repeated with a growing pause, because the operator may open the port. */
+const RETRY_SWEEPS = { first: 2, max: 12 };
+/** A token can overtake the response that names it, so a few are remembered. */
+const TOKENS_MAX = 8;
+
+export interface OwnAddressesInit {
+  readonly init: MeshInit;
+  readonly host: Libp2pHost;
+  readonly limits: MeshLimits;
+  readonly dialBackProtocol: string;
+  readonly relayRoutes: () => readonly string[];
+}
+
+const isPublic = (connection: Connection): boolean => isPrivateIp(socketOf(connection)?.remoteAddress ?? '') === false;
+
+export class OwnAddresses {
+  readonly #context: OwnAddressesInit;
+  readonly #settled = Promise.withResolvers<void>();
+  #observer: Connection | null = null;
+  #awaited: Observation | null = null;
+  #tokens: string[] = [];
+  #verifiedAddress: string | null = null;
+  #needsRelay: boolean;
+  #retry = { pauseSweeps: RETRY_SWEEPS.first, elapsedSweeps: 0 };
+  #reportedKey = '';
+
+  constructor(context: OwnAddressesInit) {
+    this.#context = context;
+    this.#needsRelay = context.init.relayed === true;
+    context.host.addEventListener('connection:open', ({ detail }) => this.#onOpen(detail));
+  }
+
+  list(): string[] {
+    const self = this.#context.host.peerId.toString();
+    return [...this.#directAddresses(), ...this.#relayRoutes()].map((address) => `${address}/p2p/${self}`);
+  }
+
+  /** Resolves when the first dial-back has an outcome, or when a node that only dials has a relay. */
+  settled(): Promise<void> {
+    const { seeds, relayed } = this.#context.init;
+    const expectsDialBack = this.#isAutomatic() && !seeds.every(isLoopbackAddress);
+    return relayed === true || expectsDialBack ? this.#settled.promise : Promise.resolve();
+  }
+
+  onToken(token: string): void {
+    this.#tokens = [token, ...this.#tokens].slice(0, TOKENS_MAX);
+    if (this.#awaited?.token === token) this.#conclude(this.#awaited.address);
+  }
+
+  sweep(): void {
+    this.#reportChange();
+    const observer = this.#observer;
+    if (observer === null || this.#verifiedAddress !== null) return;
+    this.#retry.elapsedSweeps += 1;
+    if (this.#retry.elapsedSweeps < this.#retry.pauseSweeps) return;
+    this.#retry = { pauseSweeps: Math.min(2 * this.#retry.pauseSweeps, RETRY_SWEEPS.max), elapsedSweeps: 0 };
+    if (observer.status === 'open') void this.#verify(observer);
+  }
+
+  #isAutomatic(): boolean {
+    const { init, host } = this.#context;
+    return (init.announce ?? []).length === 0 && host.services.transports.listenAddresses().length > 0;
+  }
+
+  #directAddresses(): string[] {
+    const { init, host } = this.#context;
+    const { announce = [] } = init;
+    if (announce.length > 0) return announce.map((address) => address.replace(`/p2p/${host.peerId}`, ''));
+    const listening = host.services.transports.listenAddresses();
+    const ranked = listening.length > 1 ? rankAddresses(listening, readInterfaces()) : listening;
+    const addresses = new Set(this.#verifiedAddress === null ? ranked : [this.#verifiedAddress, ...ranked]);
+    return dialableAddresses([...addresses]).slice(0, DIRECT_ADDRESSES_MAX);
+  }
+
+  #relayRoutes(): readonly string[] {
+    return this.#needsRelay ? this.#context.relayRoutes().slice(0, RELAYED_ADDRESSES_MAX) : [];
+  }
+
+  #onOpen(connection: Connection): void {
+    if (connection.direction !== 'outbound') return;
+    const observer = this.#observer;
+    const isBetterObserver =
+      observer === null || observer.remotePeer.equals(connection.remotePeer) || (isPublic(connection) && !isPublic(observer));
+    if (isBetterObserver && showsPeerAddress(connection) && this.#isAutomatic()) void this.#verify(connection);
+    else if (observer === null) this.#settle();
+  }
+
+  async #verify(observer: Connection): Promise<void> {
+    const { host, limits, dialBackProtocol } = this.#context;
+    this.#observer = observer;
+    const family = socketOf(observer)?.remoteFamily === 'IPv6' ? '/ip6/' : '/ip4/';
+    const listenAddress = host.services.transports.listenAddresses().find((address) => address.startsWith(family));
+    if (listenAddress === undefined) return this.#conclude(null);
+    const stream = await observer.newStream(dialBackProtocol, { signal: AbortSignal.timeout(limits.dialMsMax) }).catch(() => null);
+    const observation = stream && (await requestDialBack(stream, tcpPartsOf(listenAddress).port, limits.dialMsMax));
+    if (observer !== this.#observer) return;
+    if (observation === null) return this.#settle();
+    if (this.#tokens.includes(observation.token)) return this.#conclude(observation.address);
+    // A token that arrives after this wait still counts.
+    this.#awaited = observation;
+    await sleep(limits.responseMsMax);
+    if (observer === this.#observer && !this.#tokens.includes(observation.token)) this.#conclude(null);
+  }
+
+  #conclude(verifiedAddress: string | null): void {
+    this.#verifiedAddress = verifiedAddress;
+    this.#needsRelay = verifiedAddress === null;
+    this.#settle();
+  }
+
+  #settle(): void {
+    this.#reportChange();
+    this.#settled.resolve();
+  }
+
+  /** A change of relays is not reported. Each report costs a log entry, and a lost relay would cause one from every node. */
+  #reportChange(): void {
+    const { init, host } = this.#context;
+    const isWithoutRelay = this.#needsRelay && this.#relayRoutes().length === 0;
+    if (isWithoutRelay || host.status !== 'started') return;
+    const key = [...this.#directAddresses(), this.#needsRelay].join();
+    if (key === this.#reportedKey) return;
+    this.#reportedKey = key;
+    init.handlers.addressesChanged?.(this.list());
+  }
+}
