@@ -4,7 +4,7 @@
 import type { ExitName } from '../base/errors.ts';
 import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { NodeConfig } from '../core/config.ts';
-import type { Departure, RestoredState, SignalMode } from '../core/events.ts';
+import type { Departure, NodeReportEvent, RestoredState, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
 import type { CommandLabels, FaultExecutor } from '../faults/scheduler/fault-executor.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
@@ -84,6 +84,8 @@ export interface NodeProcess {
   control(request: ControlRequest): Promise<ControlResponse>;
   /** Feeds a capacity search with the windows that this node counts as a voter. Returns its `poll` function, which never rejects. */
   startSearch(plan: SearchPlan): (swarm: SearchedSwarm) => Promise<SearchProgress | null>;
+  /** Calls the listener with each event of the core as it happens. */
+  onReport(listener: (report: NodeReportEvent) => void): void;
   status(): StatusView;
   report(): RunReport | null;
   /** Returns the result of the run's setup as JSON, or an empty text. It may hold secrets. */

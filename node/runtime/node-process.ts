@@ -85,6 +85,7 @@ class RunningNode {
   readonly #artifacts: NodeArtifacts | null;
   readonly #outputs: NodeOutputs | null;
   readonly #notes: NoteList;
+  readonly #reportListeners: ((report: NodeReportEvent) => void)[] = [];
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
   readonly #cipher: ValueCipher;
@@ -230,6 +231,7 @@ class RunningNode {
         peerDown: (peer) => this.#push({ type: 'peer-down', peer }),
         request: (from, protocol, bytes) => this.#onRequest(from, protocol, bytes),
       },
+      onReport: (listener) => void this.#reportListeners.push(listener),
       putBundle: (bytes) => this.#blobs.put(bytes),
       submitCommand: (command) => this.#push({ type: 'order', order: command }),
       signal: (mode, departure) => this.#onSignal(mode, departure),
@@ -413,8 +415,9 @@ class RunningNode {
   }
 
   #onReport(report: NodeReportEvent): void {
-    const note = noteOf(report, (node) => nodeName(this.#state, node), this.#init.config.self);
-    this.#note(note, report);
+    const nameOf = (node: NodeId): string => nodeName(this.#state, node);
+    this.#note(noteOf(report, nameOf, this.#init.config.self), report);
+    for (const listener of this.#reportListeners) listener(report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
     if (report.event === 'phase' && report.phase === 'sealed') this.#reportCopier.onSealed();
   }

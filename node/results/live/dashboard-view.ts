@@ -39,6 +39,7 @@ export interface DashboardFacts {
   readonly coordinator: string | null;
   readonly term: number;
   readonly voters?: DashboardView['voters'];
+  readonly redundancyWarning?: string | null;
   readonly groups: readonly {
     readonly group: string;
     readonly type: string;
@@ -234,6 +235,7 @@ export function dashboardView(aggregate: Aggregate, facts: DashboardFacts, spend
     coordinator,
     term,
     ...(facts.voters !== undefined && facts.voters.length > 1 ? { voters: facts.voters } : {}),
+    ...(facts.redundancyWarning ? { redundancyWarning: facts.redundancyWarning } : {}),
     groups: facts.groups.map((group) => dashboardGroup(aggregate, facts, group)),
     troubles: problemsOf(aggregate, facts),
     note,

@@ -32,6 +32,9 @@ export const dashboardViewSchema = named(
       name: text('Display name.'),
       isLive: flag('False if the voter was lost or has left, and has not been replaced yet.'),
     }).optional(),
+    redundancyWarning: text(
+      'Why the run would not survive the loss of one node, and what to change. Absent if there is no such warning.',
+    ).optional(),
     groups: rows('Load by group.', {
       group: text('Group name.'),
       type: text('Endpoint type.'),

@@ -89,13 +89,20 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
             <Stat name="Cost so far" value={displayUsd(board.spending?.usd)} {...costOf(board.spending)} />
           )}
         </dl>
+        {board.redundancyWarning !== undefined && !isOver && (
+          <p class="notice warn" role="alert">
+            Warning: <UntrustedText text={board.redundancyWarning} max={600} />
+          </p>
+        )}
       </div>
     </section>
   );
 }
 
-const votersText = ({ voters }: DashboardView): string =>
-  voters === undefined ? '' : ` · ${voters.filter(({ isLive }) => isLive).length} of ${voters.length} voters`;
+const votersText = ({ voters, redundancyWarning }: DashboardView): string =>
+  voters === undefined || redundancyWarning !== undefined
+    ? ''
+    : ` · ${voters.filter(({ isLive }) => isLive).length} of ${voters.length} voters`;
 
 const SCALED_SHOWN = 4;
 

@@ -7,7 +7,7 @@ import { formatClock, formatCount, formatUsd, plural } from '../../../../stats/u
 import type { Spending } from '../../../aggregate/spending.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
 import type { Style } from '../style.ts';
-import { displayWidth, justify, truncate } from '../text.ts';
+import { displayWidth, justify, truncate, wrap } from '../text.ts';
 import { groupCells, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
 import { type DashboardSection, fitSections, listSection } from './dashboard-layout.ts';
 import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './dashboard-results.ts';
@@ -68,7 +68,12 @@ function headline(view: DashboardView, columns: number, style: Style): string {
   return justify(line, `${style.dim(truncate(sanitizeLine(view.scenario), 24))} `, columns);
 }
 
-function committeeSection({ coordinator, voters }: DashboardView, columns: number, style: Style): DashboardSection {
+function committeeSection({ coordinator, voters, redundancyWarning }: DashboardView, columns: number, style: Style): DashboardSection {
+  if (redundancyWarning !== undefined) {
+    const wrapped = wrap(sanitizeLine(redundancyWarning), columns - 3);
+    const lines = wrapped.map((line, index) => style.warn(truncate(` ${index === 0 ? '!' : ' '} ${line}`, columns)));
+    return { height: lines.length, render: (rows) => lines.slice(0, rows) };
+  }
   if (voters === undefined) return listSection([], [], () => '');
   const live = voters.filter(({ isLive }) => isLive).length;
   const others = voters.filter(({ name }) => name !== coordinator).map(({ name, isLive }) => (isLive ? name : `${name} (lost)`));
