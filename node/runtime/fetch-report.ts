@@ -2,13 +2,15 @@
 // needs come first, and their size does not grow with the swarm. The windows follow only if they can arrive in time;
 // otherwise the coordinator's analysis is kept instead.
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { FactsJson } from '../results/aggregate/facts-json.ts';
 import type { Analysis } from '../results/schemas/analysis-types.ts';
+import type { FileSummary } from '../results/schemas/summary-types.ts';
 import type { RuntimeClock, RuntimeMesh } from './dependencies.ts';
 import { decodeFilePart, type FilePart, PART_BYTES, type RunFileRequest, SERVE_REPORT_MS_MAX } from './run-files.ts';
-import { RUN_FILES } from './run-folder.ts';
+import { RUN_FILES, replaceFile } from './run-folder.ts';
 
 export interface FetchInit {
   readonly folder: string;
@@ -134,6 +136,14 @@ function takeChartsFromAnalysis(folder: string): void {
   const { timeline, heat } = JSON.parse(readFileSync(join(folder, RUN_FILES.fetchedAnalysis), 'utf8')) as Analysis;
   writeFileSync(join(folder, RUN_FILES.timeline), JSON.stringify(timeline));
   writeFileSync(join(folder, RUN_FILES.heat), JSON.stringify(heat));
+}
+
+/** Makes the fetched metadata name the files on this machine, instead of those on the machine that wrote it. */
+export function relocateFacts(folder: string, files: readonly FileSummary[]): void {
+  const path = join(folder, RUN_FILES.facts);
+  if (!existsSync(path)) return;
+  const saved = JSON.parse(readFileSync(path, 'utf8')) as FactsJson;
+  replaceFile(path, `${JSON.stringify({ ...saved, facts: { ...saved.facts, files } }, null, 2)}\n`);
 }
 
 /** Returns whether the run folder holds all windows afterward. */

@@ -89,6 +89,8 @@ export function reportHandoverOf(state: NodeState, exit: ExitName, hasRun: boole
 export interface SurvivingReport {
   readonly voter: NodeId;
   readonly report: RunReport;
+  /** All voters that have given up and written a report. */
+  readonly reporters: readonly NodeId[];
 }
 
 export interface SurvivorSearch {
@@ -99,7 +101,7 @@ export interface SurvivorSearch {
   readonly isCancelled: () => boolean;
 }
 
-const windowCountOf = ({ report }: SurvivingReport): number => sum(report.summary.nodes.map(({ windows }) => windows));
+const windowCountOf = ({ report }: Pick<SurvivingReport, 'report'>): number => sum(report.summary.nodes.map(({ windows }) => windows));
 
 /**
  * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or
@@ -121,7 +123,7 @@ export async function findSurvivingReport({ state, clock, requestReport, isCance
     if (!isIsolated() || responses.some(({ answer: response }) => response?.ok === false)) continue;
     const found = responses.flatMap(({ voter, answer: response }) => (response?.ok ? { voter, report: response.value as RunReport } : []));
     const [best] = found.sort((one, other) => windowCountOf(other) - windowCountOf(one));
-    if (best !== undefined) return best;
+    if (best !== undefined) return { ...best, reporters: found.map(({ voter }) => voter) };
   }
   return null;
 }

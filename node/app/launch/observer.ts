@@ -18,6 +18,7 @@ import { shellJoin } from '../../base/shell-quote.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
+import { COMMITTEE_LOST } from '../../runtime/surviving-report.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import type { ManagedNodes } from '../run/drive-run.ts';
@@ -45,6 +46,8 @@ interface RunEndWatch {
   readonly committee: readonly RecordedInstance[];
   /** While the launcher's node has a peer, the run has not ended and no provider is polled. */
   readonly isConnected: () => boolean;
+  /** Whether a voter that has given up has sent its report. It may merely be cut off from the others, together with this machine. */
+  readonly hasSurvivingReport: () => boolean;
   readonly isCancelled: () => boolean;
   /** Called once each time that contact is lost while this machine is online. */
   readonly warn: (text: string) => void;
@@ -73,22 +76,27 @@ async function queryProviders({ fleet, record: { runId, places }, committee }: R
 
 /** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
 async function waitForRunEnd(watch: RunEndWatch): Promise<string | null> {
-  const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
+  const { fleet, record, committee, isConnected, hasSurvivingReport, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
   let silentPolls = 0;
+  // A majority that outlived the voter's report may have finished the run, and left a better report in the store.
+  let wasMajorityAlive = false;
   for (;;) {
     await fleet.sleep(pollMs);
     if (isCancelled()) return null;
-    if (isConnected()) {
+    if (isConnected() && !hasSurvivingReport()) {
       silentPolls = 0;
       continue;
     }
     if (fleet.wallNowMs() >= record.expiresWallMs) return ENDED_OUT_OF_CONTACT;
     const { isOnline, areAllGone, membersGone } = await queryProviders(watch);
     if (isCancelled()) return null;
+    const isMajorityGone = committee.length - membersGone < majorityOf(committee.length);
+    if (isMajorityGone && hasSurvivingReport() && !wasMajorityAlive) return COMMITTEE_LOST;
+    wasMajorityAlive ||= isOnline && hasSurvivingReport();
     if (areAllGone) return 'all instances terminated before a report reached this machine';
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
-    if (silentPolls >= SILENT_POLLS.majorityGone && committee.length - membersGone < majorityOf(committee.length))
+    if (silentPolls >= SILENT_POLLS.majorityGone && isMajorityGone)
       return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
     if (silentPolls === SILENT_POLLS.warning) warn(UNREACHABLE);
   }
@@ -115,18 +123,27 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
     cancelled.resolve(null);
   };
   const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
+  const hasSurvivingReport = (): boolean => !hasLeft && node.report()?.summary.run.madeAloneBy !== undefined;
   let warn: (text: string) => void = () => {};
   const runEnded = Promise.race([
-    waitForRunEnd({ fleet, record, committee, isConnected, isCancelled: () => isCancelled, warn: (text) => warn(text) }),
+    waitForRunEnd({
+      fleet,
+      record,
+      committee,
+      isConnected,
+      hasSurvivingReport,
+      isCancelled: () => isCancelled,
+      warn: (text) => warn(text),
+    }),
     cancelled.promise,
   ]);
-  let isKnownEnded = false;
+  let knownEnd: string | null = null;
   return {
     cancel,
     watch(print, giveUp) {
       warn = print;
       void runEnded.then((message) => {
-        isKnownEnded = message !== null;
+        knownEnd = message;
         if (message !== null && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message });
       });
     },
@@ -135,13 +152,13 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       warn = err;
       const { phase, sinceT0Ms } = node.status();
       const hasReport = node.report() !== null || existsSync(join(runFolder, RUN_FILES.facts));
-      const isSurvivorReport = nodeExit.hasSurvivingReport === true;
+      const isSurvivorReport = nodeExit.hasSurvivingReport === true || knownEnd === COMMITTEE_LOST;
       if (isSurvivorReport) err(`${nodeExit.message}; the report is from a surviving voter`);
       if (isCancelled || isSurvivorReport || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
         cancel();
         return nodeExit;
       }
-      if (!isKnownEnded)
+      if (knownEnd === null)
         err('this machine has lost contact with the run and is waiting for its instances to shut down; Ctrl-C terminates them');
       const reason = await runEnded;
       if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };

@@ -2,10 +2,11 @@
 // observer without a coordinator, that of a surviving voter.
 
 import type { NodeId } from '../../core/messages.ts';
+import { hasQuorum } from '../../core/quorum.ts';
 import type { NodeState } from '../../core/state.ts';
-import { fetchReportFiles, fileRequester } from '../fetch-report.ts';
+import { fetchReportFiles, fileRequester, relocateFacts } from '../fetch-report.ts';
 import type { NodeExit, NodeProcessInit } from '../node-contract.ts';
-import type { RunReport } from '../statistics/collector.ts';
+import { type RunReport, runFileList } from '../statistics/collector.ts';
 import type { NodeStatistics } from '../statistics/statistics.ts';
 import { COMMITTEE_LOST, createReportRequester, findSurvivingReport, reportKeepers } from '../surviving-report.ts';
 
@@ -41,8 +42,11 @@ export class ReportCopier {
     const { clock, mesh } = this.#init;
     const found = await findSurvivingReport({ state: this.#state, clock, requestReport: createReportRequester(mesh), isCancelled });
     if (found === null) return null;
-    const { voter, report } = found;
+    const { voter, report, reporters } = found;
     this.#pending = this.#copy(voter, report);
+    await this.#pending;
+    // The others may be a healthy majority that this machine cannot reach. Their report then replaces this one.
+    if (hasQuorum(this.#state.chain.committee, (node) => !reporters.includes(node))) return null;
     return { exit: report.summary.verdict.exit, message: COMMITTEE_LOST, hasSurvivingReport: true };
   }
 
@@ -66,5 +70,6 @@ export class ReportCopier {
     });
     if (hasWindows) await this.#statistics.completeOutputFiles();
     else this.#statistics.noteWindowsAbsent();
+    relocateFacts(runFolder.path, runFileList(runFolder.path));
   }
 }

@@ -20,16 +20,17 @@ import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.
 
 const HOUR_MS = 3_600_000;
 const MEMBERS = ['c0', 'c1', 'c2'];
+const SURVIVING_REPORT = { summary: { run: { madeAloneBy: 'c0' } } };
 const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
 
 function createObserver(overrides: Partial<ObserveInit> = {}) {
   const clock = createManualRuntimeClock();
-  const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS };
+  const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS, report: null as object | null };
   const list: Cloud['list'] = async () =>
     world.isOnline
       ? ok([{ id: 'load', state: world.state } as Instance, ...world.members.map((id) => ({ id, state: world.state }) as Instance)])
       : fail({ code: 'QUILT_CLOUD_BROKE', message: 'no route' });
-  const node = { status: () => ({ phase: world.phase, sinceT0Ms: 1 }), report: () => (world.phase === 'sealed' ? {} : null) };
+  const node = { status: () => ({ phase: world.phase, sinceT0Ms: 1 }), report: () => (world.phase === 'sealed' ? {} : world.report) };
   const observer = observeRun({
     seed: { node, seedState: () => ({ connected: false }) } as unknown as ObserveInit['seed'],
     fleet: {
@@ -107,6 +108,22 @@ describe('a disconnected observer', () => {
     const { exit, summary } = await resolving;
     expect(summary).toMatchObject({ verdict: { exit }, nodes: expect.arrayContaining([expect.objectContaining({ role: 'load' })]) });
     expect(readdirSync(folder).sort()).toEqual(['store', 'summary.json', 'summary.txt']);
+  });
+
+  it('lets the run continue if a voter that was cut off with it gives up while the majority is up', async () => {
+    const { clock, world, givenUp } = createObserver();
+    world.report = SURVIVING_REPORT;
+    await clock.advance(30_000);
+    world.members = ['c1', 'c2'];
+    await clock.advance(HOUR_MS);
+    expect(givenUp).toEqual([]);
+  });
+
+  it("ends with a surviving voter's report as soon as the providers confirm that the majority is gone", async () => {
+    const { clock, world, givenUp } = createObserver();
+    Object.assign(world, { report: SURVIVING_REPORT, members: ['c0'] });
+    await clock.advance(15_000);
+    expect(givenUp).toEqual([{ exit: 'quorumLost', message: 'a majority of the committee was lost' }]);
   });
 
   it('stops waiting at Ctrl-C', async () => {
