@@ -39,7 +39,7 @@ export function readTicket(argument: string | undefined, commandName: 'join' | '
 }
 
 /** Each node computes the plan independently, so all must run the same program. A run from the sources only gets a warning. */
-function checkProgramVersion(swarmVersion: string): Problem | null {
+export function checkProgramVersion(swarmVersion: string): Problem | null {
   const localVersion = programVersion();
   if (localVersion === swarmVersion) return null;
   const message = `this program is ${localVersion}, but the swarm runs ${swarmVersion}`;

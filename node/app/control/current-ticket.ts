@@ -9,10 +9,10 @@ import type { Member } from '../../runtime/members/member-directory.ts';
 /** A ticket that expires sooner is extended, because the operator has just asked for one that works. */
 const VALID_MS_MIN = 3_600_000;
 
-/** Takes one address of every member before a second one of any, and relayed addresses last. */
+/** Takes one address of every member before a second one of any, and members that need a relay last. */
 function chooseAddresses(members: readonly Pick<Member, 'addresses'>[]): string[] {
   const ranked = members
-    .flatMap(({ addresses }) => addresses.map((address, index) => ({ address, index, isRelayed: isRelayedAddress(address) })))
+    .flatMap(({ addresses }) => addresses.map((address, index) => ({ address, index, isRelayed: addresses.some(isRelayedAddress) })))
     .sort((a, b) => Number(a.isRelayed) - Number(b.isRelayed) || a.index - b.index);
   const chosen: string[] = [];
   for (const { address } of ranked) if (fitsInTicket([...chosen, address])) chosen.push(address);

@@ -112,3 +112,14 @@ export class FolderTarget {
     }
   }
 }
+
+/** Waits for the report of a run that has outlived its seed and stores it in the folder, or else says where that report is. */
+export async function collectReport(folder: string): Promise<void> {
+  if (readDetachedSwarm(folder) === null || (await hasLocalNode(folder))) return;
+  const target = new FolderTarget(folder, { followsReport: true });
+  const reached = await target.request({ ask: 'members' });
+  if (reached.ok) err(`the run continues without its seed: waiting for its report from ${target.describe()}; Ctrl-C leaves it running`);
+  await target.followed();
+  await target.close();
+  for (const line of reached.ok ? reportLocationLines(folder) : reached.problems.map(({ message }) => message)) err(line);
+}

@@ -8,7 +8,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { requestOverMesh } from '../../runtime/control.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
-import { fetchReportFiles, fileRequester } from '../../runtime/fetch-report.ts';
+import { fetchReportFiles, fileRequester, relocateFacts } from '../../runtime/fetch-report.ts';
 import type { Member } from '../../runtime/members/member-directory.ts';
 import { RUN_FILES, removeResults, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait, within } from '../../runtime/runtime-clock.ts';
@@ -42,6 +42,7 @@ async function download(clock: RuntimeClock, offer: Offer, folder: string): Prom
     if (!names.includes(RUN_FILES.facts) || !(hasWindows || names.includes(RUN_FILES.fetchedAnalysis))) return null;
     const summary = { ...offer.summary, files: runFileList(folder) };
     const text = summaryText(summary);
+    relocateFacts(staging, summary.files);
     removeResults(folder);
     for (const name of names) renameSync(join(staging, name), join(folder, name));
     writeSummaryTo(folder, summary, text);

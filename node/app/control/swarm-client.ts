@@ -6,6 +6,7 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
 import type { Mesh } from '../../adapters/mesh/types.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { hostPortOf, isRelayedAddress } from '../../base/multiaddr.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { type ControlRequest, type ControlResponse, requestOverMesh } from '../../runtime/control.ts';
@@ -18,7 +19,7 @@ export type Contact = Pick<Member, 'node' | 'name' | 'addresses'>;
 
 export interface SwarmClientInit {
   readonly clock: RuntimeClock;
-  readonly mesh: Pick<Mesh, 'dial' | 'request' | 'stop'>;
+  readonly mesh: Pick<Mesh, 'dial' | 'learn' | 'request' | 'stop'>;
   readonly contacts: readonly Contact[];
   readonly onMembers: (list: MemberList) => void;
 }
@@ -37,10 +38,15 @@ const REFRESH_MS = 2000;
 const NO_RESPONSE: Problem = { code: 'QUILT_DIAL_UNREACHABLE', message: 'no response', hint: 'check routes and firewalls' };
 const INVALID_LIST: Problem = { code: 'QUILT_CONTROL_BAD', message: 'it sent no valid list of members' };
 
-const withoutPeerIds = (address: string): string => address.replaceAll(/\/p2p\/\w+/g, '');
-
 export const describeContact = ({ name, addresses }: Contact): string =>
-  sanitizeLine(`${name} at ${addresses.map(withoutPeerIds).join(', ') || 'an unknown address'}`);
+  sanitizeLine(
+    `${name} at ${
+      addresses
+        .filter((address) => !isRelayedAddress(address))
+        .map(hostPortOf)
+        .join(', ') || 'a relay'
+    }`,
+  );
 
 export function contactsOf({ seeds }: Pick<Ticket, 'seeds'>): Contact[] {
   const byNode = Map.groupBy(seeds, (address) => address.slice(address.lastIndexOf('/') + 1));
@@ -156,6 +162,8 @@ export class SwarmClient {
     if (list.members.length > 1 || list.phase !== 'forming') {
       this.#members = list.members;
       this.#init.onMembers(list);
+      // Voters relay to the members that this machine cannot dial.
+      for (const { node, addresses } of this.voters()) this.#init.mesh.learn(node, addresses, true);
     }
     this.#cancelRefresh();
     this.#cancelRefresh = this.#init.clock.after(REFRESH_MS, () => void this.#refresh());

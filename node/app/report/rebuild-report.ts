@@ -22,6 +22,7 @@ import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
 import { targetAddresses } from '../../results/summary/target-addresses.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { operatorFolderOf, reportLocationLines } from '../control/report-location.ts';
 import { type AggregateRunOptions, aggregateRun } from './aggregate-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
@@ -119,6 +120,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
   const fullSpan = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
   // Windows from before the load, while the swarm was forming, do not count toward the run's duration.
   const span = loaded === null ? fullSpan : { ...loaded, fromMs: readLoadStartMs(folder) ?? loaded.fromMs };
+  const hasReportElsewhere = readStartRecord(folder)?.verb !== 'run' && reportLocationLines(operatorFolderOf(folder)).length > 0;
   return {
     runId: manifest?.runId ?? 'unknown',
     scenario: manifest?.scenarioName ?? folder,
@@ -131,6 +133,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     plannedDurationMs: 0,
     end: 'coordinator-lost',
     endMessage: NOT_EVALUATED_MESSAGE,
+    ...(hasReportElsewhere && { isPartial: true }),
     onNodeLoss: manifest?.onNodeLoss ?? { kind: 'reassign' },
     groups: [...aggregate.groups.keys()].sort().map((group) => ({ group, type: '', sessionsDue: 0, activePeakPlanned: 0 })),
     meetingsPlanned: 0,

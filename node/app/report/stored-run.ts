@@ -69,7 +69,7 @@ export function isRunInProgress(folder: string): boolean {
 }
 
 /** Whether the node with this data folder is running. */
-function hasProcess(dataFolder: string): boolean {
+export function hasProcess(dataFolder: string): boolean {
   try {
     return isProcessAlive(Number(readFileSync(join(dataFolder, 'pid'), 'utf8')));
   } catch {

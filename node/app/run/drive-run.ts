@@ -19,6 +19,7 @@ import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { finishPluginOutputs, summaryOutputs } from '../compose/outputs.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import { reportLocationLines } from '../control/report-location.ts';
 import { finish } from '../finish.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import type { RunFlags } from '../options/run-flags.ts';
@@ -68,18 +69,20 @@ export interface DriveRunOptions {
   readonly flags: RunFlags & { readonly maxCost?: number; readonly maxWorse?: unknown; readonly budget?: unknown };
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
+  /** Whether the swarm already has the manifest of `runId`, as after a restart of the seed. */
+  readonly isSubmitted?: boolean;
   /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
   readonly managed: ManagedNodes | null;
 }
 
 /** Resolves when the run has ended and the summary is printed. */
 export async function driveRun(
-  { seed, prepared, folder, flags, runId = makeRunId(), managed }: DriveRunOptions,
+  { seed, prepared, folder, flags, runId = makeRunId(), isSubmitted = false, managed }: DriveRunOptions,
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node, swarm } = seed;
   const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
-  if (prepared !== null) {
+  if (prepared !== null && !isSubmitted) {
     const { scenario, plan, takeBundle } = prepared;
     const bundleHash = node.putBundle(takeBundle());
     managed?.shareBundle?.(bundleHash);
@@ -145,6 +148,7 @@ export async function driveRun(
     const summary = reported ?? (await rebuildSummary(folder));
     const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
+    if (managed === null) for (const line of reportLocationLines(folder)) err(line);
     if (summary !== null) writeSummaryOutputs(summary, flags);
     await prepared.writeK6Summaries?.({ folder, setupResult: node.setupResult(), hasColor: color, isStdoutReserved: isPlain });
     await finishPluginOutputs(summary);
@@ -154,7 +158,7 @@ export async function driveRun(
   return unhealed.length > 0 ? 'faultNotReverted' : exit;
 }
 
-function writeSummaryOutputs(summary: Summary, flags: RunFlags): void {
+export function writeSummaryOutputs(summary: Summary, flags: RunFlags): void {
   for (const output of summaryOutputs(flags)) {
     try {
       output(summary);
@@ -198,7 +202,7 @@ function tryHandOver(node: NodeProcess, print: (text: string) => void): boolean 
   const voters = nodes.filter(({ voter }) => voter);
   const others = voters.filter((each) => each.state === 'live' && each.node !== self);
   if (others.length <= voters.length / 2) return false;
-  print('leaving: the run continues without this node; query any other node for its status');
+  print('leaving: the run continues without this node; status, stop and report still work with its folder, and the same command rejoins');
   node.signal('leave');
   return true;
 }

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { listenToLines } from '../../adapters/line-input.ts';
 import { err, isTty, out } from '../../adapters/terminal.ts';
-import { type ControlTarget, findTarget, localTarget } from '../../app/control/control-client.ts';
+import { type ControlTarget, findTarget } from '../../app/control/control-client.ts';
+import { FolderTarget } from '../../app/control/folder-target.ts';
 import { keyOption } from '../../app/control/send-command.ts';
 import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
 import { tlsOf } from '../../app/options/console-listen.ts';
@@ -38,15 +39,21 @@ const NEW_LINK_BY_RESTART = 'For a new link, restart the console; open pages kee
 
 async function openConsole(targetArgument: string | undefined, flags: Flags): Promise<void> {
   const tls = tlsOf(flags);
-  const watched = targetArgument === undefined ? ok(null) : await findTarget(targetArgument);
+  const watched = targetArgument === undefined ? ok(null) : await findTarget(targetArgument, { followsReport: true });
   const problems: Problem[] = [tls, watched].flatMap((result) => (result.ok ? [] : result.problems));
   if (!tls.ok || !watched.ok) return finishWithProblems(problems);
   const catapult = targetArgument === undefined ? createCatapult('.') : null;
   // A start that failed leaves a folder without a node to query.
   const startedRunFolder = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
+  let startedTarget: FolderTarget | null = null;
   const currentTarget = (): ControlTarget | null => {
     const folder = startedRunFolder();
-    return watched.value ?? (folder === null ? null : localTarget(folder));
+    if (folder === null) return watched.value;
+    if (startedTarget?.folder !== folder) {
+      void startedTarget?.close();
+      startedTarget = new FolderTarget(folder, { followsReport: true });
+    }
+    return startedTarget;
   };
   const isInteractive = isTty() && process.stdin.isTTY === true;
   const consoleResult = await startConsole({
@@ -75,7 +82,7 @@ async function openConsole(targetArgument: string | undefined, flags: Flags): Pr
   stopListening();
   err('closing the console; any active run continues');
   await consoleResult.value.close();
-  await watched.value?.close();
+  await currentTarget()?.close();
   finish('pass');
 }
 

@@ -5,8 +5,8 @@
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { latestRun } from '../../app/control/control-client.ts';
-import { FolderTarget, hasLocalNode } from '../../app/control/folder-target.ts';
-import { operatorFolderOf, readDetachedSwarm, reportLocationLines, resultsFolderOf } from '../../app/control/report-location.ts';
+import { collectReport, hasLocalNode } from '../../app/control/folder-target.ts';
+import { operatorFolderOf, resultsFolderOf } from '../../app/control/report-location.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
@@ -49,17 +49,6 @@ interface Flags extends OpenFlags, SourceFlags {
   readonly color: boolean;
 }
 
-/** Fetches the report of a run that has outlived its seed, or else says where that report is. */
-async function collectFromSwarm(folder: string): Promise<void> {
-  if (readDetachedSwarm(folder) === null || (await hasLocalNode(folder))) return;
-  const target = new FolderTarget(folder, { followsReport: true });
-  const reached = await target.request({ ask: 'members' });
-  if (reached.ok) err(`the run continues without its seed: waiting for its report from ${target.describe()}; Ctrl-C leaves it running`);
-  await target.followed();
-  await target.close();
-  for (const line of reached.ok ? reportLocationLines(folder) : reached.problems.map(({ message }) => message)) err(line);
-}
-
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (flags.schema) {
     const { describeAnalysis } = await import('../../results/schemas/analysis.ts');
@@ -77,7 +66,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const outputs = (flags.out ?? []).map(({ format, path }) => ({ label: `--out ${format}=${path}`, path }));
   const pathProblems = outputPathProblems(outputs, [...runInputsOf(location), ...sources.value.addresses]);
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
-  if (!flags.timeline) await collectFromSwarm(operatorFolderOf(location));
+  if (!flags.timeline) await collectReport(operatorFolderOf(location));
   const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
   const fetched = needsWindows || isStoreAddress(location) ? null : readFetchedReport(location);
   if (fetched !== null) return reportFetched(location, fetched, sources.value, flags);

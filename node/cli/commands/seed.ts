@@ -1,8 +1,8 @@
 // `quilt-swarm seed`: creates a swarm (swarm key, operator key and ticket) and runs as its first node. The ticket is
 // the only line on standard output; everything else goes to standard error. With --scenario, the run is submitted
-// immediately and starts when the expected nodes have joined.
+// immediately and starts when the expected nodes have joined. On the folder of a run in progress, it rejoins that run.
 
-import { existsSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
@@ -11,7 +11,7 @@ import { makeSwarm } from '../../app/control/operator.ts';
 import { type HostsFlag, hostsOption } from '../../app/enrollment/host-list.ts';
 import { exitOfAbsence, openRemoteScoutsBesideTicket } from '../../app/enrollment/remote-scouts.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
-import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
+import { type GateFlags, gateOptions, type RunGate } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
@@ -22,7 +22,9 @@ import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-fla
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
 import { composeSeed, saveTicket } from '../../app/run/compose-seed.ts';
 import { driveRun } from '../../app/run/drive-run.ts';
-import { prepareRun } from '../../app/run/prepare-run.ts';
+import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
+import { type RejoinInit, rejoinRun } from '../../app/run/rejoin-seed.ts';
+import { inspectSeedFolder } from '../../app/run/seed-folder.ts';
 import { holdSignals, leaveEarly } from '../../app/signals.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { openNodeConsole } from '../../console/node-console.ts';
@@ -60,6 +62,30 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (pathProblems.length > 0) return finishWithProblems(pathProblems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
+  const announce = flags.announce === undefined ? [] : [flags.announce];
+  const node = { listen: listenOf(flags.listen), announce, labels: flags.label, extrasFolder: extras.folder, artifacts: artifacts.value };
+  const start = { flags, planned, node, gate: gate.value, minNodes: minNodes.value };
+  return flags.data === undefined ? createSwarm(start) : startInFolder(flags.data, start);
+}
+
+interface SeedStart {
+  readonly flags: Flags;
+  readonly planned: PreparedRun | null;
+  readonly node: RejoinInit['node'];
+  readonly gate: RunGate;
+  readonly minNodes: number;
+}
+
+async function startInFolder(folder: string, start: SeedStart): Promise<void> {
+  const { flags, planned, node, gate } = start;
+  const remembered = await inspectSeedFolder(folder, planned?.plan.hash);
+  if (!remembered.ok) return finishWithProblems(remembered.problems);
+  if (remembered.value === null) return createSwarm(start);
+  const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node }, openNodeConsole);
+  return exit.ok ? finish(await gate(exit.value, join(folder, 'report'))) : finishWithProblems(exit.problems);
+}
+
+async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart): Promise<void> {
   const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario, flags.scenario ?? '');
   if (!remote.ok) return finishWithProblems(remote.problems);
   const isInterrupted = holdSignals();
@@ -75,18 +101,14 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     folder,
     dataFolder: folder,
     runFolder,
-    listen: listenOf(flags.listen),
-    announce: flags.announce === undefined ? [] : [flags.announce],
-    labels: flags.label,
+    ...node,
     expectNodes: flags.expectNodes,
-    minNodes: minNodes.value,
+    minNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     witnesses: flags.seeds,
     formMsMax: flags.joinWithin,
     ticketMs: flags.ticketTtl ?? TICKET_TTL_MS_DEFAULT,
     waitsLongerForCoordinator: true,
-    extrasFolder: extras.folder,
-    artifacts: artifacts.value,
     outputs: outputs.value,
   });
   // If nothing ran, delete an automatically created folder, so that its keys are not left lying around.
@@ -112,12 +134,12 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   out(seed.value.ticket);
   warnOfLoopbackTicket(seed.value.addresses(), flags);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
-  const minNodesNote = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
+  const minNodesNote = minNodes < flags.expectNodes ? ` (at least ${minNodes})` : '';
   const awaited = `${plural(flags.expectNodes, 'node')}${minNodesNote}`;
   err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
   await remote.value.close();
-  finish(await gate.value(exit, runFolder));
+  finish(await gate(exit, runFolder));
 }
 
 /** Fails with QUILT_DATA_FOLDER. */
@@ -128,9 +150,7 @@ function claimFolder(folder: string): Result<null> {
     const message = `cannot create the data folder ${folder}: ${(error as Error).message}`;
     return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'choose another folder with --data' });
   }
-  if (!existsSync(join(folder, RUN_FILES.operatorKey))) return ok(null);
-  const message = `${folder} already belongs to another swarm: it contains an operator key`;
-  return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'a seed creates a new swarm, so give it a new folder with --data' });
+  return ok(null);
 }
 
 export function command(): Command {
@@ -146,7 +166,7 @@ export function command(): Command {
     )
     .addOption(listenOption())
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
-    .option('--data <folder>', 'data folder of this node')
+    .option('--data <folder>', 'data folder of this node; if its run is still in progress, the seed rejoins it')
     .addOption(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)').argParser(durationArgument))
     .addOption(joinWithinOption())
     .addOption(coordinatorTimeoutOption())

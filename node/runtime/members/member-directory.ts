@@ -35,7 +35,9 @@ export interface MemberList {
   /** Null until a scenario is submitted. */
   readonly runId: string | null;
   readonly phase: Phase;
-  /** Whether the responding node is in contact with a coordinator. */
+  /** Without a roster, neither the setup nor the load has started. */
+  readonly hasRoster: boolean;
+  /** Whether the responding node is running and in contact with a coordinator. */
   readonly hasCoordinator: boolean;
   /** Voters first. */
   readonly members: readonly Member[];
@@ -58,6 +60,7 @@ const isReportLocation = fields<ReportLocation>({
 export const isMemberList = fields<MemberList>({
   runId: nullOr(textOf(NAME_LENGTH_MAX)),
   phase: oneOf('forming', 'claiming', 'running', 'draining', 'sealed'),
+  hasRoster: flagShape,
   hasCoordinator: flagShape,
   members: listShape(
     fields<Member>({
@@ -110,6 +113,7 @@ export class MemberDirectory {
     return {
       runId: (state.chain.manifest ?? firstManifest(state)?.manifest)?.runId ?? null,
       phase: state.chain.phase,
+      hasRoster: state.chain.roster.size > 0,
       hasCoordinator: !state.exited && coordinatorSilentMs(state, clock.nowMs()) === 0,
       members: listedNodes(state).map((node) => this.#describe(node)),
     };

@@ -6,7 +6,7 @@ import { hasLeft } from '../../core/leader.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { provisionedMeetings } from '../../core/provisioning.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
-import { nodeName } from '../../core/view.ts';
+import { areDispensable, nodeName } from '../../core/view.ts';
 import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
 import { injectionsOf } from '../../faults/scheduler/injections.ts';
@@ -109,7 +109,10 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
     const lostMs = lostAtMs.get(node);
-    const hasDeparted = facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
+    // An observer may disconnect at any time, as when the operator's computer sleeps.
+    const isAbsentObserver = node === config.founder && chain.roster.get(node)?.voter === false && chain.down.has(node);
+    const hasDeparted =
+      isAbsentObserver || facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
     return {
       node,
       name: nodeName(state, node),
@@ -159,6 +162,13 @@ export function loadEndMs(state: NodeState): number {
   return phaseAtMs(state, 'draining') ?? Math.min(swarmNow(state), leasesEndMs);
 }
 
+/** Whether this node is leaving a run that nothing has cut short, and that the other voters can finish. */
+function leavesRunBehind({ state, end, run }: RunFactsInit): boolean {
+  const { chain, config } = state;
+  const isCutShort = (chain.endReason ?? 'completed') !== 'completed' || operatorCommandsOf(state, run.manifest.runId).stop !== 'no';
+  return end === 'stopped' && !isCutShort && config.isLedBySeed !== true && areDispensable(state, [config.self]);
+}
+
 export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { state, run, aggregate } = init;
   const { scenario, plan, manifest } = run;
@@ -194,6 +204,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedDurationMs: plan.durationMs,
     end: init.end,
     endMessage: init.endMessage,
+    ...(leavesRunBehind(init) && { isPartial: true }),
     ...(init.end === 'unplaceable' && { endCause: 'constraints' as const }),
     ...(breach !== null && { stopCondition: breach }),
     onNodeLoss: manifest.onNodeLoss,

@@ -1,0 +1,84 @@
+// Returns a restarted `seed` to its run, with its former identity and the settings of its ticket, and ends with the
+// swarm's report and exit code.
+
+import { founderOf } from '../../../bootstrap/ticket.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { err, out } from '../../adapters/terminal.ts';
+import { type ExitName, fail, ok, type Result } from '../../base/errors.ts';
+import { removeResults } from '../../runtime/run-folder.ts';
+import { type ComposeInit, composeNode } from '../compose/compose-node.ts';
+import { checkProgramVersion, settingsOf } from '../compose/joining.ts';
+import { openOutputs } from '../compose/outputs.ts';
+import { currentTicket } from '../control/current-ticket.ts';
+import { collectReport } from '../control/folder-target.ts';
+import { type RememberedSwarm, recordMembers } from '../control/member-file.ts';
+import { loadOperatorKey } from '../control/operator.ts';
+import { readSwarmSummary, resultsFolderOf } from '../control/report-location.ts';
+import type { OpenConsole } from '../options/console-flags.ts';
+import { programVersion } from '../program-version.ts';
+import { showSummary } from '../run-report.ts';
+import { type DriveRunOptions, driveRun, writeSummaryOutputs } from './drive-run.ts';
+import { wantsColor } from './live-dashboard.ts';
+
+export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' | 'flags'> {
+  readonly remembered: RememberedSwarm;
+  readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
+}
+
+/** Prefers the port in the first ticket, which the other nodes keep dialing. */
+function formerListen({ node: { listen }, remembered: { ticket } }: RejoinInit): ComposeInit['listen'] {
+  const port = /\/tcp\/(\d+)/.exec(ticket.seeds[0] ?? '')?.[1];
+  if (port === undefined) return listen;
+  return 'preferredPort' in listen
+    ? { preferredPort: Number(port) }
+    : listen.map((address) => address.replace(/\/tcp\/0$/, `/tcp/${port}`));
+}
+
+/** A run that is ending admits no node and would not wait for this one, so only its report is fetched. */
+async function awaitEnd({ folder, flags }: RejoinInit): Promise<Result<ExitName>> {
+  await collectReport(folder);
+  const summary = readSwarmSummary(folder);
+  if (summary === null) return fail({ code: 'QUILT_RUN_OVER', message: 'the run ended before its report reached this machine' });
+  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode });
+  writeSummaryOutputs(summary, flags);
+  return ok(summary.verdict.exit);
+}
+
+export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Promise<Result<ExitName>> {
+  const { prepared, folder, flags } = init;
+  const { ticket, list } = init.remembered;
+  const versionProblem = checkProgramVersion(ticket.program);
+  if (versionProblem !== null) return fail(versionProblem);
+  const operator = loadOperatorKey(folder);
+  if (!operator.ok) return operator;
+  const ticketText = currentTicket(ticket, list.members, operator.value, wallNowMs());
+  if (!ticketText.ok) return ticketText;
+  out(ticketText.value);
+  const others = list.members.filter(({ node }) => node !== founderOf(ticket));
+  if (['draining', 'sealed'].includes(list.phase) && others.some(({ isVoter }) => isVoter)) return awaitEnd(init);
+  const outputs = await openOutputs(flags, { keepsRun: true });
+  if (!outputs.ok) return outputs;
+  const runFolder = resultsFolderOf(folder);
+  const composed = await composeNode({
+    ...settingsOf(ticket),
+    ...init.node,
+    seeds: others.flatMap(({ addresses }) => addresses),
+    listen: formerListen(init),
+    labels: { name: 'seed', ...init.node.labels },
+    dataFolder: folder,
+    runFolder,
+    role: 'witness',
+    price: null,
+    version: programVersion(),
+    waitsLongerForCoordinator: true,
+    outputs: outputs.value,
+  });
+  if (!composed.ok) return composed;
+  removeResults(runFolder);
+  err(`rejoining swarm ${ticket.swarmId}, which keeps the scenario, policies and limits of its first start`);
+  const exited = recordMembers(folder, composed.value.node).then(() => composed.value.exited);
+  const swarm = { swarmId: ticket.swarmId, swarmKey: ticket.swarmKey, operator: operator.value };
+  const seed = { ...composed.value, exited, swarm, ticket: ticketText.value, localAddresses: [] };
+  const submitted = list.runId === null ? {} : { runId: list.runId, isSubmitted: true };
+  return ok(await driveRun({ seed, prepared, folder, flags, managed: null, ...submitted }, openConsole));
+}
