@@ -10,6 +10,7 @@ import { electedCoordinators } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
 import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
+import { troublesOf } from './trouble/trouble-facts.ts';
 
 /**
  * Waiting one anti-entropy round for these kinds would delay the whole swarm. All others spread in batches, which keeps
@@ -43,6 +44,7 @@ const COORDINATOR_KINDS: ReadonlySet<EntryKind> = new Set([
   'meeting',
   'setup',
   'ready',
+  'trouble',
   'complete',
   'done',
   'bye',
@@ -68,12 +70,19 @@ export function sendEntries(effects: Effects, to: NodeId, entries: readonly Entr
   else effects.send.push({ to, message: { type: 'entries', entries: [...entries] } });
 }
 
+function applyAndReportTroubles({ facts, config }: NodeState, effects: Effects, entry: Entry): void {
+  const node = entry.author;
+  const known = troublesOf(facts, node);
+  applyEntry(facts, entry, config.verifyCommand);
+  for (const message of troublesOf(facts, node)) if (!known.includes(message)) effects.report.push({ event: 'trouble', node, message });
+}
+
 /** Appends one local entry and announces it. */
 export function append<K extends EntryKind>(state: NodeState, effects: Effects, kind: K, body: EntryBodies[K]): Entry {
   const self = state.config.self;
   const entry = state.config.seal({ ...nextHeader(state.log, self), kind, body } as EntryDraft);
   appendOwn(state.log, entry);
-  applyEntry(state.facts, entry, state.config.verifyCommand);
+  applyAndReportTroubles(state, effects, entry);
   effects.persist.push(entry);
   noteProgress(state, self, null);
   refreshDerived(state);
@@ -110,7 +119,7 @@ export function receiveEntries(state: NodeState, effects: Effects, entries: read
   }
   let notedAuthor: NodeId | null = null;
   for (const entry of accepted) {
-    applyEntry(state.facts, entry, state.config.verifyCommand);
+    applyAndReportTroubles(state, effects, entry);
     effects.keep.push(entry);
     if (entry.kind === 'hello' || entry.kind === 'addresses') learnAddresses(state, effects, entry.author, entry.body.addresses);
     if (entry.kind === 'hello') effects.report.push({ event: 'joined', node: entry.author });

@@ -9,6 +9,7 @@ import { createHeap, type Heap } from '../base/heap.ts';
 import type { NodeLoad } from '../plan/overload.ts';
 import type { Plan, Shard, ShardId } from '../plan/plan-types.ts';
 import type { Capabilities, NodeId, RosterMember } from './messages.ts';
+import { type Exclusion, isExcluded } from './trouble/work.ts';
 
 export interface Assignment {
   /** Owner by shard ID. Null if the shard is unplaceable, or was lost under a policy that tolerates node loss. */
@@ -21,6 +22,7 @@ export interface Assignment {
 interface Bin {
   readonly node: NodeId;
   readonly capabilities: Capabilities;
+  readonly exclusion: Exclusion | undefined;
   filledMillicores: number;
 }
 
@@ -46,6 +48,7 @@ export function canRun(shard: Shard, capabilities: Capabilities): boolean {
 
 function unplaceableReason(shard: Shard, bins: readonly Bin[]): string {
   if (bins.length === 0) return 'no load node is left';
+  if (bins.some((bin) => canRun(shard, bin.capabilities))) return 'every suitable node has reported that it cannot run it';
   if (!bins.some((bin) => bin.capabilities.types.includes(shard.type))) return `no node can run endpoints of type '${shard.type}'`;
   const labels = Object.entries(shard.constraints).map(([label, value]) => `${label}=${value}`);
   return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
@@ -57,11 +60,16 @@ const isIdleWithRoom = (bin: Bin, millicores: number): boolean => bin.filledMill
 const byNodeId = (a: Bin, b: Bin): number => (a.node < b.node ? -1 : 1);
 
 function batchesOf(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
-  const shardsByKind = Map.groupBy(shards, ({ kind, type, constraints }) => canonicalJson([kind, type, constraints]));
+  const restrictedGroups = new Set(
+    bins.flatMap(({ exclusion }) => (exclusion === undefined || exclusion.work === 'all' ? [] : exclusion.work)),
+  );
+  const shardsByKind = Map.groupBy(shards, ({ kind, type, constraints, groupIndex }) =>
+    canonicalJson([kind, type, constraints, restrictedGroups.has(groupIndex) ? groupIndex : null]),
+  );
   return [...shardsByKind.values()].map((similarShards) => ({
     sample: similarShards[0]!,
     shards: similarShards,
-    eligible: bins.filter((bin) => canRun(similarShards[0]!, bin.capabilities)),
+    eligible: bins.filter((bin) => canRun(similarShards[0]!, bin.capabilities) && !isExcluded(bin, similarShards[0]!.groupIndex)),
   }));
 }
 
@@ -154,7 +162,7 @@ export interface PlacementRequest {
 export function placeShards({ plan, previous, nodes, movable, onlyTo }: PlacementRequest): Assignment {
   const bins = nodes
     .filter(({ role }) => role === 'load')
-    .map(({ node, capabilities }): Bin => ({ node, capabilities, filledMillicores: 0 }));
+    .map(({ node, capabilities, exclusion }): Bin => ({ node, capabilities, exclusion, filledMillicores: 0 }));
   const binByNode = new Map<NodeId | null | undefined, Bin>(bins.map((bin) => [bin.node, bin]));
   // A movable shard keeps its capacity on its current owner until a joiner takes it.
   const placed = new Map<ShardId, Bin>();

@@ -23,6 +23,7 @@ import {
   type RosterMember,
 } from './messages.ts';
 import { firstCommittee, membersOf } from './quorum.ts';
+import { HOOK_WORK, isExcluded } from './trouble/work.ts';
 
 export interface ChainView extends ChainPosition {
   /** The last decision, or null before the first. */
@@ -31,9 +32,9 @@ export interface ChainView extends ChainPosition {
   readonly roster: ReadonlyMap<NodeId, RosterMember>;
   /** The members of the first roster. */
   readonly originals: ReadonlySet<NodeId>;
-  /** The node that runs the setup: the first load node of the first roster. It never changes, so the setup is never repeated. */
+  /** The node that runs the setup: the first load node that can. It never changes once the setup may have begun. */
   readonly setupNode: NodeId | null;
-  /** The node that runs the teardown: the load node that has been up for the longest. It changes only when that node is down. */
+  /** The node that runs the teardown: of the load nodes that can, the one that has been up for the longest. */
   readonly teardownNode: NodeId | null;
   readonly committee: Committee;
   /** The decision that established the committee, and its position. Null while the founder is the only voter. */
@@ -101,11 +102,16 @@ function manifestOf(facts: LogFacts, ref: DecisionRef | null): Manifest | null {
   return found?.signed.order.order === 'manifest' ? found.signed.order.manifest : null;
 }
 
+function keepsSetup(roster: ChainView['roster'], node: NodeId | null): boolean {
+  const member = node === null ? undefined : roster.get(node);
+  return member !== undefined && (!isExcluded(member, HOOK_WORK) || member.exclusion?.hasStartedSetup === true);
+}
+
 function buildChainView(facts: LogFacts, founder: NodeId, term: number, decisions: readonly DecisionEntry[]): ChainView | null {
   const roster = new Map<NodeId, RosterMember>();
   const silentMs = new Map<NodeId, number>();
   const votersEver = new Set([founder]);
-  const liveLoadNodes = new Set<NodeId>();
+  const hookNodes = new Set<NodeId>();
   const derived = { ...emptyChain(founder), term, length: decisions.length, decisions, roster, silentMs, votersEver };
   for (const [index, entry] of decisions.entries()) {
     switch (entry.kind) {
@@ -119,14 +125,15 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
         for (const member of entry.body.add) {
           roster.set(member.node, member);
           silentMs.delete(member.node);
-          if (member.role === 'load') liveLoadNodes.add(member.node);
+          if (member.role === 'load' && !isExcluded(member, HOOK_WORK)) hookNodes.add(member.node);
+          else hookNodes.delete(member.node);
         }
-        derived.setupNode ??= [...liveLoadNodes][0] ?? null;
+        if (!keepsSetup(roster, derived.setupNode)) derived.setupNode = [...hookNodes][0] ?? null;
         break;
       case 'down':
         for (const removed of entry.body.nodes) {
           silentMs.set(removed.node, removed.silentMs);
-          liveLoadNodes.delete(removed.node);
+          hookNodes.delete(removed.node);
         }
         break;
       case 'committee':
@@ -146,7 +153,7 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
     }
     derived.tip = refOf(entry);
   }
-  const [teardownNode = null] = liveLoadNodes;
+  const [teardownNode = null] = hookNodes;
   return { ...derived, teardownNode, voters: membersOf(derived.committee), down: new Set(silentMs.keys()) };
 }
 
@@ -178,11 +185,21 @@ function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nod
 function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, nodes: RosterMember[], reassign: boolean): Assignment {
   const movable = new Set<ShardId>();
   const movableFromMs = entry.body.movableFromMs;
+  const added = new Map<NodeId | null | undefined, RosterMember>(entry.body.add.map((member) => [member.node, member]));
+  const owners = [...previous.owners];
   for (const shard of plan.shards) {
     const notStarted = movableFromMs >= 0 && shard.kind === 'endpoints' && shard.startMs >= movableFromMs;
-    if (notStarted || (reassign && previous.owners[shard.id] === null)) movable.add(shard.id);
+    const isRevoked = isExcluded(added.get(owners[shard.id]), shard.groupIndex);
+    if (isRevoked) owners[shard.id] = null;
+    if (notStarted || isRevoked || (reassign && previous.owners[shard.id] === null)) movable.add(shard.id);
   }
-  return placeShards({ plan, previous, nodes, movable, onlyTo: new Set(entry.body.add.map((member) => member.node)) });
+  return placeShards({
+    plan,
+    previous: { ...previous, owners },
+    nodes,
+    movable,
+    onlyTo: new Set(entry.body.add.map((member) => member.node)),
+  });
 }
 
 /** An assignment with the state needed to update it incrementally, so that a decision costs only the shards that it affects. */
@@ -213,6 +230,14 @@ function noteDepartures({ departures }: AssignmentState, { owners, epochs }: Ass
   });
 }
 
+/** During the load, a member can become unable to run its shard only through a restart, so its progress is that of a crash. */
+function noteRevocations({ departures, plan, roster }: AssignmentState, { owners, epochs }: Assignment): void {
+  for (const { id, groupIndex } of plan.shards) {
+    const node = owners[id] ?? null;
+    if (node !== null && isExcluded(roster.get(node), groupIndex)) departures.set(claimKey(id, epochs[id] ?? 0), { node, silentMs: 0 });
+  }
+}
+
 function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: NodeLossPolicy): void {
   const { plan, roster, down, assignment: before } = derived;
   const reassign = policy.kind === 'reassign' || !derived.started;
@@ -221,6 +246,7 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
       roster.set(member.node, member);
       down.delete(member.node);
     }
+    if (derived.started && before !== null) noteRevocations(derived, before);
     const nodes = loadNodes(roster, down);
     derived.assignment = before === null ? assign(plan, nodes) : afterJoin(plan, before, entry, nodes, reassign);
   } else if (entry.kind === 'down' && before !== null) {

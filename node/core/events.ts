@@ -19,6 +19,7 @@ import type {
   SignedCommand,
   WindowFrame,
 } from './messages.ts';
+import type { Trouble } from './trouble/work.ts';
 
 /** Summary of the windows in this node's replica (core/delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {
@@ -46,6 +47,10 @@ export type NodeEvent =
   /** Response to 'load-plan': the scenario bundle was fetched, verified and expanded. */
   | { readonly type: 'plan-loaded'; readonly nowMs: number; readonly plan: Plan }
   | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
+  /** Follows 'plan-loaded', once the node has started its workers and looked for the programs and targets of the plan. */
+  | { readonly type: 'preflight-finished'; readonly nowMs: number; readonly troubles: readonly Trouble[] }
+  /** A later trouble, such as the death of a worker. */
+  | { readonly type: 'incident'; readonly nowMs: number; readonly message: string }
   /** Response to 'run-hook'. `data` is the encrypted result of a setup, which the core does not interpret. */
   | { readonly type: 'hook-finished'; readonly nowMs: number; readonly hook: Hook; readonly data: string; readonly problem: string | null }
   /** Responses to 'provision'. */
@@ -217,6 +222,7 @@ export type NodeReportEvent =
   | { readonly event: 'clock-jumped'; readonly byMs: number }
   /** The factor applies from `fromMs` after T0, which was `agoMs` ago. */
   | { readonly event: 'scaled'; readonly group: string; readonly factor: number; readonly fromMs: number; readonly agoMs: number }
+  | { readonly event: 'trouble'; readonly node: NodeId; readonly message: string }
   | { readonly event: 'warning'; readonly message: string }
   | { readonly event: 'problem'; readonly message: string };
 

@@ -14,6 +14,7 @@ import {
   type SignedCommand,
 } from './messages.ts';
 import { applyToRecords, type ClaimRecord } from './progress/records.ts';
+import { applyTrouble, detectCrash, type NodeTroubles } from './trouble/trouble-facts.ts';
 
 /** Entries that record a coordinator's decisions. Only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
@@ -59,6 +60,8 @@ export interface LogFacts {
   /** Nodes that released their claims in order to leave. */
   readonly leaving: Set<NodeId>;
   readonly byes: Set<NodeId>;
+  /** Healthy nodes are absent. */
+  readonly troubles: Map<NodeId, NodeTroubles>;
   /** Incremented by any entry that can change membership, coordinator, chain or commands. Used to invalidate caches. */
   version: number;
   /** Incremented only by entries that can change the coordinator or chain, so that a join does not rebuild the chain. */
@@ -89,6 +92,7 @@ export const createLogFacts = (): LogFacts => ({
   faultReports: [],
   leaving: new Set(),
   byes: new Set(),
+  troubles: new Map(),
   version: 0,
   chainVersion: 0,
   ignored: 0,
@@ -163,6 +167,7 @@ function applyCommand(
 export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (command: SignedCommand) => boolean): void {
   switch (entry.kind) {
     case 'hello':
+      detectCrash(facts, entry);
       facts.hellos.set(entry.author, entry);
       facts.changedAddresses.delete(entry.author);
       // If the node returns before it is declared down, it regains its released claims. Otherwise its shards have moved
@@ -228,6 +233,8 @@ export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (comman
     case 'done':
       facts.done.set(entry.author, entry.body);
       return;
+    case 'trouble':
+      return applyTrouble(facts, entry);
     case 'bye':
       facts.byes.add(entry.author);
       return;

@@ -6,6 +6,7 @@ import { assign, nodeLoadsOf } from './assign.ts';
 import { hasLeft, isResponsive } from './leader.ts';
 import type { RosterMember } from './messages.ts';
 import type { LeaderState, NodeState } from './state.ts';
+import { withExclusion } from './trouble/exclusions.ts';
 
 /** How long the load nodes wait for expected seeds. A seed that was lost must not hold up the run. */
 const SEED_WAIT_MS = 30_000;
@@ -19,7 +20,7 @@ export function applicants(state: NodeState): RosterMember[] {
   const members: RosterMember[] = [];
   for (const [node, { body }] of state.facts.hellos) {
     if (hasLeft(state, node) || (state.chain.roster.has(node) && !state.chain.down.has(node))) continue;
-    members.push({ node, voter: body.voter, role: body.role, capabilities: body.capabilities });
+    members.push(withExclusion(state, { node, voter: body.voter, role: body.role, capabilities: body.capabilities }));
   }
   return members.sort((a, b) => (a.node < b.node ? -1 : 1));
 }

@@ -62,6 +62,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     exits: new Map(),
     nominees: [],
     committeeStepMs: nowMs,
+    checking: new Set(),
     admittedMs: Number.NEGATIVE_INFINITY,
     nextReviewMs: nowMs,
     resigned: false,
@@ -159,6 +160,8 @@ export function onStatusReport(
 ): void {
   const { leader } = state;
   if (leader === null || statusReport.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
+  if (statusReport.isChecking === true) leader.checking.add(from);
+  else leader.checking.delete(from);
   const ackedAtMs = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
   if (ackedAtMs > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, ackedAtMs);
   if (!isActingLeader(state)) return;

@@ -13,12 +13,14 @@ import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingBlocker } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
-import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
+import type { EndReason, NodeId, Phase } from './messages.ts';
 import { lastOwnershipDecision } from './owned-shards.ts';
 import { drainMsMax, isSetUp, isTeardownDue, provisionedMeetings, setupProblem, teardownWaitMs } from './provisioning.ts';
 import { assessBeforeStart } from './reachability/redundancy.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
+import { confirmExclusions, strandedWorkProblem } from './trouble/exclusions.ts';
+import { nodeLossProblem } from './trouble/node-loss.ts';
 import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
 
 /** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
@@ -90,14 +92,14 @@ function advanceForming(state: NodeState, effects: Effects, leader: LeaderState)
   decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'capacity-never-reached', message, 'capacityNeverReached');
 }
 
-const liveLoadNodes = (state: NodeState): NodeId[] =>
+const usableLoadNodes = (state: NodeState): NodeId[] =>
   [...state.chain.roster.values()]
-    .filter((member) => member.role === 'load' && !state.chain.down.has(member.node))
+    .filter((member) => member.role === 'load' && !state.chain.down.has(member.node) && member.exclusion?.work !== 'all')
     .map((member) => member.node);
 
 /**
- * Checks the end conditions that apply in every phase before draining: operator stop, time limit, abort, and node loss
- * under a strict policy.
+ * Checks the end conditions that apply in every phase before draining: operator stop, time limit, abort, node loss
+ * under a strict policy, and work that no node can do.
  */
 function commonEndCondition(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | null {
   const { manifest } = state.chain;
@@ -107,32 +109,10 @@ function commonEndCondition(state: NodeState, leader: LeaderState): { reason: En
   if (state.nowMs - state.manifestSeenMs > manifest.wallMsMax) {
     return { reason: 'wall-limit', message: `the time limit is ${Math.round(manifest.wallMsMax / 1000)} s` };
   }
-  return nodeLossEndCondition(state, manifest.onNodeLoss);
-}
-
-function nodeLossEndCondition(
-  state: NodeState,
-  policy: NonNullable<NodeState['chain']['manifest']>['onNodeLoss'],
-): { reason: EndReason; message: string } | null {
-  const lost = [...state.chain.down].filter((node) => state.chain.roster.get(node)?.role === 'load');
-  if (lost.length === 0) return null;
-  if (liveLoadNodes(state).length === 0) return { reason: 'node-lost', message: 'every load node was lost' };
-  // A node that released its shards before leaving is not a loss, even after a new hello has voided its release.
-  const failedNodes = lost.filter((node) => state.chain.silentMs.get(node) !== RELEASED_SHARDS);
-  if (failedNodes.length === 0) return null;
-  if (policy.kind === 'fail') return { reason: 'node-lost', message: `${failedNodes.length} node(s) lost, and onNodeLoss is fail` };
-  if (policy.kind === 'reassign' || state.assignment === null || state.plan === null) return null;
-  let lostCount = 0;
-  let count = 0;
-  for (const shard of state.plan.shards) {
-    if (shard.kind !== 'endpoints') continue;
-    count += shard.count;
-    if (state.assignment.owners[shard.id] === null) lostCount += shard.count;
-  }
-  const percent = count === 0 ? 0 : (lostCount / count) * 100;
-  return percent > policy.percent
-    ? { reason: 'node-lost', message: `${percent.toFixed(1)} % of the load is lost, ${policy.percent} % is tolerated` }
-    : null;
+  const lossProblem = nodeLossProblem(state, manifest.onNodeLoss);
+  if (lossProblem !== null) return { reason: 'node-lost', message: lossProblem };
+  const message = strandedWorkProblem(state);
+  return message === null ? null : { reason: state.chain.phase === 'claiming' ? 'setup-failed' : 'node-lost', message };
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
@@ -151,7 +131,7 @@ function readinessObstacle(state: NodeState): { reason: EndReason; message: stri
   if (tip === null) return 'waiting';
   let waiting = state.startBlocker !== null || provisionedMeetings(state).facts.size < plan.meetingCount;
   const key = refKey(tip);
-  for (const node of liveLoadNodes(state)) {
+  for (const node of usableLoadNodes(state)) {
     const problem = state.facts.ready.get(node)?.get(key);
     if (problem === undefined) waiting = true;
     else if (problem !== null) return problem;
@@ -198,7 +178,9 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
 function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): void {
   // Before the start, each admission makes all nodes confirm their readiness again.
   if (isLargeSwarm(state.config) && (state.chain.phase === 'claiming' || state.nowMs < leader.admittedMs + ADMISSION_INTERVAL_MS)) return;
-  const joiners = applicants(state).filter(({ node }) => node !== state.config.self && isResponsive(state, leader, node));
+  const joiners = applicants(state).filter(
+    ({ node }) => node !== state.config.self && isResponsive(state, leader, node) && !leader.checking.has(node),
+  );
   if (joiners.length === 0) return;
   const { ownerLeaseMs, stopMs, downMarginMs, startLeadMs } = state.config.timing;
   const t0SwarmMs = state.chain.t0SwarmMs;
@@ -272,6 +254,7 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   leader.nextReviewMs = state.nowMs + (isLargeSwarm(state.config) ? REVIEW_MS.large : REVIEW_MS.small);
   if (state.chain.phase !== 'sealed') reviewCommittee(state, effects, leader);
   if (!isActingLeader(state)) return Number.POSITIVE_INFINITY;
+  confirmExclusions(state, effects, leader);
   declareDown(state, effects, leader);
   noteDepartures(state, leader);
   if (state.leave === 'no') advancePhase(state, effects, leader);

@@ -6,6 +6,7 @@
 import type { ExitName } from '../base/errors.ts';
 import type { Checkpoint } from '../plan/checkpoint.ts';
 import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
+import type { Exclusion, Trouble } from './trouble/work.ts';
 
 export const WIRE_VERSION = 3;
 
@@ -45,6 +46,8 @@ export interface RosterMember {
   readonly voter: boolean;
   readonly role: NodeRole;
   readonly capabilities: Capabilities;
+  /** Present if the node has ever failed a part of its preflight. */
+  readonly exclusion?: Exclusion;
 }
 
 /** The voters. `outgoing` is empty except during a membership change, when a quorum needs a majority of both lists. */
@@ -69,6 +72,8 @@ export interface Manifest {
   readonly stripes?: readonly number[];
   /** host:port patterns that nodes may send load to. Nodes reject all other targets (P7). */
   readonly targets: readonly string[];
+  /** Indexes of the targets whose names the operator's machine could not resolve. Each load node checks these itself. */
+  readonly unresolvedTargets?: readonly number[];
   readonly onNodeLoss: NodeLossPolicy;
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
   /** Time limit for the whole run, from manifest to seal. Every node enforces it locally (exit 115). */
@@ -164,8 +169,8 @@ export interface EntryBodies {
    */
   readonly lead: { readonly term: number; readonly base: DecisionRef | null };
   /**
-   * Decision: the first one seals the run's membership and references its manifest entry. Later ones add joiners or
-   * readmit `down` nodes.
+   * Decision: the first one seals the run's membership and references its manifest entry. Later ones add joiners,
+   * readmit `down` nodes, or change the exclusions of members.
    */
   readonly roster: {
     readonly term: number;
@@ -231,6 +236,8 @@ export interface EntryBodies {
     /** For `sealed`: the exit status of the whole swarm. */
     readonly exit: ExitName | null;
   };
+  /** Problems on the author's machine. The result of a preflight replaces that of the author's previous incarnation. */
+  readonly trouble: { readonly isPreflight: boolean; readonly troubles: readonly Trouble[] };
   readonly bye: { readonly reason: string };
 }
 
@@ -260,6 +267,7 @@ export const ENTRY_KINDS = [
   'addresses',
   'redundancy',
   'progress',
+  'trouble',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {
@@ -336,6 +344,8 @@ export type Message =
       /** The last heartbeat of that term that this node received. */
       readonly heartbeat: number;
       readonly sentMs: number;
+      /** Set while a load node's preflight is in progress, during which it is not admitted as a joiner. */
+      readonly isChecking?: boolean;
     }
   /** Response to a status report. Renews the owner's lease from the time when the report was SENT, and carries swarm time. */
   | {

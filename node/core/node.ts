@@ -35,6 +35,7 @@ import { createReachabilityState } from './reachability/state.ts';
 import { onProbeResult } from './reachability/survey.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
+import { finishPreflight, reportIncident } from './trouble/own-troubles.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
 
 /** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */
@@ -227,7 +228,11 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return refreshDerived(state);
     case 'plan-failed':
       state.planFailed = event.message;
-      return;
+      return finishPreflight(state, effects, [{ work: 'all', message: `cannot load the scenario: ${event.message}` }]);
+    case 'preflight-finished':
+      return finishPreflight(state, effects, event.troubles);
+    case 'incident':
+      return reportIncident(state, effects, event.message);
     case 'order':
       return onCommand(state, effects, event.order);
     case 'word':

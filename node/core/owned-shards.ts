@@ -16,6 +16,7 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
   wasBehind: false,
   wasMember: false,
   reconciledFor: null,
+  isChecked: false,
   readyFor: '',
   problem: null,
   startedT0SwarmMs: null,

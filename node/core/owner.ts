@@ -17,6 +17,7 @@ import { sendCheckpoints } from './progress/checkpoints.ts';
 import { takeCheckpoint } from './progress/resume.ts';
 import { isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
+import { mayTakeWork, reportIncident } from './trouble/own-troubles.ts';
 
 /** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */
 const LATE_START_MS = 2000;
@@ -29,7 +30,7 @@ const DISPATCH_LEAD_MS = 500;
 /** Reconciles the owned shards with the assignment: drops those that moved away and claims new ones. */
 function reconcile(state: NodeState, effects: Effects): void {
   const { owner, assignment, config } = state;
-  if (assignment === null || !state.chainComplete) return;
+  if (assignment === null || !state.chainComplete || !owner.isChecked) return;
   const last = owner.reconciledFor;
   const releases = state.facts.releases.size;
   if (last?.chain === state.chain && last.assignment === assignment && last.releases === releases) return;
@@ -46,7 +47,7 @@ function reconcile(state: NodeState, effects: Effects): void {
     0,
     'the shard moved to another node',
   );
-  if (state.chain.phase !== 'claiming' && state.chain.phase !== 'running') return;
+  if (!mayTakeWork(state) || (state.chain.phase !== 'claiming' && state.chain.phase !== 'running')) return;
   const newClaims: Claim[] = [];
   assignment.owners.forEach((node, shard) => {
     const claim = { shard, epoch: assignment.epochs[shard] ?? 0 };
@@ -81,11 +82,10 @@ function writeReady(state: NodeState, effects: Effects, decision: DecisionRef, p
 
 function announceReady(state: NodeState, effects: Effects): void {
   const { plan, owner, chain } = state;
-  if (!chain.roster.has(state.config.self) || chain.phase !== 'claiming') return;
+  if (!chain.roster.has(state.config.self) || chain.phase !== 'claiming' || !mayTakeWork(state)) return;
   const tip = lastOwnershipDecision(state);
   if (tip === null || owner.readyFor === refKey(tip)) return;
-  const problem = state.planFailed ?? owner.problem;
-  if (problem !== null) return writeReady(state, effects, tip, problem);
+  if (owner.problem !== null) return writeReady(state, effects, tip, owner.problem);
   // Without a lease this node could not start at T0.
   if (plan === null || state.assignment === null || owner.isLeaseExpired || !isSetUp(state)) return;
   for (const shard of owner.owned.values()) {
@@ -117,7 +117,9 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
     const checkpoint = takeCheckpoint(state, effects, shard.claim);
     if (checkpoint === null) continue;
     const mayHaveRun = !checkpoint.isFinal || checkpoint.atMs > 0;
-    const isRestart = mayHaveRun || shard.started || shard.claim.epoch > 1 || lateMs > LATE_START_MS;
+    // A shard that moved away from a node that could not run it has not been claimed before.
+    const wasClaimed = state.facts.claims.has(claimKey(shard.claim.shard, shard.claim.epoch - 1));
+    const isRestart = mayHaveRun || shard.started || wasClaimed || lateMs > LATE_START_MS;
     shard.stage = 'running';
     shard.started = true;
     owner.startedT0SwarmMs = chain.t0SwarmMs;
@@ -163,8 +165,7 @@ export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEven
       }
       if (event.problem === null) return;
       owner.problem = event.problem;
-      effects.report.push({ event: 'problem', message: event.problem });
-      return;
+      return reportIncident(state, effects, `cannot prepare the load: ${event.problem}`);
     case 'meetings-provisioned':
       return writeMeetings(state, effects, event.facts);
     case 'provision-failed':

@@ -8,6 +8,8 @@ import { CORE_LIMITS } from './config.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import type { NodeId } from './messages.ts';
 import type { Meetings, MeetingsCache, NodeState, SetupProgress } from './state.ts';
+import { mayTakeWork } from './trouble/own-troubles.ts';
+import { HOOK_WORK, isExcluded } from './trouble/work.ts';
 
 /** Longer messages would not fit into a log entry. */
 const PROBLEM_LENGTH_MAX = 1000;
@@ -67,7 +69,9 @@ export function setupProblem(state: NodeState): string | null {
   if (plan?.setup === undefined) return null;
   const { result } = setupProgress(state);
   if (result !== null) return result.problem;
-  return chain.setupNode !== null && chain.down.has(chain.setupNode) ? interruptedSetup('was lost') : null;
+  if (chain.setupNode === null) return null;
+  if (isExcluded(chain.roster.get(chain.setupNode), HOOK_WORK)) return interruptedSetup('was restarted');
+  return chain.down.has(chain.setupNode) ? interruptedSetup('was lost') : null;
 }
 
 const interruptedSetup = (cause: string): string =>
@@ -119,7 +123,7 @@ export function setupTick(state: NodeState, effects: Effects, isSelfDrained = fa
     owner.sharedSetupId = result.id;
     effects.start.push({ what: 'share-setup', data: result.data });
   }
-  if (owner.setup !== 'idle' || nowMs >= owner.grantUntilMs) return;
+  if (owner.setup !== 'idle' || nowMs >= owner.grantUntilMs || !mayTakeWork(state)) return;
   if (chain.setupNode === config.self && result === null) {
     if (isStarted) append(state, effects, 'setup', { stage: 'finished', data: '', problem: interruptedSetup('was restarted') });
     else if (chain.phase === 'claiming') {

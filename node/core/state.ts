@@ -158,6 +158,8 @@ export interface LeaderState {
   /** committee.ts: nodes that are about to become voters, and when the current step of that change began. */
   nominees: readonly NodeId[];
   committeeStepMs: number;
+  /** The nodes whose preflight was in progress at their last status report. */
+  readonly checking: Set<NodeId>;
   /** When joiners were last admitted. */
   admittedMs: number;
   /** When lifecycle.ts next reviews the swarm. */
@@ -207,6 +209,8 @@ export interface OwnerState {
   wasMember: boolean;
   /** The chain, assignment and release count that `owned` was last reconciled with. */
   reconciledFor: { readonly chain: ChainView; readonly assignment: Assignment; readonly releases: number } | null;
+  /** Whether this process has finished its preflight. */
+  isChecked: boolean;
   /** The decision for which `ready` was written. */
   readyFor: string;
   problem: string | null;

@@ -48,7 +48,8 @@ function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: 
   owner.nextReportMs = nowMs + (isSyncingClock(state) ? clockReportMs(state) : reportPeriodMs(state));
   const heartbeat = election.heartbeatTerm === term ? election.lastHeartbeat : 0;
   election.ackedHeartbeat = heartbeat;
-  effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs } });
+  const isChecking = state.config.role === 'load' && !owner.isChecked;
+  effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs, ...(isChecking && { isChecking }) } });
 }
 
 function extendGrant(state: NodeState, effects: Effects, untilMs: number): void {

@@ -8,6 +8,7 @@ import { provisionedMeetings, setupProgress } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
 import { redundancyWarning } from './reachability/warning.ts';
 import type { NodeState } from './state.ts';
+import { troublesOf } from './trouble/trouble-facts.ts';
 
 export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } | null => state.coordinator;
 
@@ -127,6 +128,7 @@ export function viewDigest(state: NodeState): string {
     [...facts.done].map(([node, done]) => `${node}:${done.windowLast}`).sort(),
     [...facts.leaving].sort(),
     [...facts.byes].sort(),
+    [...facts.troubles.keys()].sort().map((node) => [node, troublesOf(facts, node)]),
     facts.commands.map(({ entry }) => entry.hash),
     facts.ignored,
   ]);

@@ -137,6 +137,8 @@ export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string
     }
     case 'scaled':
       return scaledNote(report);
+    case 'trouble':
+      return { kind: 'trouble', level: 'error', text: `${nameOf(report.node)} ${report.message}` };
     case 'warning':
       return { kind: 'trouble', level: 'warning', text: report.message };
     case 'problem':

@@ -342,6 +342,7 @@ class RunningNode {
     const { scenario, plan } = loaded.value;
     this.#faultScheduler.begin({ schedule: scenario.faultSchedule, seed: scenario.seed, durationMs: plan.durationMs });
     this.#push({ type: 'plan-loaded', plan });
+    this.#push({ type: 'preflight-finished', troubles: [] });
   }
 
   /** A scout's samples from before the load are omitted, because minutes of idle time would let a host pass its thresholds. */

@@ -10,6 +10,7 @@ import { bundleRetryMs } from '../../node/runtime/load-run.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
 import { dialPeer, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network/network.ts';
+import { defectOf } from './spec.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 
@@ -153,11 +154,15 @@ function loadPlan(
   };
   if (node.hasBundle || start.from.some(canServeBundle)) {
     node.hasBundle = true;
-    const failed = random.bernoulli(world.spec.failureRates.loadPlanFails);
+    const defect = defectOf(world.spec, node);
+    const failed = random.bernoulli(world.spec.failureRates.loadPlanFails) || defect?.lacksPlan === true;
     const event: NodeEvent = failed
       ? { type: 'plan-failed', nowMs: 0, message: 'hashes differ' }
       : { type: 'plan-loaded', nowMs: 0, plan: world.spec.plan };
-    respond(world, node, random.between(5, 300), event);
+    const loadMs = random.between(5, 300);
+    respond(world, node, loadMs, event);
+    const troubles = defect === undefined ? [] : [{ work: defect.work, message: 'cannot find a program' }];
+    if (!failed) respond(world, node, loadMs + (defect?.checkMs ?? 0), { type: 'preflight-finished', nowMs: 0, troubles });
     return;
   }
   if (attemptsLeft <= 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });

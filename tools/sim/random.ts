@@ -41,4 +41,5 @@ export const RANDOM_STREAM = {
   variants: 11,
   setup: 12,
   singleLoss: 20,
+  defects: 24,
 } as const;

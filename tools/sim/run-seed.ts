@@ -4,6 +4,7 @@
 
 import { checkAvailability } from './checkers/availability.ts';
 import { type Checker, combineCheckers, type GuaranteeName, SimAlarm } from './checkers/checker.ts';
+import { checkDefects } from './checkers/defects.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
 import { checkOneCoordinator } from './checkers/p1-one-coordinator.ts';
 import { checkConvergence } from './checkers/p2-convergence.ts';
@@ -136,6 +137,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Si
     checkOneOwner,
     checkExactLoad,
     checkSetup,
+    checkDefects,
     checkNothingLeft,
     checkNothingLost,
     checkOnlyInvited,

@@ -3,9 +3,18 @@
 
 import type { Timing } from '../../node/core/config.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole } from '../../node/core/messages.ts';
+import type { Work } from '../../node/core/trouble/work.ts';
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { SimClock } from './clock.ts';
 import type { CostSpec } from './costs.ts';
+
+export interface NodeDefect {
+  readonly work: Work;
+  readonly lacksPlan: boolean;
+  /** How long the node takes to find it. */
+  readonly checkMs: number;
+  readonly when: 'always' | 'until-restart' | 'after-restart';
+}
 
 export interface NodeSpec {
   readonly index: number;
@@ -24,6 +33,7 @@ export interface NodeSpec {
   readonly bornMs: number;
   readonly clock: SimClock;
   readonly capabilities: Capabilities;
+  readonly defect?: NodeDefect;
 }
 
 export interface NetworkSpec {
@@ -121,6 +131,11 @@ export interface SimSpec {
 
 /** Returns the first witness, or the first node if the swarm has no witness. */
 export const founderOf = ({ nodes }: SimSpec): NodeId => (nodes.find(({ role }) => role === 'witness') ?? nodes[0]!).id;
+
+export function defectOf({ nodes }: SimSpec, { index, incarnation }: { index: number; incarnation: number }): NodeDefect | undefined {
+  const defect = nodes[index]?.defect;
+  return defect?.when === (incarnation > 1 ? 'until-restart' : 'after-restart') ? undefined : defect;
+}
 
 /** Returns the founder if it is not a voter. */
 export const observerOf = (spec: SimSpec): NodeSpec | undefined => spec.nodes.find(({ id, voter }) => !voter && id === founderOf(spec));

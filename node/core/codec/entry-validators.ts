@@ -36,6 +36,7 @@ import {
   SETUP_STAGES,
   type SignedCommand,
 } from '../messages.ts';
+import { type Exclusion, HOOK_WORK, TROUBLE_LIMITS, type Trouble } from '../trouble/work.ts';
 import type { WireHello, WireMember } from './node-role.ts';
 
 /**
@@ -72,6 +73,13 @@ const capabilitiesShape = fields<Capabilities>({
   labels: recordOf(nameShape, 64),
 });
 
+const workShape = eitherOf(
+  oneOf('all'),
+  listShape(integerOf(HOOK_WORK, TROUBLE_LIMITS.groupsMax - 1), TROUBLE_LIMITS.groupsMax - HOOK_WORK),
+);
+const troubleShape = fields<Trouble>({ work: workShape, message: textOf(TROUBLE_LIMITS.messageLengthMax) });
+const exclusionShape = fields<Exclusion>({ seq: countShape, work: workShape, hasStartedSetup: flagShape });
+
 /** A record, so that a reason added to messages.ts does not compile until it is listed here. */
 const END_REASONS: Readonly<Record<EndReason, true>> = {
   completed: true,
@@ -99,6 +107,7 @@ const manifestShape = fields<Manifest>({
   planHash: nameShape,
   stripes: optionalShape(listShape(countShape, 4096)),
   targets: listShape(nameShape, 1024),
+  unresolvedTargets: optionalShape(listShape(countShape, 1024)),
   onNodeLoss: eitherOf(fields({ kind: oneOf('reassign', 'fail') }), fields({ kind: oneOf('tolerate'), percent: numberShape })),
   onCoordinatorLoss: oneOf('terminate', 'reelect'),
   wallMsMax: numberShape,
@@ -139,7 +148,16 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     term: countShape,
     previous: nullOr(decisionShape),
     manifest: nullOr(decisionShape),
-    add: listShape(fields<WireMember>({ node: nodeShape, voter: flagShape, load: flagShape, capabilities: capabilitiesShape }), LIST_MAX),
+    add: listShape(
+      fields<WireMember>({
+        node: nodeShape,
+        voter: flagShape,
+        load: flagShape,
+        capabilities: capabilitiesShape,
+        exclusion: optionalShape(exclusionShape),
+      }),
+      LIST_MAX,
+    ),
     movableFromMs: numberShape,
   }),
   down: fields<EntryBodies['down']>({
@@ -188,6 +206,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     message: messageTextShape,
     exit: nullOr(oneOf(...Object.keys(EXIT))),
   }),
+  trouble: fields<EntryBodies['trouble']>({ isPreflight: flagShape, troubles: listShape(troubleShape, TROUBLE_LIMITS.perEntryMax) }),
   bye: fields<EntryBodies['bye']>({ reason: messageTextShape }),
 };
 

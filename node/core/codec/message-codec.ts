@@ -4,7 +4,18 @@
 // cannot block anti-entropy between two honest nodes.
 
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
-import { bytesOf, fields, flagShape, listShape, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
+import {
+  bytesOf,
+  fields,
+  flagShape,
+  listShape,
+  nullOr,
+  numberShape,
+  oneOf,
+  optionalShape,
+  recordOf,
+  type Shape,
+} from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { CORE_LIMITS } from '../config.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
@@ -65,6 +76,7 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
     term: countShape,
     heartbeat: countShape,
     sentMs: numberShape,
+    isChecking: optionalShape(flagShape),
   }),
   'status-ack': message('status-ack', {
     term: countShape,

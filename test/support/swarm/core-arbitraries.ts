@@ -104,6 +104,14 @@ const content: fc.Arbitrary<EntryContent> = fc.oneof(
   fc.record({ term, warning: fc.constantFrom(null, 'a', 'b') }).map((body): EntryContent => ({ kind: 'redundancy', body })),
   fc.record({ term }).map((body): EntryContent => ({ kind: 'returned', body })),
   fc.record({ checkpoints, unstarted: claims }).map((body): EntryContent => ({ kind: 'progress', body })),
+  fc
+    .record({
+      isPreflight: fc.boolean(),
+      troubles: fc.array(fc.record({ work: fc.oneof(fc.constant('all' as const), fc.subarray([-2, -1, 0, 1])), message: fc.string() }), {
+        maxLength: 2,
+      }),
+    })
+    .map((body): EntryContent => ({ kind: 'trouble', body })),
   fc.record({ claims }).map((body): EntryContent => ({ kind: 'complete', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })

@@ -149,6 +149,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const respond = (id: NodeId, start: StartEffect): void => {
     if (unanswered.includes(start.what)) return;
     if (start.what === 'load-plan') post(10, id, { type: 'plan-loaded', plan });
+    if (start.what === 'load-plan') post(10, id, { type: 'preflight-finished', troubles: [] });
     if (start.what === 'prepare') post(DELAY_MS.worker, id, { type: 'prepared', claims: start.claims, problem: null });
     if (start.what === 'provision') {
       post(DELAY_MS.worker, id, {

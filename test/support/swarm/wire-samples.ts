@@ -105,6 +105,7 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
     exit: 'pass',
   },
   bye: { reason: 'sealed' },
+  trouble: { isPreflight: true, troubles: [{ work: [0, -2], message: 'cannot run group calls: no sipp' }] },
   complete: { claims: [{ shard: 7, epoch: 2 }] },
   setup: { stage: 'part', data: 'c2VjcmV0', problem: null },
 };

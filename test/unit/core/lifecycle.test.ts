@@ -147,7 +147,6 @@ describe('a run ends', () => {
   });
 
   it.each<[string, Parameters<Story['dispatch']>[1], string]>([
-    ['a plan that cannot be loaded', { type: 'plan-failed', message: 'no such bundle' }, 'no such bundle'],
     ['a meeting that cannot be created', { type: 'provision-failed', claim: { shard: 0, epoch: 1 }, message: 'HTTP 503' }, 'HTTP 503'],
     ['workers that cannot run it', { type: 'prepared', claims: [], problem: 'no sipp here' }, 'no sipp here'],
   ])('when setup fails: %s', (_, event, message) => {
@@ -157,6 +156,18 @@ describe('a run ends', () => {
     story.dispatch('n1', event);
     story.until(4000);
     expect(endingOf(story)).toEqual({ reason: 'setup-failed', message });
+  });
+
+  it('when setup fails: a plan that no load node can load', () => {
+    const story = createStory(3, STORY_PLAN, ['prepare', 'provision']);
+    submit(story);
+    story.until(2000);
+    for (const node of ['n0', 'n1', 'n2']) story.dispatch(node, { type: 'plan-failed', message: 'no such bundle' });
+    story.until(4000);
+    expect(endingOf(story)).toEqual({
+      reason: 'setup-failed',
+      message: 'no usable node: n0, n1, n2 cannot load the scenario: no such bundle',
+    });
   });
 
   it('when its time limit has passed', () => {

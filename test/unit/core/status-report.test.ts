@@ -22,6 +22,7 @@ function ownerB(t0SwarmMs = 1000): { builder: LogBuilder; subject: SingleNode; l
   const manifest = builder.manifest('a');
   const roster = builder.roster('a', 1, builder.found('a', VOTERS), manifest, VOTERS);
   subject.receiveEntries(builder.entries);
+  subject.dispatch({ type: 'preflight-finished', troubles: [] });
   const prepare = subject.dispatch({ type: 'plan-loaded', plan: PLAN }).start.find(({ what }) => what === 'prepare');
   if (prepare?.what !== 'prepare') throw new Error('b owns nothing');
   subject.dispatch({ type: 'prepared', claims: prepare.claims, problem: null });

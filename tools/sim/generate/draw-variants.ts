@@ -5,6 +5,7 @@ import { COORDINATOR_TIMEOUT_MS, timingFor } from '../../../node/core/config.ts'
 import { drawCosts } from '../costs.ts';
 import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import { type FaultKind, type FaultSpec, founderOf, type NodeSpec, type SimFaultTarget, type SimSpec } from '../spec.ts';
+import { withDefects } from './draw-defects.ts';
 import { ALL_FAULTS, drawFaults } from './draw-faults.ts';
 
 /** In a seed without faults, every node has joined and the committee is in place by this time. */
@@ -130,5 +131,5 @@ export function withVariants(drawn: SimSpec): SimSpec {
     if (random.bernoulli(0.12)) spec = withObserver(random, spec);
     else if (spec.isHarmless && random.bernoulli(0.4)) spec = withStall(random, spec);
   }
-  return { ...withSetup(spec), ...drawCosts(spec.seed, spec.nodes.length) };
+  return { ...withDefects(withSetup(spec)), ...drawCosts(spec.seed, spec.nodes.length) };
 }
