@@ -106,6 +106,10 @@ export async function driveRun(
   const dashboard = flags.quiet ? null : startLiveDashboard({ clock, color, plain: isPlain, status: () => fetchStatus(seed) });
   const print = (text: string): void => (dashboard === null ? err(text) : dashboard.print(text));
 
+  // The dashboard polls too rarely to show this before the load, and --quiet must not hide it.
+  node.onReport((report) => {
+    if (report.event === 'redundancy' && report.warning !== null) print(`warning: ${sanitizeLine(report.warning)}`);
+  });
   managed?.watch?.(print, ({ exit, message }) => node.signal('now', { exit, reason: message, graceMsMax: 0 }));
   const runStopper = prepared === null ? null : createStopper({ node, runId, sendCommand, print, after: clock.after, managed });
   if (runStopper === null) leaveOnSignals(node);

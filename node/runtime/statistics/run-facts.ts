@@ -5,6 +5,7 @@ import type { MissingWindows } from '../../core/events.ts';
 import { hasLeft } from '../../core/leader.ts';
 import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { provisionedMeetings } from '../../core/provisioning.ts';
+import { redundancyWarning } from '../../core/reachability/warning.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
 import { areDispensable, nodeName } from '../../core/view.ts';
 import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
@@ -280,6 +281,7 @@ export function dashboardFacts(
     coordinator: coordinator === null ? null : nodeName(state, coordinator.node),
     term: coordinator?.term ?? 0,
     voters: [...chain.voters].map((node) => ({ name: nodeName(state, node), isLive: !chain.down.has(node) && !facts.byes.has(node) })),
+    redundancyWarning: redundancyWarning(state),
     groups: (run?.scenario.groups ?? []).map(({ name, type }) => {
       const plannedAt = (atMs: number): number =>
         run === null || isOver || atMs < 0 ? 0 : plannedActive(run.scenario, name, atMs, scales);

@@ -131,7 +131,7 @@ export function renderDashboard(view: DashboardView, size: DashboardSize, style:
     [groups, 3],
     [requests, 4],
     [quality, 3],
-    [committee, 1],
+    [committee, 4],
     [groups, 6],
     [phase, 1],
     [requests, 6],

@@ -81,6 +81,13 @@ it('the live view names the voters and marks a lost one', () => {
   expect(lines.length).toBeLessThanOrEqual(24);
 });
 
+it('the live view shows the whole redundancy warning instead of the voters', () => {
+  const redundancyWarning = `the run would not survive the loss of seed: ${'and more '.repeat(12)}(10.0.0.2:4001)`;
+  const text = renderDashboard({ ...feed.state(300, 0, 1).board, redundancyWarning }, { columns: 80, rows: 30 }, style).join(' ');
+  expect(text.replaceAll(/ +/g, ' ')).toContain(`! ${redundancyWarning}`);
+  expect(text).not.toContain('voters 5/5');
+});
+
 it('the summary shows the committee and tainted nodes although many nodes were lost', () => {
   const report = feed.report(600, 0);
   const nodes = members.map(
