@@ -10,32 +10,19 @@
 import { hashString } from '../base/rng.ts';
 import { CORE_LIMITS } from './config.ts';
 import type { Effects } from './events.ts';
-import { entryAt, heldSeq } from './log.ts';
+import { heldSeq } from './log.ts';
 import type { Entry, Message, NodeId } from './messages.ts';
+import { addressesOf } from './reachability/addresses.ts';
 import type { NodeState, PeerSync, SyncState } from './state.ts';
+import { idlePeriodMs, isAwaited, nextRoundAtMs, RESPONSE_MS_MAX } from './sync/pace.ts';
+import { hasLeftOrFailed, refer, sample } from './sync/referral.ts';
 
-/**
- * A requested range is not requested from another peer for this long. If it were shorter than a busy machine's response
- * time, everything would arrive twice.
- */
-const REQUEST_RETRY_MS = 1500;
-/**
- * Slow responses mean overloaded peers, which retries and frequent rounds would slow further. Both intervals therefore
- * follow the measured response time, up to this limit.
- */
-const RESPONSE_MS_MAX = 2000;
 /** A node with this many peers refers further ones to other nodes, so that a seed does not send the log to every joiner. */
 const PEERS_MAX = CORE_LIMITS.neighborsMax * 3;
 /** A node with more connections than this is a seed or a voter, and leaves the greeting to the nodes that dial it. */
 const CONNECTED_GREETING_MAX = PEERS_MAX * 2;
 /** Maximum number of peers that receive an announcement per round. The others wait for the next round, which limits the message rate. */
 const ANNOUNCEMENTS_PER_ROUND_MAX = CORE_LIMITS.neighborsMax * 2;
-/**
- * Each group of this many authors adds one sync period between rounds, up to ROUND_PERIODS_MAX. In a large swarm every
- * round has updates, and a message costs far more than an entry in it.
- */
-const AUTHORS_PER_PERIOD = 25;
-const ROUND_PERIODS_MAX = 4;
 /**
  * While a large swarm forms, neighbors are chosen only once half of the expected nodes, or this many, are known.
  * Otherwise all nodes would choose the first few.
@@ -58,13 +45,22 @@ export const createSyncState = (): SyncState => ({
   unreachable: new Map(),
   referrals: new Map(),
   responseMs: 0,
-  nextRoundMs: 0,
+  lastRoundMs: Number.NEGATIVE_INFINITY,
+  greetedAtMs: Number.NEGATIVE_INFINITY,
+  isServed: false,
 });
 
 function ensurePeerSync(state: NodeState, peer: NodeId): PeerSync {
   let sync = state.sync.peers.get(peer);
   if (sync === undefined) {
-    sync = { known: new Map(), unannounced: new Set(), chosen: false, lastReceivedMs: state.nowMs, lastSentMs: Number.NEGATIVE_INFINITY };
+    sync = {
+      known: new Map(),
+      unannounced: new Set(),
+      chosen: false,
+      lastReceivedMs: state.nowMs,
+      lastSentMs: Number.NEGATIVE_INFINITY,
+      comparedAtMs: Number.NEGATIVE_INFINITY,
+    };
     state.sync.peers.set(peer, sync);
   }
   return sync;
@@ -75,8 +71,7 @@ export function noteProgress(state: NodeState, author: NodeId, from: NodeId | nu
   const seq = heldSeq(state.log, author);
   const source = from === null ? undefined : state.sync.peers.get(from);
   for (const sync of state.sync.peers.values()) if (sync !== source && (sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
-  const dueMs = Math.max(state.sync.nextRoundMs, state.nowMs + state.config.timing.syncMs);
-  state.sync.announceAtMs = Math.min(state.sync.announceAtMs, dueMs);
+  state.sync.announceAtMs = Math.min(state.sync.announceAtMs, state.nowMs + state.config.timing.syncMs);
 }
 
 /** An object without a prototype starts as a hash table. Otherwise V8 creates a hidden class for every order of authors. */
@@ -100,13 +95,14 @@ function greet(state: NodeState, effects: Effects, peer: NodeId): void {
   effects.send.push({ to: peer, message: { type: 'have', have: {}, digest: state.log.digest, full: false } });
 }
 
-const hasLeftOrFailed = (state: NodeState, node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
-
 /** Returns the sorted candidates for neighbors. */
 function candidates(state: NodeState): NodeId[] {
   const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !hasLeftOrFailed(state, node)).sort();
   // Machines can fail silently. A node whose neighbors have all failed would otherwise stay cut off from the live ones.
   const reachable = known.filter((node) => (state.sync.unreachable.get(node) ?? 0) <= state.nowMs);
+  // Every newcomer knows the founder and the voters, so in a large swarm they would become the neighbors of most nodes.
+  const ordinary = reachable.filter((node) => node !== state.config.founder && !state.chain.voters.has(node));
+  if (state.config.expectNodes > SMALL_SWARM_NODES && ordinary.length >= CORE_LIMITS.neighborsMax) return ordinary;
   return reachable.length > 0 ? reachable : known;
 }
 
@@ -137,14 +133,14 @@ function canChooseLater(state: NodeState): boolean {
   const expected = config.expectNodes + config.expectWitnesses;
   const isForming = chain.roster.size === 0 && facts.hellos.size < Math.min(NEIGHBOR_CANDIDATES_MIN, expected / 2);
   // A referred node has no peer to learn from until it chooses neighbors.
-  if (expected > SMALL_SWARM_NODES && isForming && sync.peers.size > 0) return true;
+  if (expected > SMALL_SWARM_NODES && isForming && sync.isServed && sync.peers.size > 0) return true;
   let liveCount = 0;
   for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) liveCount += 1;
   return liveCount >= CORE_LIMITS.neighborsMax;
 }
 
 function dial(state: NodeState, effects: Effects, peer: NodeId): void {
-  effects.dial.push({ peer, addresses: state.facts.hellos.get(peer)?.body.addresses ?? [], connect: true });
+  effects.dial.push({ peer, addresses: addressesOf(state, peer), connect: true });
 }
 
 function refreshNeighbors(state: NodeState, effects: Effects): void {
@@ -186,10 +182,6 @@ export function peerDown(state: NodeState, peer: NodeId): void {
   state.sync.peers.delete(peer);
   state.sync.neighborsDirty = true;
 }
-
-/** Returns whether the response to a request is still expected. */
-const isAwaited = ({ sync, nowMs }: NodeState, requestedAtMs: number): boolean =>
-  nowMs - requestedAtMs < Math.max(REQUEST_RETRY_MS, 4 * sync.responseMs);
 
 /**
  * Requests from `peer` all entries that it is known to hold, that are missing here, and that are not already requested.
@@ -239,30 +231,6 @@ export function requestElection(state: NodeState, effects: Effects, coordinator:
 }
 
 /**
- * Sends `peer` the hellos of a few connected nodes, once. They are taken from the half that connected last, because
- * otherwise the first joiners would become the neighbors of every node.
- */
-function refer(state: NodeState, effects: Effects, peer: NodeId): void {
-  const referral = state.sync.referrals.get(peer);
-  if (referral === undefined || referral.isSent) return;
-  referral.isSent = true;
-  const hellos: Entry[] = [];
-  for (const node of state.sync.connected) {
-    const first = entryAt(state.log, node, 1);
-    if (node !== peer && first?.kind === 'hello' && first.body.addresses.length > 0 && !hasLeftOrFailed(state, node)) hellos.push(first);
-  }
-  const recent = hellos.slice(-Math.max(CORE_LIMITS.neighborsMax, hellos.length >> 1));
-  const entries = sample(state, recent);
-  if (entries.length > 0) effects.send.push({ to: peer, message: { type: 'entries', entries } });
-}
-
-/** Removes as many random items as a node has neighbors, and returns them. */
-function sample<T>(state: NodeState, items: T[]): T[] {
-  if (items.length <= CORE_LIMITS.neighborsMax) return items.splice(0);
-  return Array.from({ length: CORE_LIMITS.neighborsMax }).flatMap(() => items.splice(Math.floor(state.rng.float() * items.length), 1));
-}
-
-/**
  * Returns whether this node exchanges logs with `peer`. A node that still sends requests one idle period after its
  * referral has reached no other node or has chosen this one. It is accepted beyond the limit, so that convergence never
  * depends on a referral.
@@ -271,7 +239,7 @@ function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
   const { peers, referrals } = state.sync;
   if (peers.has(peer) || peers.size < PEERS_MAX) return true;
   const referral = referrals.get(peer);
-  if (referral !== undefined) return state.nowMs - referral.atMs >= state.config.timing.syncIdleMs;
+  if (referral !== undefined) return state.nowMs - referral.atMs >= idlePeriodMs(state);
   if (referrals.size >= CORE_LIMITS.authorsMax) referrals.clear();
   referrals.set(peer, { atMs: state.nowMs, isSent: false });
   // The referral is sent after the joiner's hello arrives. When many nodes join together, the hellos of the others have
@@ -294,8 +262,14 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
     if (seq >= held) sync.unannounced.delete(author);
   }
   const isDigestOnly = authors.length === 0;
+  state.sync.isServed ||= !isDigestOnly;
   const digestDiffers = message.digest !== state.log.digest;
-  const hasRequested = requestMissing(state, effects, from, sync, digestDiffers && isDigestOnly && !message.full);
+  // While the log grows, digests nearly always differ, and the announcements since the last comparison explain why.
+  // Repeating it is worthwhile only with a short vector.
+  const isRepeated = state.log.authors.size > SMALL_SWARM_NODES && isAwaited(state, sync.comparedAtMs);
+  const shouldCompare = digestDiffers && isDigestOnly && !message.full && !isRepeated;
+  if (shouldCompare) sync.comparedAtMs = state.nowMs;
+  const hasRequested = requestMissing(state, effects, from, sync, shouldCompare);
   // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have no updates would
   // consider itself cut off and turn to the seed.
   if (!hasRequested && isDigestOnly && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
@@ -310,7 +284,10 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
   // coordinator.
   const sync = message.full && admit(state, effects, from) ? ensurePeerSync(state, from) : state.sync.peers.get(from);
   if (sync !== undefined) sync.lastReceivedMs = state.nowMs;
-  if (sync !== undefined && message.full) announce(state, effects, from, sync, true);
+  if (sync !== undefined && message.full) {
+    sync.comparedAtMs = state.nowMs;
+    announce(state, effects, from, sync, true);
+  }
   const entries: Entry[] = [];
   for (const [author, after] of Object.entries(message.after)) {
     const held = state.log.authors.get(author) ?? [];
@@ -355,14 +332,12 @@ export function requestMore(state: NodeState, effects: Effects, from: NodeId, ne
 
 /** Announces updates to peers, starting with those that have waited longest. */
 function announceUpdates(state: NodeState, effects: Effects): void {
-  const { sync, nowMs, config } = state;
+  const { sync, nowMs } = state;
   let waiting = [...sync.peers].filter(([, peerSync]) => peerSync.unannounced.size > 0);
-  const periods = Math.min(ROUND_PERIODS_MAX, Math.ceil(state.log.authors.size / AUTHORS_PER_PERIOD));
-  const roundMs = config.timing.syncMs * Math.max(1, periods);
-  sync.nextRoundMs = nowMs + (periods > 1 && sync.responseMs > roundMs ? 2 * sync.responseMs : roundMs);
+  sync.lastRoundMs = nowMs;
   if (waiting.length > ANNOUNCEMENTS_PER_ROUND_MAX) {
     waiting = waiting.sort(([, a], [, b]) => a.lastSentMs - b.lastSentMs).slice(0, ANNOUNCEMENTS_PER_ROUND_MAX);
-    sync.announceAtMs = sync.nextRoundMs;
+    sync.announceAtMs = nowMs;
   }
   for (const [peer, peerSync] of waiting) announce(state, effects, peer, peerSync, false);
 }
@@ -372,7 +347,9 @@ function announceUpdates(state: NodeState, effects: Effects): void {
  * alive, so a node without a responsive neighbor greets its connected peers.
  */
 function greetConnected(state: NodeState, effects: Effects): void {
-  const { sync, config } = state;
+  const { sync, config, nowMs } = state;
+  if (nowMs - sync.greetedAtMs < idlePeriodMs(state)) return;
+  sync.greetedAtMs = nowMs;
   const others = [...sync.connected].filter((peer) => peer !== config.self && !sync.peers.has(peer));
   for (const peer of sample(state, others)) greet(state, effects, peer);
 }
@@ -380,7 +357,7 @@ function greetConnected(state: NodeState, effects: Effects): void {
 /** Periodic work: neighbors, announcements and idle digests. Returns the time of the next wakeup. */
 export function syncTick(state: NodeState, effects: Effects): number {
   const { sync, nowMs, config } = state;
-  if (sync.announceAtMs <= nowMs) {
+  if (nextRoundAtMs(state) <= nowMs) {
     sync.announceAtMs = Number.POSITIVE_INFINITY;
     if (sync.neighborsDirty && !canChooseLater(state)) refreshNeighbors(state, effects);
     announceUpdates(state, effects);
@@ -388,17 +365,18 @@ export function syncTick(state: NodeState, effects: Effects): number {
   if (sync.idleAtMs <= nowMs) {
     sync.idleAtMs = nowMs + config.timing.syncIdleMs;
     if (sync.neighborsDirty) refreshNeighbors(state, effects);
-    const recentMs = config.timing.syncIdleMs * UNREACHABLE_PERIODS;
+    const periodMs = idlePeriodMs(state);
+    const recentMs = periodMs * UNREACHABLE_PERIODS;
     const hasLiveNeighbor = [...sync.peers].some(
       ([peer, { chosen, lastReceivedMs }]) => chosen && sync.connected.has(peer) && nowMs - lastReceivedMs < recentMs,
     );
     if (!hasLiveNeighbor) greetConnected(state, effects);
     for (const [peer, peerSync] of sync.peers) {
       const silentMs = nowMs - peerSync.lastReceivedMs;
-      if (!peerSync.chosen && silentMs > config.timing.syncIdleMs * FORGET_PERIODS) sync.peers.delete(peer);
+      if (!peerSync.chosen && silentMs > periodMs * FORGET_PERIODS) sync.peers.delete(peer);
       // Only the choosing side sends idle digests, unless no neighbor responds. Otherwise a seed's traffic would grow
       // with the swarm.
-      else if ((peerSync.chosen || !hasLiveNeighbor) && nowMs - peerSync.lastSentMs >= config.timing.syncIdleMs / 2)
+      else if ((peerSync.chosen || !hasLiveNeighbor) && nowMs - peerSync.lastSentMs >= periodMs / 2)
         announce(state, effects, peer, peerSync, false);
       if (peerSync.chosen && !sync.connected.has(peer)) {
         dial(state, effects, peer);
@@ -409,5 +387,5 @@ export function syncTick(state: NodeState, effects: Effects): number {
     }
     if (sync.neighborsDirty) refreshNeighbors(state, effects);
   }
-  return Math.min(sync.announceAtMs, sync.idleAtMs);
+  return Math.min(nextRoundAtMs(state), sync.idleAtMs);
 }

@@ -80,6 +80,8 @@ export interface PeerSync {
   chosen: boolean;
   lastReceivedMs: number;
   lastSentMs: number;
+  /** When either side last requested the other's whole version vector. */
+  comparedAtMs: number;
 }
 
 export interface SyncState {
@@ -96,8 +98,12 @@ export interface SyncState {
   readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
   /** Smoothed time from a request to its entries. */
   responseMs: number;
-  /** The earliest time for the next round of announcements. */
-  nextRoundMs: number;
+  /** The time of the last round of announcements. */
+  lastRoundMs: number;
+  /** When this node last greeted its connected peers for lack of a responsive neighbor. */
+  greetedAtMs: number;
+  /** Whether any peer has agreed to exchange logs with this node. A greeting is no such promise. */
+  isServed: boolean;
 }
 
 /** election.ts: the state of this node as a voter and candidate. */

@@ -2,7 +2,10 @@
 // between regions or a long history decides the outcome. The swarm-1000 benchmark simulates the full size.
 
 import { expect, it } from 'vitest';
+import { DEFAULT_TIMING } from '../../node/core/config.ts';
+import { type SeedOptions, simulateOnce } from '../../tools/sim/run-seed.ts';
 import { missedGoals, runSwarm, SWARM_1000, type SwarmCase } from '../../tools/sim/swarm-run.ts';
+import { swarmSpec } from '../../tools/sim/swarm-spec.ts';
 
 /** One seed and four load nodes under the default policy. */
 const SMALL: SwarmCase = { ...SWARM_1000, loadNodes: 4, dedicatedVoters: 0, onCoordinatorLoss: 'terminate', faults: [], historyS: 0 };
@@ -31,4 +34,19 @@ it('a swarm with dedicated voters meets the goals of swarm-1000, and its event l
   expect(missedGoals(result)).toEqual([]);
   expect(result.loopUtilization).toBeGreaterThan(0);
   expect((result.loopUtilization * 1000) / loadNodes).toBeLessThan(1);
+});
+
+it.each([1, 2, 3])('nodes that the seed refers to others do not wait an idle period for the log, with seed %i', (seed) => {
+  const spec = swarmSpec({ ...SMALL, seed, loadNodes: 24, durationMs: 1000 });
+  const connectedMs = new Map();
+  const waitedMs = new Map();
+  const watch: SeedOptions['watch'] = ({ eventQueue }) => ({
+    afterStep({ id, state }, event) {
+      if (event.type === 'peer-up' && !connectedMs.has(id)) connectedMs.set(id, eventQueue.nowMs);
+      if (state?.sync.isServed && !waitedMs.has(id)) waitedMs.set(id, eventQueue.nowMs - connectedMs.get(id));
+    },
+  });
+  expect(simulateOnce(spec, { watch }, 0).failure).toBeNull();
+  expect(waitedMs.size).toBe(spec.nodes.length);
+  expect(Math.max(...waitedMs.values())).toBeLessThan(DEFAULT_TIMING.syncIdleMs);
 });

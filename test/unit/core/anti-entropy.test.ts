@@ -2,6 +2,7 @@
 // convergence.
 
 import { describe, expect, it } from 'vitest';
+import { addClockSample } from '../../../node/core/clock.ts';
 import { CORE_LIMITS, DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { Entry, NodeId } from '../../../node/core/messages.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
@@ -103,5 +104,32 @@ describe('messages', () => {
     subject.receiveEntries(builder.entries);
     const effects = subject.receive('stranger', { type: 'want', after: { [first]: 0, nobody: 7 }, full: false });
     expect(sentTo(effects, 'stranger', 'entries').map(({ entries }) => entries.length)).toEqual([CORE_LIMITS.entriesPerMessageMax]);
+  });
+});
+
+describe('an overloaded node', () => {
+  const have = { type: 'have', have: { unknown: 3 }, digest: 1, full: false } as const;
+
+  it.each([
+    { roundTripsMs: [5000, 5000], repeats: 0 },
+    { roundTripsMs: [10, 5000], repeats: 1 },
+    { roundTripsMs: [5000, 10], repeats: 1 },
+  ])('repeats a request $repeats times in 9 s after status round trips of $roundTripsMs ms', ({ roundTripsMs, repeats }) => {
+    const { subject, nodes } = nodeB(2);
+    const [first = '', second = ''] = nodes;
+    subject.at(5000);
+    for (const roundTripMs of roundTripsMs) addClockSample(subject.state.clock, 1, 5000 - roundTripMs, 5000, 0);
+    subject.receive(first, have);
+    subject.at(14_000);
+    expect(sentTo(subject.receive(second, have), second, 'want')).toHaveLength(repeats);
+  });
+
+  it('requests a whole version vector once while the response is due', () => {
+    const { subject, nodes } = nodeB(40);
+    const [peer = ''] = nodes;
+    const comparisons = () => sentTo(subject.receive(peer, { ...have, have: {} }), peer, 'want').filter(({ full }) => full).length;
+    expect([comparisons(), comparisons()]).toEqual([1, 0]);
+    subject.at(syncIdleMs);
+    expect(comparisons()).toBe(1);
   });
 });
