@@ -48,6 +48,15 @@ export interface OwnTest {
   readonly thresholds: readonly Threshold[];
 }
 
+/** The iterations that a behavior asks for. The worker counts them, so that a shard that moves continues where it stopped. */
+export interface IterationPlan {
+  readonly perSession?: number | undefined;
+  /** The number that all endpoints of the group share. */
+  readonly total?: number | undefined;
+  /** The shortest possible time between two iterations of a session. It limits how many a crash can repeat. */
+  readonly intervalMsMin?: number | undefined;
+}
+
 export interface EndpointType<Options = unknown> {
   /** The value of `type:` in a scenario. */
   readonly type: string;
@@ -92,6 +101,10 @@ export interface EndpointType<Options = unknown> {
   clientOnlyKey?(options: Options): string | undefined;
   /** True if its endpoints call `context.iterations.next`. Otherwise a session is one iteration. */
   readonly iterates?: boolean;
+  /** Requires that the endpoints also call `context.iterations.end`. */
+  readonly iterationPlan?: (options: Options) => IterationPlan;
+  /** True if a session may be a task that ends by itself. A handover then gives it time to do so. */
+  readonly mayEndItself?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
   /** Refines the estimates without changing the plan hash. `isArrival` is true in the open model. */
@@ -253,16 +266,22 @@ export interface EndpointPartition {
   readonly stripes: number;
   /** Maximum number of concurrent endpoints planned for the stripe. */
   readonly endpointsMax: number;
-  /** The stripe starts in the middle of the run, because its node or worker was lost. */
+  /** The stripe starts in the middle of the run, because its node left or was lost, or its worker was replaced. */
   readonly isResumed?: boolean;
 }
 
 export interface SessionIterations {
   /**
    * Starts an iteration, and puts its data row into `context.values`. `total` is the number of iterations that the group
-   * shares, if it has one. Returns false if the unique rows have run out, which has been reported.
+   * shares, if it has one. Returns false if none of those is left, or if the unique rows have run out, which is reported.
    */
   next(total?: number): boolean;
+  /** Ends the iteration. Omit the call if it was cut off because the endpoint had to leave. */
+  end?(): void;
+  /** Gives up at most `count` iterations that are overdue, and returns how many there were. */
+  drop?(count: number): number;
+  /** The iterations that the session can still start. It excludes those that it started before its shard moved. */
+  readonly left?: number;
   /** The iteration's number, which is unique in the group on all nodes. */
   readonly number: number;
   /** The number of earlier iterations of this session. */

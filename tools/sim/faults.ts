@@ -81,6 +81,8 @@ function crash(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   });
 }
 
+export const isGracefulLeave = ({ kind, amount }: FaultSpec): boolean => kind === 'signal-leave' && amount < 0.7;
+
 /**
  * The instance is terminated when the notice expires, or at the heal at the latest (no fault occurs later), whether or
  * not its node has left.
@@ -168,7 +170,7 @@ export function injectFault(world: SimWorld, fault: FaultSpec): void {
       world.commands.aborts += 1;
       return world.deliver(target, { type: 'abort-wanted', nowMs: 0, reason: 'aborted-by-threshold', message: 'p95 above 500 ms' });
     case 'signal-leave':
-      return world.deliver(target, { type: 'signal', nowMs: 0, mode: fault.amount < 0.7 ? 'leave' : 'now' });
+      return world.deliver(target, { type: 'signal', nowMs: 0, mode: isGracefulLeave(fault) ? 'leave' : 'now' });
     case 'spot-notice':
       return spotNotice(world, fault, target);
     case 'storage-failed':

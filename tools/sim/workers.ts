@@ -6,13 +6,18 @@
 
 import type { StartEffect, StopEffect } from '../../node/core/events.ts';
 import type { Claim } from '../../node/core/messages.ts';
+import { type Checkpoint, UNKNOWN_PROGRESS } from '../../node/plan/checkpoint.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
+import { checkpointAt, positionOf } from './progress.ts';
 import type { ShardRun, SimNode, SimWorld } from './world.ts';
 
 interface Load {
   readonly claim: Claim;
   phase: 'waiting' | 'running' | 'stopping';
   run: ShardRun | null;
+  /** The latest checkpoint, from which a replaced worker resumes. */
+  checkpoint: Checkpoint;
+  readonly t0Ms: number;
   /** Stop time of the last endpoint, on the node's clock. */
   readonly stopAtNodeMs: number;
   /** How long before the plan's stop time that is. */
@@ -27,6 +32,7 @@ const DELIVERED_ERROR_MS = 400;
 const DELIVERED_ERROR_RATIO = 0.012;
 /** In one of this many seeds, the endpoints finish their work in half of the planned time. */
 const EARLY_END_SEEDS = 7;
+const CHECKPOINT_INTERVAL_MS = 2000;
 
 export interface SimWorkers {
   readonly node: SimNode;
@@ -35,6 +41,7 @@ export interface SimWorkers {
   /** Expiry of the grant, on the node's clock. */
   untilMs: number;
   isWatchdogScheduled: boolean;
+  isCheckpointScheduled: boolean;
   areDead: boolean;
 }
 
@@ -44,6 +51,7 @@ export const createWorkers = (node: SimNode, incarnation: number): SimWorkers =>
   loads: new Map(),
   untilMs: Number.NEGATIVE_INFINITY,
   isWatchdogScheduled: false,
+  isCheckpointScheduled: false,
   areDead: false,
 });
 
@@ -54,6 +62,28 @@ function reportStopped(world: SimWorld, workers: SimWorkers, claims: readonly Cl
   const { node } = workers;
   if (node.incarnation === workers.incarnation)
     world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished, isComplete: finished });
+}
+
+function reportCheckpoints(world: SimWorld, workers: SimWorkers, loads: readonly Load[], isFinal: boolean): void {
+  for (const load of loads) {
+    if (load.run === null) continue;
+    const position = positionOf(load.run.checkpoint) + (world.eventQueue.nowMs - load.run.beginMs);
+    load.checkpoint = checkpointAt(position, localNowMs(world, workers) - load.t0Ms, isFinal);
+  }
+  const checkpoints = loads.map(({ claim, checkpoint }) => ({ ...claim, ...checkpoint }));
+  if (workers.node.incarnation === workers.incarnation) world.deliver(workers.node, { type: 'checkpointed', nowMs: 0, checkpoints });
+}
+
+function scheduleCheckpoints(world: SimWorld, workers: SimWorkers): void {
+  if (workers.isCheckpointScheduled) return;
+  workers.isCheckpointScheduled = true;
+  world.eventQueue.after(CHECKPOINT_INTERVAL_MS, () => {
+    workers.isCheckpointScheduled = false;
+    const running = [...workers.loads.values()].filter(({ run }) => run !== null);
+    if (workers.areDead || running.length === 0) return;
+    reportCheckpoints(world, workers, running, false);
+    scheduleCheckpoints(world, workers);
+  });
 }
 
 /** Ends the current load interval. The claim may continue in a restarted worker. */
@@ -81,6 +111,7 @@ function stopAfter(world: SimWorld, workers: SimWorkers, loads: readonly Load[],
   for (const load of loads) load.phase = 'stopping';
   world.eventQueue.after(delayMs, () => {
     if (workers.areDead) return;
+    reportCheckpoints(world, workers, loads, true);
     for (const load of loads) endLoad(world, workers, load, finished);
     reportStopped(
       world,
@@ -122,12 +153,15 @@ function beginLoad(world: SimWorld, workers: SimWorkers, load: Load): void {
   load.run = {
     nodeIndex: node.index,
     claim: load.claim,
+    checkpoint: load.checkpoint,
     beginMs: world.eventQueue.nowMs,
     endMs: Number.POSITIVE_INFINITY,
     isFinished: false,
     isLostWithWorker: false,
   };
   world.runs[load.claim.shard]!.push(load.run);
+  load.checkpoint = { ...load.checkpoint, isFinal: false };
+  scheduleCheckpoints(world, workers);
   world.counts.runsOfShards += 1;
   world.checkers.runBegins(node, load.claim);
   const gracefulMs = world.random.workers.between(0, world.spec.plan.gracefulStopMs * 0.5);
@@ -140,11 +174,12 @@ export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<S
   const { node } = workers;
   const shard = world.spec.plan.shards[start.claim.shard];
   if (shard === undefined || workers.loads.has(keyOf(start.claim))) return;
-  // Endpoints that start again do their whole work again.
+  // Endpoints that start again take as long as if they had all their work left.
   const workEndMs = Math.max(shard.startMs, start.fromMs) + (shard.stopMs - shard.startMs) / 2;
   const earlyMs = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 ? Math.max(0, shard.stopMs - workEndMs) : 0;
   const stopAtNodeMs = start.t0Ms + shard.stopMs - earlyMs;
-  const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs, earlyMs };
+  const { claim, t0Ms, checkpoint = UNKNOWN_PROGRESS } = start;
+  const load: Load = { claim, t0Ms, checkpoint, phase: 'waiting', run: null, stopAtNodeMs, earlyMs };
   workers.loads.set(keyOf(start.claim), load);
   if (stopAtNodeMs <= localNowMs(world, workers)) return stopAfter(world, workers, [load], 1, true);
   world.eventQueue.at(toTrueMs(node.clock, start.t0Ms + shard.startMs), () => beginLoad(world, workers, load));

@@ -7,6 +7,7 @@ import type { WindowRange } from '../../node/core/delivery/messages.ts';
 import type { ReplicaEffects } from '../../node/core/delivery/replica-state.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import type { Claim, Entry, NodeId } from '../../node/core/messages.ts';
+import type { Checkpoint } from '../../node/plan/checkpoint.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import type { Checkers } from './checkers/checker.ts';
 import type { SimClock } from './clock.ts';
@@ -126,6 +127,8 @@ export interface Sabotage {
 export interface ShardRun {
   readonly nodeIndex: number;
   readonly claim: Claim;
+  /** Where it resumed. */
+  readonly checkpoint: Checkpoint;
   readonly beginMs: number;
   endMs: number;
   isFinished: boolean;

@@ -90,7 +90,7 @@ export function onPeerCheckpoints(state: NodeState, from: NodeId, received: read
   state.progress.held.set(from, { incarnation, checkpoints });
 }
 
-/** The coordinator calls this before it declares the nodes down, so that whoever has that decision has their checkpoints. */
+/** The coordinator calls this before it declares the nodes down, so that a node with that decision has their checkpoints. */
 export function appendHeldProgress(state: NodeState, effects: Effects, nodes: readonly NodeId[]): void {
   const { held } = state.progress;
   const checkpoints = nodes.flatMap((node) => (state.facts.leaving.has(node) ? [] : (held.get(node)?.checkpoints ?? [])));

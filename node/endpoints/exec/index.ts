@@ -91,6 +91,7 @@ export const endpointType: EndpointType<ExecOptions> = {
   targets: ({ targets }) => targets,
   metrics: [],
   metricsOf,
+  mayEndItself: true,
   costMillicores: ({ costMillicores }) => costMillicores,
   prepare,
 };

@@ -88,3 +88,14 @@ export function expectedUse(options: HttpOptions, isArrival: boolean): ExpectedU
   const bits = SESSION.bits + handshakes * TLS_HANDSHAKE.bits + requests * REQUEST_BITS;
   return { millicores: (cpuMs * 1000) / busyMs, uplinkBps: (bits * 1000) / busyMs, busyMs };
 }
+
+/**
+ * Returns a time that always passes between two iterations of a session. A failure can end an iteration after its first
+ * request, so only the think time of that request is certain. With `every`, late iterations follow each other at once.
+ */
+export function iterationIntervalMsMin({ requests: [first], think: defaultThink, every }: HttpOptions): number {
+  if (first?.url === undefined || (first.if ?? first.forEach ?? every) !== undefined) return 0;
+  const think = first.think ?? defaultThink;
+  if (think === undefined || think.distribution === 'normal') return 0;
+  return think.distribution === 'fixed' ? think.ms : think.minMs;
+}

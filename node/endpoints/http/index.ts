@@ -9,7 +9,7 @@ import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
-import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
+import { iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
 import { createSocketMetrics, httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
@@ -21,9 +21,9 @@ import {
 } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { EMPTY_LISTS, ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
+import { EMPTY_LISTS } from '../../stats/metrics/journey-metrics.ts';
 import { allRequestsOf, compileJourney, tagValuesOf } from './compile.ts';
-import { costMillicores, expectedUse, uplinkBps } from './estimate.ts';
+import { costMillicores, expectedUse, iterationIntervalMsMin, uplinkBps } from './estimate.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsSchema } from './options.ts';
@@ -70,7 +70,6 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
-  countEndpoints = () => 1,
 }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const journey = compileJourney(options, recorder, readFile);
@@ -100,8 +99,6 @@ async function prepare({
     transport,
     iterations: recorder.counter('iterations'),
     iterationDuration: recorder.trend('iteration_duration'),
-    pool:
-      options.iterations === undefined ? null : new IterationPool(options.iterations, countEndpoints(), recorder.gauge(ITERATIONS_LEFT)),
     recentMaxIteration: new RecentMaxLatency(),
     emptyListsOf(list) {
       const rate = emptyLists.get(list) ?? recorder.rate(EMPTY_LISTS, { list });
@@ -147,6 +144,7 @@ export const endpointType: EndpointType<HttpOptions> = {
   expectedUse,
   connections: ({ connections, requests }) => ({ each: connections === 'per-endpoint' ? concurrencyOf(requests) : 0, areSpread: false }),
   iterates: true,
+  iterationPlan: (options) => ({ ...iterationPlanOf(options), intervalMsMin: iterationIntervalMsMin(options) }),
   once: journeyOnce,
   prepare,
 };

@@ -8,7 +8,6 @@ import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
 import { HttpSession } from '../../protocols/http/http-session.ts';
-import type { IterationPool } from '../../protocols/http/iteration-pool.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
@@ -26,8 +25,6 @@ export interface JourneyGroup {
   readonly transport: HttpTransport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
-  /** Null unless the endpoints share a number of `iterations`. */
-  readonly pool: IterationPool | null;
   /** The duration of the longest recent iteration. */
   readonly recentMaxIteration: RecentMaxLatency;
   readonly emptyListsOf: (list: string) => ReturnType<Recorder['rate']>;
@@ -105,7 +102,6 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     const { signal, dueMs } = this.context;
     signal.addEventListener('abort', this, { once: true });
     this.#group.active.add(this);
-    this.#group.pool?.contribute(this.context.endpointIndex);
     try {
       this.#runner.dueMs = dueMs + this.#runner.thinkMs(this.#group.options.start);
       if (!(await this.#runBefore())) return;
@@ -151,29 +147,36 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
 
   /** Returns false if the endpoint ended in the middle of an iteration. */
   async #runIterations(): Promise<boolean> {
-    const { options, journey, iterations, iterationDuration, recentMaxIteration, pool } = this.#group;
+    const { options, journey, iterations, iterationDuration, recentMaxIteration } = this.#group;
     const { clock } = this;
-    const { signal } = this.context;
+    const { signal, iterations: progress } = this.context;
     const firstDueMs = this.#runner.dueMs;
     const iterationsMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
     let index = 0;
     let isCutShort = false;
-    for (; index < iterationsMax && !signal.aborted && !isCutShort; index++) {
+    for (; index < iterationsMax && progress.left !== 0 && !signal.aborted && !isCutShort; index++) {
       if (options.every !== undefined) this.#runner.dueMs = firstDueMs + index * options.every;
-      if (pool !== null && !(await this.#takeIteration(pool))) break;
       const startMs = this.#runner.dueMs;
-      if (!this.context.iterations.next(options.iterations)) break;
+      // An iteration is taken only when it is due, so that a waiting endpoint neither holds it back from the others nor leaves with it.
+      const isDue = startMs <= this.#session.lastEndMs || startMs <= clock.nowMs();
+      if (!isDue) await clock.until(startMs, signal);
+      if (signal.aborted) {
+        isCutShort = options.iterations === undefined;
+        break;
+      }
+      if (!progress.next(options.iterations)) break;
       this.#session.resetIteration();
       this.#isIdle = true;
       let end = await this.#runner.run(journey.program);
       if (this.#isIdle && end !== 'session-ended') end = await this.#pauseAfterIdle(end);
       isCutShort = end === 'session-ended';
+      if (!isCutShort) progress.end?.();
       if (end !== 'complete') {
         this.#recordUnfinished(startMs);
         continue;
       }
       iterations.add(1);
-      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax && pool?.left !== 0;
+      const hasNextIteration = options.every === undefined && index + 1 < iterationsMax && progress.left !== 0;
       const isThinking = this.#runner.dueMs > this.#session.lastEndMs;
       // The think time after the last request counts only if another iteration waits for it, and only until the endpoint is asked to leave.
       if (isThinking && hasNextIteration) await clock.until(this.#runner.dueMs, signal);
@@ -185,14 +188,6 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
     if (options.every !== undefined && signal.aborted)
       this.#recordUnsent(firstDueMs + index * options.every, options.every, iterationsMax - index);
     return !isCutShort;
-  }
-
-  /** Takes an iteration only when it is due, so that a waiting endpoint neither holds one back from the others nor leaves with it. */
-  async #takeIteration(pool: IterationPool): Promise<boolean> {
-    const { clock } = this.#group.transport;
-    const isDue = this.#runner.dueMs <= this.#session.lastEndMs;
-    if (!isDue && pool.left > 0 && (await clock.until(this.#runner.dueMs, this.context.signal)) === 'aborted') return false;
-    return pool.take(1) === 1;
   }
 
   /** An unfinished iteration has no duration, but leaving out one that took longer than the complete ones would flatter the target. */
@@ -209,7 +204,7 @@ export class JourneyEndpoint implements Endpoint, RunnerOwner {
   #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
-    const count = this.#group.pool?.take(dueCount) ?? dueCount;
+    const count = this.context.iterations.drop?.(dueCount) ?? dueCount;
     const [call] = count < 1 ? [] : listCompiledRequests(this.#group.journey.program);
     if (call === undefined) return;
     call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);

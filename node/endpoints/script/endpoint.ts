@@ -3,7 +3,6 @@
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { TimerEntry } from '../../base/clock.ts';
-import type { IterationPool } from '../../protocols/http/iteration-pool.ts';
 import type { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ScriptGroup } from './group.ts';
@@ -20,8 +19,6 @@ export interface IterationState {
   readonly count: ReturnType<Recorder['counter']>;
   readonly duration: ReturnType<Recorder['trend']>;
   readonly recentMaxDuration: RecentMaxLatency;
-  /** Null unless the users share a number of `iterations`. */
-  readonly pool: IterationPool | null;
 }
 
 /** The fractions of the grace period at which each stage ends. */
@@ -148,19 +145,18 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
     const { session } = this;
     const { context } = session;
     const { options, clock } = session.group.context;
-    const { iterate, setupData, pool } = this.#state;
+    const { iterate, setupData } = this.#state;
     const countMax = options.repeat === 'until leave' ? Number.POSITIVE_INFINITY : options.repeat;
-    pool?.contribute(context.endpointIndex);
     let dueMs = context.dueMs;
     let index = 0;
-    for (; index < countMax && context.leaving === null && pool?.left !== 0; index++) {
+    for (; index < countMax && context.leaving === null && context.iterations.left !== 0; index++) {
       if (options.every !== undefined) dueMs = context.dueMs + index * options.every;
       const nowMs = clock.nowMs();
       const mustYield = index % ITERATIONS_PER_YIELD === ITERATIONS_PER_YIELD - 1;
       if (dueMs <= nowMs && !mustYield) session.resume(nowMs - dueMs);
       else if (!(await session.waitUntil(dueMs))) break;
       // An iteration is taken only when it is due, so that a waiting user does not hold one back from the others.
-      if (pool?.take(1) === 0 || !context.iterations.next(options.iterations)) return;
+      if (!context.iterations.next(options.iterations)) return;
       session.beginIteration();
       let isComplete = true;
       try {
@@ -172,6 +168,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
       }
       const endMs = clock.nowMs();
       this.#record(isComplete, endMs - dueMs, endMs);
+      if (isComplete || context.leaving === null) context.iterations.end?.();
       // An exception skips the script's own sleeps, which must not multiply the load.
       dueMs = endMs + Math.max(isComplete ? 0 : options.retryDelay, session.hasWaited ? 0 : IDLE_PAUSE_MS);
     }
@@ -196,7 +193,7 @@ export class ScriptEndpoint extends ScriptRunner implements Endpoint {
   #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.leftAtMs - fromMs;
     const dueCount = Math.max(0, Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1));
-    const count = this.#state.pool?.take(dueCount) ?? dueCount;
+    const count = this.session.context.iterations.drop?.(dueCount) ?? dueCount;
     if (count < 1) return;
     const { firstRequest, context } = this.session;
     firstRequest?.metrics.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);

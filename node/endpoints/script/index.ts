@@ -8,13 +8,12 @@ import { assert } from '../../base/assert.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
 import { contradictionErrors, contradictionWarnings } from '../../protocols/http/contradictions.ts';
-import { IterationPool, iterationProblems } from '../../protocols/http/iteration-pool.ts';
+import { iterationPlanOf, iterationProblems } from '../../protocols/http/iteration-options.ts';
 import { httpMetrics } from '../../protocols/http/metrics.ts';
 import { RecentMaxLatency } from '../../protocols/http/recent-max-latency.ts';
 import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
 import { INTENDED_REQUESTS } from '../../stats/metrics/intended-requests.ts';
-import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { captureConsole } from './console.ts';
 import { descriptionOf } from './description.ts';
@@ -81,7 +80,7 @@ async function runOnce(group: ScriptGroup, context: EndpointContext, hook: Scrip
 }
 
 async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFactory> {
-  const { options, recorder, countEndpoints = () => 1 } = context;
+  const { options, recorder } = context;
   const compiled = options.module;
   assert(compiled !== undefined, 'the options of a script are resolved before it is prepared');
   const restoreConsole = captureConsole(context);
@@ -98,8 +97,6 @@ async function prepare(context: GroupContext<ScriptOptions>): Promise<EndpointFa
     count: recorder.counter('iterations'),
     duration: recorder.trend('iteration_duration'),
     recentMaxDuration: new RecentMaxLatency(),
-    pool:
-      options.iterations === undefined ? null : new IterationPool(options.iterations, countEndpoints(), recorder.gauge(ITERATIONS_LEFT)),
   });
   return {
     create: (endpoint) => new ScriptEndpoint(group, endpoint, group.service(createState)),
@@ -173,6 +170,7 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
   clients: ({ clients }) => clients,
   clientFaults: ['cut', 'tcp-impairment'],
   iterates: true,
+  iterationPlan: iterationPlanOf,
   hasSetupOrTeardown: ({ module }) => module?.exports.some((name) => name === 'setup' || name === 'teardown') === true,
   costMillicores: ({ costMillicores }) => costMillicores,
   expectedUse,

@@ -43,8 +43,8 @@ export const optionsSchema = z.strictObject({
     .optional()
     .describe(
       'Total number of iterations, which the endpoints of the group share on all nodes. Use it ' +
-        'instead of `repeat`. A failed iteration counts too. If a node or worker is lost, its ' +
-        'endpoints start their parts again, so the total is exceeded.',
+        'instead of `repeat`. A failed iteration counts too. If a node or worker crashes, the ' +
+        'summary states how many may have been repeated or skipped.',
     ),
   every: durationSchema
     .optional()

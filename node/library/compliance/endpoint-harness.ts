@@ -80,7 +80,8 @@ function createIterations(index: number, numbers: { next: number }): EndpointCon
     number: -1,
     count: -1,
     rng: createRng(index),
-    next() {
+    next(total = Number.POSITIVE_INFINITY) {
+      if (numbers.next >= total) return false;
       iterations.number = numbers.next++;
       iterations.count++;
       return true;

@@ -21,6 +21,15 @@ export interface GroupFacts {
   readonly sessionsUnseen?: number;
   /** The scheduled sessions that were to start on a node while a fault had removed it. */
   readonly sessionsLostOnPurpose?: number;
+  /** What the shards of lost nodes planned until they were reassigned. Times are from T0. */
+  readonly lostLoad?: {
+    readonly endpointMs: number;
+    readonly endpoints: number;
+    readonly fromMs: number;
+    readonly toMs: number;
+    /** The unfinished sessions of those shards that no node took over. */
+    readonly sessionsNotResumed: number;
+  };
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
   readonly streams?: StreamPolicies;

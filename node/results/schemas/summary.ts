@@ -118,6 +118,16 @@ const groupSummarySchema = named(
     activePeakPlanned: count('Planned peak of concurrent endpoints.'),
     ownedPeak: count('Peak of endpoints claimed by nodes.'),
     activePeak: count('Actual peak of concurrent endpoints.'),
+    restartWork: z
+      .strictObject({
+        unit: z.enum(['iteration', 'session']).describe('What the three bounds count. A type without iterations has sessions.'),
+        repeatedMax: count('Upper bound on the work that ran more than once.'),
+        skippedMax: count('Upper bound on the work that never ran.'),
+        interruptedMax: count('Upper bound on the other work that was cut off. A session starts again, and an iteration does not.'),
+        sessionsNotResumed: count('Upper bound on the unfinished sessions of lost shards that no node took over.'),
+      })
+      .optional()
+      .describe('The work that handovers and crashes affected. Omitted if there was none, and in the total.'),
   }),
 );
 

@@ -42,6 +42,7 @@ import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.
 import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
 import { summarizeRequests } from './request-rows.ts';
+import { restartWorkOf, restartWorkText } from './restart-work.ts';
 import { runNotesOf } from './run-notes.ts';
 import { scaleCommandsText } from './scale-command-text.ts';
 import { isScriptError, scriptErrorsText, unmeasuredScriptsText } from './script-notes.ts';
@@ -85,7 +86,7 @@ function groupSummary(aggregate: Aggregate, { group, type, sessionsDue, activePe
 }
 
 function loadSummary(aggregate: Aggregate, facts: SummaryFacts): LoadSummary {
-  const groups = facts.groups.map((group) => groupSummary(aggregate, group));
+  const groups = facts.groups.map((group) => ({ ...groupSummary(aggregate, group), ...restartWorkOf(aggregate, group) }));
   const sum = (field: 'livesDue' | 'started' | 'finished' | 'failed'): number => groups.reduce((total, group) => total + group[field], 0);
   // As for the groups, only the plan up to the end counts, so a run that stopped early is not compared with load that
   // it never reached.
@@ -359,6 +360,11 @@ const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: Summ
   meetingsLeft,
 });
 
+const loadChangeFacts = (facts: SummaryFacts, { groups }: LoadSummary): Pick<VerdictFacts, 'orders' | 'restartWork'> => ({
+  orders: scaleCommandsText(facts.orders ?? [], durationOf(facts)),
+  restartWork: restartWorkText(groups),
+});
+
 const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<typeof webrtcSummary>): string[] => [
   ...warmUpNotes(facts.warmUpMs),
   ...browserNotes(webrtc),
@@ -447,7 +453,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     faults: faultReasons(facts, faults),
     proxyErrors: proxyErrorsText(aggregate),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
-    orders: scaleCommandsText(facts.orders ?? [], durationMs),
+    ...loadChangeFacts(facts, load),
     remarks: notesOf(aggregate, facts, webrtc),
   });
   return {

@@ -112,6 +112,8 @@ export interface VerdictFacts {
   readonly faults?: FaultReasons | undefined;
   /** Description of the connections that fault proxies could not forward, or empty if there were none. */
   readonly proxyErrors?: string;
+  /** Describes the work that handovers and crashes affected. */
+  readonly restartWork?: string;
   /** Whether a steady state was evaluated. */
   readonly hasSteady?: boolean;
   /** Description of the operator commands that changed the load, or empty if there were none. */

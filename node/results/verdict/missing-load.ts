@@ -3,9 +3,10 @@
 // whose only data was lost with a node also counts as missing. Gaps below the resolution of the windows are ignored,
 // because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
 
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
-import type { WindowGap } from '../aggregate/aggregate-query.ts';
-import type { NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+import { selectMetric, type WindowGap } from '../aggregate/aggregate-query.ts';
+import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
 import { LOST_PART } from '../schemas/lost-parts.ts';
 
@@ -33,18 +34,41 @@ interface LoadPoint {
   readonly missing: number;
 }
 
+/** Returns how many sessions can be missing. One that has done its work is not, even if its node dies before its planned end. */
+export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined): number {
+  const completed = facts && selectMetric(aggregate, METRIC.completed, { group: facts.group });
+  return facts !== undefined && completed?.kind === 'counter' ? Math.max(0, facts.sessionsDue - completed.sum) : Number.POSITIVE_INFINITY;
+}
+
+/** The levels cannot show a gap that lies mostly in the first or last seconds of the run, but the loss of a node does. */
+function lostAtEdge(lost: GroupFacts['lostLoad'], lengthMs: number, plannedMs: number, endpointsMax: number): MissingLoad | null {
+  if (lost === undefined || endpointsMax === 0) return null;
+  if (lost.fromMs > 2 * UNCERTAINTY_MS && lost.toMs < lengthMs - 2 * UNCERTAINTY_MS) return null;
+  const spanMs = lost.toMs - lost.fromMs;
+  const share = Math.min(1, Math.min(lost.endpointMs, endpointsMax * spanMs) / plannedMs);
+  return share < MISSING_RATIO_MIN ? null : { share, seconds: Math.ceil(spanMs / 1000), endpoints: Math.min(lost.endpoints, endpointsMax) };
+}
+
 /** Omits groups without missing load and the periods in `excludedSpans`. The result is empty if the plan by group is unknown. */
 export function missingLoad(
-  { timeline }: Pick<Aggregate, 'timeline'>,
-  { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
+  aggregate: Aggregate,
+  {
+    t0SwarmMs,
+    endSwarmMs,
+    plannedCurve,
+    groups: groupFacts,
+  }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'> & Partial<Pick<SummaryFacts, 'groups'>>,
   excludedSpans: readonly TimeSpan[] = [],
 ): ReadonlyMap<string, MissingLoad> {
+  const { timeline } = aggregate;
   const found = new Map<string, MissingLoad>();
   const { stepMs: curveMs, groups = [] } = plannedCurve;
   if (t0SwarmMs === null || endSwarmMs === null || curveMs <= 0) return found;
   const pointMs = 1000 * timeline.stepS;
   const lengthMs = endSwarmMs - t0SwarmMs;
   for (const { name, active } of groups) {
+    const facts = groupFacts?.find(({ group }) => group === name);
+    const missingMax = incompleteSessions(aggregate, facts);
     const plannedMinAround = (fromMs: number, toMs: number): number => {
       if (fromMs < UNCERTAINTY_MS || toMs + UNCERTAINTY_MS > lengthMs) return 0;
       const nearby = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);
@@ -56,14 +80,16 @@ export function missingLoad(
       const plannedMin = plannedMinAround(fromMs, fromMs + pointMs);
       // A node's last windows are lost with it.
       const isExcluded = excludedSpans.some((span) => (key + 1) * pointMs + UNCERTAINTY_MS > span.fromMs && key * pointMs < span.toMs);
-      const missing = isExcluded ? 0 : plannedMin - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
+      const owned = (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
+      const missing = isExcluded ? 0 : Math.min(missingMax, plannedMin - owned);
       loadPoints.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, plannedMin, missing });
     }
     const totals = sumMissingLoad(loadPoints, pointMs);
-    if (totals.points === 0) continue;
     const plannedMs = active.reduce((sum, count, index) => sum + (index * curveMs < lengthMs ? count * curveMs : 0), 0);
     const share = Math.min(1, (totals.missing * pointMs) / plannedMs);
-    found.set(name, { share, seconds: totals.points * timeline.stepS, endpoints: Math.round(totals.endpoints) });
+    const measured = { share, seconds: totals.points * timeline.stepS, endpoints: Math.round(totals.endpoints) };
+    const missing = totals.points > 0 ? measured : lostAtEdge(facts?.lostLoad, lengthMs, plannedMs, missingMax);
+    if (missing !== null) found.set(name, missing);
   }
   return found;
 }

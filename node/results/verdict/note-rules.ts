@@ -112,6 +112,12 @@ export const NOTE_RULES: readonly VerdictRule[] = [
     message: (facts) =>
       `${formatCount(facts.nodesLost)} of ${plural(facts.nodesLoad, 'node')} ${facts.nodesLost === 1 ? 'was' : 'were'} lost${lossOutcome(facts)}`,
   },
+  textRow(
+    'restart-work',
+    'pass',
+    'A handover or crash may have repeated, skipped or cut off iterations or sessions.',
+    ({ restartWork }) => restartWork ?? '',
+  ),
   {
     code: 'seconds-lost',
     description: 'The last measurements of lost nodes or workers are missing.',

@@ -88,6 +88,7 @@ export const endpointTypeOfPlugin = (plugin: pluginApi.EndpointPlugin): Endpoint
   options: plugin.options as z.ZodType,
   metrics: plugin.metrics,
   clientFaults: plugin.clientFaults,
+  mayEndItself: true,
   targets: (options) => plugin.targets(options),
   costMillicores: (options) => plugin.costMillicores(options),
   async prepare({ group, options, recorder: unchecked, clock: timers, admitTarget }) {

@@ -2,19 +2,20 @@
 // connections, starts more workers if none can, forwards meeting facts, grants, scale commands and stops, and reports
 // results to the core.
 //
-// A worker's death is a generator failure: its endpoints count as failed, and its replacement restarts the currently
-// due sessions through the ramp limiter and skips past ones. A worker that does not stop in time is killed, because the
+// A worker's death is a generator failure: its endpoints count as failed, and its replacement resumes from the
+// latest checkpoints through the ramp limiter. A worker that does not stop in time is killed, because the
 // owner must generate no load after its deadline (P3).
 
 import type { StartEffect, StopEffect } from '../../core/events.ts';
 import type { Claim } from '../../core/messages.ts';
+import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
-import type { ClaimId, FromWorker, TimedClientFault, ToWorker } from '../worker/protocol.ts';
-import { createWorkerSlot, factMessages, type WorkerSlot } from './worker-slot.ts';
+import type { ClaimId, FromWorker, TimedClientFault, ToWorker, WorkerCheckpoint } from '../worker/protocol.ts';
+import { createWorkerSlot, factMessages, type RunningLoad, type WorkerSlot } from './worker-slot.ts';
 
 export type WorkerDeltaMessage = Extract<FromWorker, { type: 'delta' }>;
 type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
@@ -76,6 +77,11 @@ const WATCHDOG_INTERVAL_MS = 1_000;
 const SILENT_MS_MAX = 10_000;
 
 export const claimIdOf = (claim: Claim): ClaimId => `${claim.shard}.${claim.epoch}`;
+
+function claimOf(id: ClaimId): Claim {
+  const [shard = 0, epoch = 0] = id.split('.').map(Number);
+  return { shard, epoch };
+}
 
 export const createWorkerPool = (init: WorkerPoolInit): WorkerPool => new Pool(init);
 
@@ -193,19 +199,35 @@ class Pool implements WorkerPool {
     slot.send({ type: 'teardown', id, shard: this.#init.shardOf(claim.shard), meetings });
   }
 
-  load({ claim, t0Ms, fromMs, restartRatePerS }: Extract<StartEffect, { what: 'load' }>): void {
+  load({ claim, t0Ms, fromMs, restartRatePerS, checkpoint = UNKNOWN_PROGRESS }: Extract<StartEffect, { what: 'load' }>): void {
     const id = claimIdOf(claim);
     const shard = this.#init.shardOf(claim.shard);
     const slot = this.#segments.get(id)?.slot ?? this.#slotWithCapacity(shard);
     // The core's rate is for the whole node, and each worker limits its own restarts.
     const rate = restartRatePerS / this.#slots.length;
     const message = { type: 'load', id, shard, t0Ms, fromMs, restartRatePerS: rate, scales: [...this.#scales] } as const;
-    slot.loads.set(id, { claim, message, isStopping: false });
+    const load = { claim, message, checkpoint, isStopping: false };
+    slot.loads.set(id, load);
     // A worker that is not ready receives it from `#resume`.
-    if (slot.isReady()) slot.send(message);
+    if (slot.isReady()) this.#sendLoad(slot, load, fromMs);
   }
 
-  stop({ claims, graceMs, reason }: StopEffect): void {
+  #sendLoad(slot: WorkerSlot, load: RunningLoad, fromMs: number): void {
+    const { message, checkpoint } = load;
+    load.checkpoint = { ...checkpoint, isFinal: false };
+    slot.send({ ...message, fromMs, checkpoint, scales: [...this.#scales] });
+  }
+
+  #onCheckpoints(slot: WorkerSlot, reported: readonly WorkerCheckpoint[]): void {
+    const checkpoints = reported.map(({ id, ...checkpoint }) => {
+      const load = slot.loads.get(id);
+      if (load !== undefined) load.checkpoint = checkpoint;
+      return { ...claimOf(id), ...checkpoint };
+    });
+    this.#init.emit({ type: 'checkpointed', checkpoints });
+  }
+
+  stop({ claims, graceMs, reason, isHandover }: StopEffect): void {
     const requested = new Set(claims.map(claimIdOf));
     for (const slot of this.#slots) {
       const ids = [...slot.loads.keys()].filter((id) => requested.delete(id));
@@ -215,9 +237,14 @@ class Pool implements WorkerPool {
         if (load !== undefined) load.isStopping = true;
       }
       if (slot.isReady()) {
-        slot.send({ type: 'stop', ids, graceMs, reason });
+        slot.send({ type: 'stop', ids, graceMs, reason, ...(isHandover && { isHandover }) });
         this.#killWhenLate(slot, ids, graceMs);
       } else {
+        // No worker has received a checkpoint that is still final.
+        const unused = [...slot.loads].flatMap(([id, { checkpoint }]) =>
+          checkpoint.isFinal && ids.includes(id) ? { id, ...checkpoint } : [],
+        );
+        if (unused.length > 0) this.#onCheckpoints(slot, unused);
         this.#onStopped(slot, ids, false);
       }
     }
@@ -340,6 +367,8 @@ class Pool implements WorkerPool {
       case 'provision-failed':
       case 'torn-down':
         return this.#onTaskResult(slot, message);
+      case 'checkpoints':
+        return this.#onCheckpoints(slot, message.checkpoints);
       case 'stopped':
         return this.#onStopped(slot, message.ids, message.finished, message.isComplete);
       case 'delta':
@@ -409,9 +438,9 @@ class Pool implements WorkerPool {
 
   /** Gives a restarted worker what its predecessor was running. */
   #resume(slot: WorkerSlot): void {
-    for (const { message } of slot.loads.values()) {
-      const fromMs = Math.max(message.fromMs, this.#init.clock.nowMs() - message.t0Ms);
-      slot.send({ ...message, fromMs, scales: [...this.#scales] });
+    for (const load of slot.loads.values()) {
+      const { fromMs, t0Ms } = load.message;
+      this.#sendLoad(slot, load, Math.max(fromMs, this.#init.clock.nowMs() - t0Ms));
     }
   }
 

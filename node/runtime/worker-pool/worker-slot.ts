@@ -4,6 +4,7 @@
 
 import { exponentialBackoff } from '../../base/backoff.ts';
 import type { Claim } from '../../core/messages.ts';
+import type { Checkpoint } from '../../plan/checkpoint.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import { OUT_OF_MEMORY, type RuntimeClock, type SpawnWorker, type WorkerLink } from '../dependencies.ts';
@@ -14,6 +15,8 @@ export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 export interface RunningLoad {
   readonly claim: Claim;
   readonly message: LoadMessage;
+  /** Where a replacement of the worker resumes. */
+  checkpoint: Checkpoint;
   /** Set once a stop was requested. If the worker then crashes, the load is not restarted. */
   isStopping: boolean;
 }

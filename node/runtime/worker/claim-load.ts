@@ -1,7 +1,7 @@
 // Runs the load of one claim: starts each session of its shard when due, and stops it as planned. A single timer waits
 // for the next start, and a session that needs its meeting's facts starts when they arrive. A claim that is taken over
-// in mid-run (fromMs > 0) skips past sessions, and restarts the active ones through the worker's ramp limiter instead
-// of in a burst.
+// in mid-run (fromMs > 0) skips the sessions that have ended, and restarts the active ones through the worker's ramp
+// limiter instead of in a burst.
 //
 // The claim is finished when no session is pending or running. If a scale command has reduced the load, it lasts until
 // its planned end, because a paused load may be resumed.
@@ -34,6 +34,8 @@ export interface ClaimLoad {
   readonly replan: (sessions: readonly PlannedSession[], isReduced: boolean) => void;
   /** Starts no more sessions, and asks the running ones to leave. */
   readonly stop: (reason: LeaveReason, graceMs: number) => void;
+  /** Like `stop`, but work in flight may finish first. */
+  readonly handOver: (graceMs: number) => void;
 }
 
 export interface ClaimInit {
@@ -45,6 +47,13 @@ export interface ClaimInit {
   readonly isReduced: boolean;
   readonly t0Ms: number;
   readonly fromMs: number;
+  /** Returns whether a session ended before the shard restarted. */
+  readonly hasEnded: (session: PlannedSession) => boolean;
+  /** Sessions that keep their whole stay when they restart. */
+  readonly postponed: ReadonlySet<PlannedSession>;
+  readonly onSessionEnd: OnSessionEnd;
+  /** Called for a session whose planned time ran out while it waited to restart. */
+  readonly onExpired: (session: PlannedSession) => void;
   readonly timers: Timers;
   /** Reserves and returns the next time at which a restart is allowed. */
   readonly takeRestart: () => number;
@@ -110,7 +119,7 @@ class ClaimRunner implements ClaimLoad {
     for (; isTakenOver && this.#next < this.#sessions.length; this.#next++) {
       const session = this.#sessions[this.#next] as PlannedSession;
       if (session.startMs >= fromMs) break;
-      if (session.stopMs > fromMs) this.#restart(session, t0Ms);
+      if (!this.#init.hasEnded(session)) this.#restart(session, t0Ms);
     }
     this.#startDue();
   }
@@ -189,11 +198,19 @@ class ClaimRunner implements ClaimLoad {
   }
 
   stop(reason: LeaveReason, graceMs: number): void {
+    this.#stopWith((running) => running.leave(reason, graceMs));
+  }
+
+  handOver(graceMs: number): void {
+    this.#stopWith((running) => running.handOver(graceMs));
+  }
+
+  #stopWith(stopSession: (running: RunningSession) => void): void {
     if (this.#hasEnded) return;
     this.#isStopping = true;
     this.#setTimer(null);
     this.#waiting.clear();
-    for (const running of [...this.#active.values()]) running.leave(reason, graceMs);
+    for (const running of [...this.#active.values()]) stopSession(running);
     this.#endWhenDone();
   }
 
@@ -225,16 +242,19 @@ class ClaimRunner implements ClaimLoad {
   }
 
   #isNew(session: PlannedSession): boolean {
+    if (this.#init.hasEnded(session)) return false;
     return (this.#startedSession.get(session.endpointIndex) ?? -1) < session.sessionIndex && !this.#restarting.has(keyOf(session));
   }
 
-  #restart(session: PlannedSession, t0Ms: number): void {
-    const { timers, takeRestart } = this.#init;
+  #restart(planned: PlannedSession, t0Ms: number): void {
+    const { timers, takeRestart, postponed } = this.#init;
     const atMs = takeRestart();
+    const session = postponed.has(planned) ? { ...planned, stopMs: atMs - t0Ms + planned.stopMs - planned.startMs } : planned;
     this.#restarting.add(keyOf(session));
     timers.at(atMs, () => {
       this.#restarting.delete(keyOf(session));
-      if (!this.#isStopping && t0Ms + session.stopMs > atMs) this.#startSession(session, atMs);
+      if (t0Ms + session.stopMs > timers.nowMs()) this.#startSession(session, atMs);
+      else if (!this.#isStopping) this.#init.onExpired(session);
       this.#endWhenDone();
     });
   }
@@ -251,7 +271,8 @@ class ClaimRunner implements ClaimLoad {
     this.#active.set(keyOf(session), start(session, dueMs, this.#onSessionEnd));
   }
 
-  readonly #onSessionEnd: OnSessionEnd = (session) => {
+  readonly #onSessionEnd: OnSessionEnd = (session, end) => {
+    this.#init.onSessionEnd(session, end);
     this.#active.delete(keyOf(session));
     this.#endWhenDone();
   };

@@ -36,6 +36,8 @@ export interface RunningSession {
   readonly planned: PlannedSession;
   /** Asks the endpoint to leave. Only the first call has an effect. */
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
+  /** Asks the endpoint to leave once its work in flight is done, and in time to be gone within `graceMs`. */
+  readonly handOver: (graceMs: number) => void;
   /** Reschedules the planned leave. */
   readonly leaveAt: (atMs: number) => void;
   /** Returns false if the endpoint is already leaving. */
@@ -65,8 +67,14 @@ export interface SessionScope {
   readonly onCapture?: ((name: string, value: string) => void) | undefined;
 }
 
+/** `completed` and `gave-up`: it ended by itself. `left`: its planned time was up. `stopped`: its claim was stopped. */
+export type SessionEnd = 'completed' | 'gave-up' | 'left' | 'stopped';
+
 /** Called once per session, when its endpoint has finished or been abandoned. */
-export type OnSessionEnd = (planned: PlannedSession) => void;
+export type OnSessionEnd = (planned: PlannedSession, end: SessionEnd) => void;
+
+/** The part of a handover's grace period in which work may finish. The rest is for logging out and hanging up. */
+const HANDOVER_WORK_FRACTION = 0.7;
 
 /** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
 const OVERSTAY_MS = 600;
@@ -95,6 +103,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   /** Timer for the planned leave and, after that, for the end of the grace period. */
   #leaveTimer: TimerEntry;
   #graceMs: number;
+  #handover: { readonly byMs: number; timer: TimerEntry | null } | null = null;
   #session: SessionState = 'none';
   #expectations: OpenExpectation | null = null;
   #connection: Expectation | null = null;
@@ -172,6 +181,9 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   }
   get runStartMs(): number {
     return this.#scope.runStartMs;
+  }
+  get isHandingOver(): boolean {
+    return this.#handover !== null;
   }
   get graceMs(): number {
     return this.#graceMs;
@@ -299,9 +311,31 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     }
   }
 
-  leave(reason: LeaveReason, graceMs: number): void {
+  handOver(graceMs: number): void {
+    if (this.#hasEnded || this.leaving !== null || this.#handover !== null) return;
+    const { timers } = this.#scope;
+    const workEndMs = timers.nowMs() + graceMs * HANDOVER_WORK_FRACTION;
+    this.#handover = { byMs: timers.nowMs() + graceMs, timer: null };
+    if (this.#mayFinishWorkBy(workEndMs)) this.#handover.timer = timers.at(workEndMs, () => this.leave('drain', graceMs));
+    else this.leave('drain', graceMs);
+  }
+
+  /** Waiting delays all shards of the node, so endpoints that only keep up a load leave at once. */
+  #mayFinishWorkBy(atMs: number): boolean {
+    const { iterations, mayEndItself, workCounters } = this.#scope.group;
+    if (iterations.work.iterates) return iterations.isCounted && this.#iterations?.isInFlight === true;
+    return mayEndItself || workCounters.hasCompleted || this.#leaveTimer.atMs <= atMs;
+  }
+
+  onIterationEnd(): void {
+    if (this.#handover !== null) this.leave('drain', this.#graceMs);
+  }
+
+  leave(reason: LeaveReason, graceMsMax: number): void {
     if (this.#hasEnded || this.leaving !== null) return;
     const { timers } = this.#scope;
+    const graceMs =
+      this.#handover === null ? graceMsMax : Math.max(0, Math.min(graceMsMax, Math.round(this.#handover.byMs - timers.nowMs())));
     timers.cancel(this.#leaveTimer);
     this.#graceMs = graceMs;
     this.#leaveTimer = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#onGraceExceeded());
@@ -374,9 +408,19 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     group.workerLevels.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
     // counts.
-    if ((this.#hasFailed && !this.#isJoined) || this.#clients?.hasFailed) group.load.failed++;
+    const hasFailed = (this.#hasFailed && !this.#isJoined) || this.#clients?.hasFailed === true;
+    if (hasFailed) group.load.failed++;
     else group.load.finished++;
-    this.#onEnd(this.planned);
+    if (this.#handover?.timer) timers.cancel(this.#handover.timer);
+    const end = this.#kindOfEnd(hasFailed);
+    // An iteration that a stop cut off stays in flight, so that the shard's next owner reports it.
+    if (end !== 'stopped') this.#iterations?.end();
+    this.#onEnd(this.planned, end);
+  }
+
+  #kindOfEnd(hasFailed: boolean): SessionEnd {
+    if (this.leaving !== null) return this.leaving === 'leave' ? 'left' : 'stopped';
+    return hasFailed || this.#abandoned?.length ? 'gave-up' : 'completed';
   }
 }
 

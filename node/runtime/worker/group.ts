@@ -14,10 +14,12 @@ import type { ClientFactory } from '../../protocols/clients/types.ts';
 import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
 import { DeliveryAccount } from '../../stats/delivery-account.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { type GroupClient, prepareWithClients } from './client-factories.ts';
 import { GroupIterations } from './iterations.ts';
+import { WorkCounters } from './progress/work-counters.ts';
 import { createSessionCounters, type SessionCounters } from './session-counters.ts';
 
 export interface LevelCounts {
@@ -56,6 +58,9 @@ export interface WorkerGroup {
   readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
   readonly iterations: GroupIterations;
+  readonly workCounters: WorkCounters;
+  /** Whether a handover waits for sessions even before one has been seen to end by itself. */
+  readonly mayEndItself: boolean;
   /** True if each session takes a new data row, because its type has no iterations of its own. */
   readonly takesRowPerSession: boolean;
   /** True if the HTTP and WebSocket connections of its endpoints use their impaired links. */
@@ -106,7 +111,16 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     throw error;
   }
   const rankOf = endpointRanker('mix', init.seed, group.index);
-  const iterations = new GroupIterations(group, init.runValues, init.countEndpoints);
+  const recorder = statistics.tagged(tagsOf(group));
+  const work = { iterates: type.iterationPlan !== undefined, ...type.iterationPlan?.(group.behavior) };
+  const unstartedGauge = work.total === undefined ? null : recorder.gauge(ITERATIONS_LEFT);
+  const iterations = new GroupIterations({
+    options: group,
+    work,
+    run: init.runValues,
+    countEndpoints: init.countEndpoints,
+    unstartedGauge,
+  });
   return {
     name: group.name,
     gracefulStopMs: group.gracefulStopMs,
@@ -127,7 +141,9 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     redactor: init.redactor,
     secretNames: init.secretNames,
     ambiguousNames: init.ambiguousNames,
-    sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
+    sessions: createSessionCounters(group.name, recorder),
+    workCounters: new WorkCounters(recorder, work.iterates),
+    mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
     reportGeneratorError(cause, example) {

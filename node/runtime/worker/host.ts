@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EndpointPartition, LeaveReason } from '../../api/endpoint.ts';
 import { createRedactor } from '../../base/redactor.ts';
+import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { Hook, ScaleCommand, Shard } from '../../plan/plan-types.ts';
@@ -27,6 +28,8 @@ import { createHealthMeter } from './health.ts';
 import { HookRun } from './hooks.ts';
 import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
 import { prepareMeetings } from './prepare-meetings.ts';
+import { CheckpointReporter } from './progress/checkpoint-reporter.ts';
+import { resumeClaim } from './progress/claim-progress.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker, type WorkerSetup } from './setup.ts';
@@ -73,6 +76,7 @@ class WorkerHostImpl implements WorkerHost {
   readonly #sliceDelayMs = createStartSlicer();
   readonly #grant: ReturnType<typeof createGrantGuard>;
   readonly #deltas: ReturnType<typeof createDeltaReporter>;
+  readonly #checkpoints: CheckpointReporter;
   readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
   readonly #endedIds = new Map<ClaimId, boolean>();
   /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
@@ -88,6 +92,7 @@ class WorkerHostImpl implements WorkerHost {
     this.#health = createHealthMeter(init.nowMs());
     this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onError: (error) => this.fault(error) });
     this.#restarts = createRestartLimiter(init.nowMs);
+    this.#checkpoints = new CheckpointReporter(this.#timers, init.send);
     this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
     this.#deltas = createDeltaReporter({
       timers: this.#timers,
@@ -114,7 +119,7 @@ class WorkerHostImpl implements WorkerHost {
         this.#load(message);
         break;
       case 'stop':
-        this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs);
+        this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs, message.isHandover);
         break;
       case 'grant':
         this.#grant.renew(message.untilMs);
@@ -264,19 +269,27 @@ class WorkerHostImpl implements WorkerHost {
     if (ready === null || group === undefined || this.#claims.has(message.id)) return;
     this.#scales = [...message.scales];
     const scope = this.#scopeOf(ready, group, message);
+    const { id, t0Ms, checkpoint = UNKNOWN_PROGRESS } = message;
+    const sessions = [...expandShard(ready.scenario, message.shard, this.#scales)];
+    const isScaled = scaleCommandsFor(group.name, this.#scales).length > 0;
+    const { deviation, ...progress } = resumeClaim({ shard: scope.iterations, checkpoint, sessions, isScaled }, group);
+    this.#checkpoints.track({ id, shard: scope.iterations, t0Ms, deviation });
     const load = createClaimLoad({
-      id: message.id,
+      ...progress,
+      id,
       shard: message.shard,
-      sessions: [...expandShard(ready.scenario, message.shard, this.#scales, message.fromMs)],
       isReduced: isReduced(ready, message.shard, this.#scales),
-      t0Ms: message.t0Ms,
+      t0Ms,
       fromMs: message.fromMs,
       timers: this.#timers,
       takeRestart: () => this.#restarts.take(message.restartRatePerS),
       sliceDelayMs: this.#sliceDelayMs,
       isMeetingKnown: (meeting) => ready.meetingRegistry.factsOf(meeting) !== null,
       gracefulStopMs: group.gracefulStopMs,
-      start: (session, dueMs, onSessionEnd) => startSession(scope, session, dueMs, onSessionEnd),
+      start(session, dueMs, onSessionEnd) {
+        scope.iterations.startSession(session);
+        return startSession(scope, session, dueMs, onSessionEnd);
+      },
       onEnd: (finished) => this.#onClaimEnded(message.id, finished),
     });
     this.#claims.set(message.id, { message, load });
@@ -306,12 +319,14 @@ class WorkerHostImpl implements WorkerHost {
     };
   }
 
-  #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number): void {
+  #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number, isHandover = false): void {
+    this.#checkpoints.isHandingOver ||= isHandover;
     if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
       // The node needs a response for every claim that it stops, even one that this worker never had.
       if (claim === undefined) this.#onClaimEnded(id, false);
+      else if (isHandover && graceMs > 0) claim.load.handOver(graceMs);
       else claim.load.stop(reason, graceMs);
     }
   }
@@ -322,6 +337,7 @@ class WorkerHostImpl implements WorkerHost {
     if (claim !== undefined) this.#justEnded.push(claim.load);
     if (finished && claim !== undefined) this.#finishedEarly.push(claim.load);
     this.#claims.delete(id);
+    this.#checkpoints.end(id, finished);
     if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
     this.#endedIds.set(id, finished);
     if (this.#claims.size === 0) this.#grant.disarm();
@@ -336,6 +352,7 @@ class WorkerHostImpl implements WorkerHost {
   }
 
   #reportEnded(): void {
+    this.#checkpoints.sendFinal();
     this.#deltas.flush();
     // The planned stay of an endpoint that gave up counts as undelivered only while the run lasts.
     const hasGivenUp = this.#ready?.groups.some(({ parts }) => parts.some(({ account }) => account.hasAbandoned));

@@ -1,64 +1,132 @@
 // Numbers the iterations of a group and gives them their data rows, without any communication between nodes. Of N planned
-// endpoints, endpoint i owns the numbers i, i + N, i + 2N and so on, whichever node runs it. A shard that was restarted
-// cannot know how far its endpoints had counted, so it uses a range of large numbers that depends on the time of the restart.
+// endpoints, endpoint i owns the numbers i, i + N, i + 2N and so on, whichever node runs it. A group's shared
+// `iterations` are the numbers below their total: an endpoint brings its part to the worker when it first starts, and
+// borrows from the others once it has used it. After a crash, a shard cannot know how far its endpoints had counted, so it
+// continues with a range of large numbers that depends on the time of the restart.
 
-import type { SessionIterations } from '../../api/endpoint.ts';
+import type { IterationPlan, SessionIterations } from '../../api/endpoint.ts';
 import { BaseValueSource, type RunValues, type ValueOwner } from '../../api/value-source.ts';
 import { keyedRng } from '../../base/rng.ts';
 import type { Stripe } from '../../plan/endpoint-sessions.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import { addDataRow } from '../../plan/substitute.ts';
+import { type SessionKey, ShardProgress, type WorkDeviation } from './progress/shard-progress.ts';
 
-/** The first number of restarted shards and of endpoints that a scale command added. */
+/** The first number of renumbered shards and of endpoints that a scale command added. */
 const UNPLANNED_FIRST = 1e12;
 /** More iterations than one shard can start in a millisecond. The numbers stay exact for a week with 4,096 shards. */
 const ITERATIONS_PER_MS_MAX = 1000;
+
+export interface GroupWork extends IterationPlan {
+  /** False if the unit of work is a whole session. */
+  readonly iterates: boolean;
+}
 
 /** The numbers of one start of a shard. */
 export class ShardIterations {
   readonly group: GroupIterations;
   /** The time of the restart, or 0 for the shard's first start. */
   readonly fromMs: number;
-  readonly #stripe: Stripe;
-  /** By endpoint index, how many of its numbers are taken. */
-  readonly #taken = new Map<number, number>();
-  /** By limit, the first endpoint that may have a number left below it. */
-  readonly #lenders = new Map<number, number>();
+  readonly progress: ShardProgress;
+  /** The shared iterations that its endpoints have brought and that have not been taken. */
+  sharedLeft = 0;
+  /** The endpoints that may have some of those. */
+  readonly #contributors: number[] = [];
+  /** The first endpoint that may have a unique row left. */
+  #lender: number;
   #unplanned: number;
 
   constructor(group: GroupIterations, stripe: Stripe, fromMs: number) {
     this.group = group;
     this.fromMs = Math.ceil(fromMs);
-    this.#stripe = stripe;
+    this.progress = new ShardProgress(stripe);
+    this.#lender = stripe.stripe;
     this.#unplanned = this.fromMs * ITERATIONS_PER_MS_MAX;
+  }
+
+  restore(data: Uint8Array): WorkDeviation | null {
+    const deviation = this.progress.restore(data);
+    for (const endpointIndex of this.progress.startedEndpoints()) this.#contribute(endpointIndex);
+    return deviation;
+  }
+
+  startSession(session: SessionKey): void {
+    if (this.progress.startSession(session)) this.#contribute(session.endpointIndex);
   }
 
   /** Returns the endpoint's next planned number, or undefined if it has none below `limit`. */
   takeOwn(endpointIndex: number, limit: number): number | undefined {
-    const { endpointCount } = this.group;
-    if (this.fromMs > 0 || endpointIndex >= endpointCount) return undefined;
-    const taken = this.#taken.get(endpointIndex) ?? 0;
-    const number = endpointIndex + taken * endpointCount;
-    if (number >= limit) return undefined;
-    this.#taken.set(endpointIndex, taken + 1);
-    return number;
+    const { endpointCount, options } = this.group;
+    const number = endpointIndex + this.progress.numbersOf(endpointIndex) * endpointCount;
+    if (endpointIndex >= endpointCount || number >= limit) return undefined;
+    this.#use(endpointIndex, 1);
+    // The number of a unique row is never in doubt, because a crash discards those that were.
+    return this.progress.isRenumbered && options.dataRowCount === undefined ? this.takeUnplanned() : number;
   }
 
   /** Takes a number below `limit` from any endpoint of the shard. */
   lend(limit: number): number | undefined {
-    const { stripe, stripes } = this.#stripe;
-    for (let lender = this.#lenders.get(limit) ?? stripe; lender < this.group.endpointCount; lender += stripes) {
-      const number = this.takeOwn(lender, limit);
+    for (; this.#contributors.length > 0; this.#contributors.pop()) {
+      const number = this.takeOwn(this.#contributors.at(-1) as number, limit);
       if (number !== undefined) return number;
-      this.#lenders.set(limit, lender + stripes);
+    }
+    // A shard that has not started can move to a joiner without a checkpoint.
+    if (this.group.work.total !== undefined || this.progress.length === 0) return undefined;
+    for (; this.#lender < this.group.endpointCount; this.#lender += this.progress.stripe.stripes) {
+      const number = this.takeOwn(this.#lender, limit);
+      if (number !== undefined) return number;
     }
     return undefined;
   }
 
-  takeUnplanned(): number {
-    return UNPLANNED_FIRST + this.#stripe.stripe + this.#stripe.stripes * this.#unplanned++;
+  /** Gives up the endpoint's remaining numbers below `limit`, and returns how many there were. */
+  discardNumbers(endpointIndex: number, limit: number): number {
+    const count = this.#numbersLeft(endpointIndex, limit);
+    this.#use(endpointIndex, count);
+    return count;
   }
+
+  takeUnplanned(): number {
+    const { stripe, stripes } = this.progress.stripe;
+    return UNPLANNED_FIRST + stripe + stripes * this.#unplanned++;
+  }
+
+  /** Endpoints that a scale command adds have no numbers, and help with what is left. */
+  #numbersLeft(endpointIndex: number, limit: number): number {
+    const { endpointCount } = this.group;
+    if (endpointIndex >= endpointCount) return 0;
+    return Math.max(0, Math.ceil((limit - endpointIndex) / endpointCount) - this.progress.numbersOf(endpointIndex));
+  }
+
+  #use(endpointIndex: number, count: number): void {
+    const { progress, group } = this;
+    progress.setNumbers(endpointIndex, progress.numbersOf(endpointIndex) + count);
+    progress.hasChanged ||= group.isCounted;
+    if (group.work.total !== undefined) this.#addShared(-count);
+  }
+
+  #contribute(endpointIndex: number): void {
+    const { total } = this.group.work;
+    if (total === undefined) return;
+    const count = this.#numbersLeft(endpointIndex, total);
+    if (count > 0) this.#contributors.push(endpointIndex);
+    this.#addShared(count);
+  }
+
+  #addShared(count: number): void {
+    this.sharedLeft += count;
+    this.group.addShared(count);
+  }
+}
+
+export interface GroupIterationsInit {
+  readonly options: ValidGroup;
+  readonly work: GroupWork;
+  readonly run: RunValues;
+  readonly countEndpoints: () => number;
+  /** Receives the number of shared iterations that have not started in this worker. */
+  readonly unstartedGauge: { set(count: number): void } | null;
 }
 
 const greatestCommonDivisor = (a: number, b: number): number => (b === 0 ? a : greatestCommonDivisor(b, a % b));
@@ -69,17 +137,29 @@ export class GroupIterations {
   readonly run: RunValues;
   /** Whether each iteration takes a new data row. */
   readonly takesRows: boolean;
+  readonly work: GroupWork;
+  /** Whether it matters which iterations ran, and not just that the endpoints were busy. */
+  readonly isCounted: boolean;
+  /** The shared iterations that the worker's endpoints can take. */
+  sharedLeft = 0;
   readonly #countEndpoints: () => number;
-  /** Shards that have numbers to lend. No other worker ever uses the planned numbers of a shard that first started here. */
-  readonly #shards: ShardIterations[] = [];
+  readonly #unstartedGauge: GroupIterationsInit['unstartedGauge'];
+  /** Shards that can lend their numbers, because no other worker has their progress. */
+  readonly #open = new Set<ShardIterations>();
+  /** By stripe, the shared iterations that closed shards had left. */
+  readonly #leftovers = new Map<number, number>();
+  #unstarted = 0;
   #endpointCount = 0;
   #shuffled: Uint32Array | null = null;
 
-  constructor(options: ValidGroup, run: RunValues, countEndpoints: () => number) {
+  constructor({ options, work, run, countEndpoints, unstartedGauge }: GroupIterationsInit) {
     this.options = options;
+    this.work = work;
     this.run = run;
     this.takesRows = options.data?.perIteration !== undefined;
+    this.isCounted = this.takesRows || (work.total ?? work.perSession) !== undefined;
     this.#countEndpoints = countEndpoints;
+    this.#unstartedGauge = unstartedGauge;
   }
 
   get endpointCount(): number {
@@ -89,27 +169,49 @@ export class GroupIterations {
 
   startShard(stripe: Stripe, fromMs: number): ShardIterations {
     const shard = new ShardIterations(this, stripe, fromMs);
-    if (fromMs === 0) this.#shards.push(shard);
+    this.forgetLeftover(stripe);
+    this.#open.add(shard);
     return shard;
   }
 
-  /**
-   * Returns the endpoint's next number. Once it has used its own numbers below `total` or below the number of unique rows,
-   * it takes those of the worker's other endpoints. Returns undefined if no unique row is left.
-   */
-  take(shard: ShardIterations, endpointIndex: number, total: number): number | undefined {
-    const { dataRowCount } = this.options;
-    const limit = Math.min(total, dataRowCount ?? UNPLANNED_FIRST);
-    const number = this.#takeBelow(shard, endpointIndex, limit);
-    // More than `total` iterations run only after a restart.
-    return number ?? (dataRowCount === undefined ? shard.takeUnplanned() : this.#takeBelow(shard, endpointIndex, dataRowCount));
+  /** The shard's progress does not change after this. */
+  closeShard(shard: ShardIterations): void {
+    this.#open.delete(shard);
+    this.sharedLeft -= shard.sharedLeft;
+    this.#leftovers.set(shard.progress.stripe.stripe, shard.sharedLeft);
   }
 
-  #takeBelow(shard: ShardIterations, endpointIndex: number, limit: number): number | undefined {
-    let number = shard.takeOwn(endpointIndex, limit);
-    if (limit < UNPLANNED_FIRST)
-      for (let at = 0; number === undefined && at < this.#shards.length; at++) number = this.#shards[at]?.lend(limit);
-    return number;
+  /** Call if a closed shard continues, here or elsewhere. Otherwise, the summary reports what it had left. */
+  forgetLeftover({ stripe }: Stripe): void {
+    const count = this.#leftovers.get(stripe) ?? 0;
+    this.#leftovers.delete(stripe);
+    if (count > 0) this.#addUnstarted(-count);
+  }
+
+  addShared(count: number): void {
+    this.sharedLeft += count;
+    this.#addUnstarted(count);
+  }
+
+  #addUnstarted(count: number): void {
+    this.#unstarted += count;
+    this.#unstartedGauge?.set(this.#unstarted);
+  }
+
+  /**
+   * Returns the endpoint's next number. Once it has used its own shared iterations or unique rows, it takes those of the
+   * worker's other endpoints, and returns undefined if they have none either.
+   */
+  take(shard: ShardIterations, endpointIndex: number): number | undefined {
+    const limit = this.work.total ?? this.options.dataRowCount;
+    if (limit === undefined) return shard.takeOwn(endpointIndex, UNPLANNED_FIRST) ?? shard.takeUnplanned();
+    const own = shard.takeOwn(endpointIndex, limit) ?? shard.lend(limit);
+    if (own !== undefined) return own;
+    for (const lender of this.#open) {
+      const number = lender.lend(limit);
+      if (number !== undefined) return number;
+    }
+    return undefined;
   }
 
   /** Returns the index of an iteration's row. */
@@ -140,20 +242,28 @@ export class GroupIterations {
 
 const ROW_KEY = 0x726f7773;
 
-type SessionOwner = ValueOwner & { readonly planned: PlannedSession; readonly values: Readonly<Record<string, string>> };
+type SessionOwner = ValueOwner & {
+  readonly planned: PlannedSession;
+  readonly values: Readonly<Record<string, string>>;
+  readonly isHandingOver: boolean;
+  onIterationEnd(): void;
+};
 
 /** The iterations of one session. A number is taken only when it is needed, so a scenario that uses none pays nothing. */
 export class SessionValueSource extends BaseValueSource implements SessionIterations {
+  isInFlight = false;
   readonly #shard: ShardIterations;
   readonly #owner: SessionOwner;
-  #started = 0;
+  /** Includes the iterations before the shard moved. */
+  #started: number;
+  #hasIterated = false;
   #number: number | undefined;
-  #total = Number.POSITIVE_INFINITY;
 
   constructor(shard: ShardIterations, owner: SessionOwner) {
     super(shard.group.run, owner);
     this.#shard = shard;
     this.#owner = owner;
+    this.#started = shard.group.work.iterates ? shard.progress.iterationsOf(owner.planned) : 0;
   }
 
   get count(): number {
@@ -161,39 +271,71 @@ export class SessionValueSource extends BaseValueSource implements SessionIterat
   }
 
   get number(): number {
-    this.#number ??= this.#take() ?? this.#shard.takeUnplanned();
+    // Outside an iteration, taking a planned number would use up a shared iteration.
+    const isShared = this.#shard.group.work.total !== undefined;
+    this.#number ??= (isShared ? undefined : this.#take()) ?? this.#shard.takeUnplanned();
     return this.#number;
   }
 
-  next(total = Number.POSITIVE_INFINITY): boolean {
-    const { group } = this.#shard;
-    this.#started++;
-    this.#total = total;
+  get left(): number {
+    const { work, sharedLeft } = this.#shard.group;
+    return work.total === undefined ? (work.perSession ?? Number.POSITIVE_INFINITY) - this.#started : sharedLeft;
+  }
+
+  next(): boolean {
+    const { group, progress } = this.#shard;
+    const isShared = group.work.total !== undefined;
+    if (isShared && group.sharedLeft === 0) return false;
     this.resetIteration();
-    this.#number = group.takesRows ? this.#take() : undefined;
+    this.#number = group.takesRows || isShared ? this.#take() : undefined;
+    if (group.takesRows && this.#number === undefined) return this.#reportExhausted();
+    this.#hasIterated = true;
+    progress.setIterations(this.#owner.planned.endpointIndex, ++this.#started);
+    progress.hasChanged ||= group.isCounted;
+    if (group.work.iterates && !this.isInFlight) {
+      this.isInFlight = true;
+      progress.inFlight++;
+    }
     if (!group.takesRows) return true;
-    if (this.#number === undefined) return this.#reportExhausted();
     const { values } = this.#owner;
-    addDataRow(values, group.options, group.rowOf(this.#number));
+    addDataRow(values, group.options, group.rowOf(this.number));
     for (const column of group.options.data?.columns ?? []) this.#owner.noteValue?.(`data.${column}`, values[`data.${column}`] as string);
     return true;
   }
 
+  end(): void {
+    if (!this.isInFlight) return;
+    const { group, progress } = this.#shard;
+    this.isInFlight = false;
+    progress.inFlight--;
+    progress.hasChanged ||= group.isCounted;
+    this.#owner.onIterationEnd();
+  }
+
+  drop(countMax: number): number {
+    const { total, perSession } = this.#shard.group.work;
+    // The next owner of the shard runs them.
+    if (this.#owner.isHandingOver && (total ?? perSession) !== undefined) return 0;
+    const count = Math.min(countMax, this.left);
+    if (total === undefined) return count;
+    for (let dropped = 0; dropped < count; dropped++) this.#take();
+    return count;
+  }
+
   protected randomKey(): readonly number[] {
     const { groupIndex, endpointIndex, sessionIndex } = this.#owner.planned;
-    return this.#started === 0 ? [groupIndex, endpointIndex, sessionIndex, this.#shard.fromMs] : [groupIndex, this.number];
+    return this.#hasIterated ? [groupIndex, this.number] : [groupIndex, endpointIndex, sessionIndex, this.#shard.fromMs];
   }
 
   #take(): number | undefined {
-    return this.#shard.group.take(this.#shard, this.#owner.planned.endpointIndex, this.#total);
+    return this.#shard.group.take(this.#shard, this.#owner.planned.endpointIndex);
   }
 
   #reportExhausted(): false {
-    const { group, fromMs } = this.#shard;
-    const remedy =
-      fromMs > 0
-        ? 'its shard was restarted, and the rows that the shard had before are not used again'
-        : 'add rows, limit the run with `iterations`, or remove `unique`';
+    const { group, progress } = this.#shard;
+    const remedy = progress.isRenumbered
+      ? 'its shard was restarted, and the rows that the shard had before are not used again'
+      : 'add rows, limit the run with `iterations`, or remove `unique`';
     this.#owner.reportGeneratorError(
       'data-exhausted',
       `an endpoint ended because ${group.options.data?.file} has no unique row left for it: ${remedy}`,

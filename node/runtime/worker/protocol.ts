@@ -2,12 +2,15 @@
 // claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
 // node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
+import type { Checkpoint } from '../../plan/checkpoint.ts';
 import type { ClientFault } from '../../plan/client-fault.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
 export type ClaimId = string;
+
+export type WorkerCheckpoint = Checkpoint & { readonly id: ClaimId };
 
 /** A scheduled client fault that lists all its groups. Times are on the machine's monotonic clock. */
 export interface TimedClientFault extends ClientFault {
@@ -55,10 +58,18 @@ export type ToWorker =
       readonly shard: Shard;
       readonly t0Ms: number;
       readonly fromMs: number;
+      /** Without it, nothing is known of what ran before `fromMs`. */
+      readonly checkpoint?: Checkpoint;
       readonly restartRatePerS: number;
       readonly scales: readonly ScaleCommand[];
     }
-  | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
+  | {
+      readonly type: 'stop';
+      readonly ids: readonly ClaimId[];
+      readonly graceMs: number;
+      readonly reason: string;
+      readonly isHandover?: boolean;
+    }
   /** What the members of meetings have sent, according to any workers of the swarm. */
   | { readonly type: 'activity'; readonly reports: readonly Uint8Array[] }
   | { readonly type: 'grant'; readonly untilMs: number }
@@ -81,6 +92,7 @@ export type FromWorker =
   | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
   | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string; readonly incomplete?: readonly number[] }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }
+  | { readonly type: 'checkpoints'; readonly checkpoints: readonly WorkerCheckpoint[] }
   | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean; readonly isComplete?: boolean }
   /** Sent once per second, with everything recorded since the previous delta. */
   | {

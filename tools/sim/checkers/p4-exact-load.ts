@@ -1,8 +1,10 @@
 // Checks P4 (exact load): a run does not start before every shard has an owner, and without faults each shard runs
-// exactly once, in full and on time. report.ts checks that the report shows any load that did not run.
+// exactly once, in full and on time. report.ts checks that the report shows any load that did not run, and
+// p4-progress.ts that a shard moves with its progress.
 
 import type { SimWorld } from '../world.ts';
 import { type Checker, failGuarantee } from './checker.ts';
+import { checkProgress } from './p4-progress.ts';
 
 /** Offset estimation is off by half the asymmetry of a round trip, and clocks drift while a shard waits for its start. */
 const START_ERROR_MS = 400;
@@ -37,6 +39,7 @@ export function checkExactLoad(world: SimWorld): Checker {
         }
       }
     },
+    runBegins: (node, claim) => checkProgress(world, node, claim),
     judges(_node, evaluation) {
       endReason = evaluation.reason;
     },

@@ -1,0 +1,22 @@
+// Interprets the options `iterations` and `repeat`, which correspond to the executors shared-iterations and
+// per-vu-iterations of k6.
+
+import type { IterationPlan } from '../../api/endpoint.ts';
+import type { Problem } from '../../base/errors.ts';
+
+interface IterationOptions {
+  readonly iterations?: number | undefined;
+  readonly repeat: number | 'until leave';
+}
+
+export const iterationPlanOf = ({ iterations, repeat }: IterationOptions): IterationPlan => ({
+  total: iterations,
+  perSession: repeat === 'until leave' ? undefined : repeat,
+});
+
+/** A group has either a total number of iterations or a number for each endpoint. */
+export function iterationProblems(options: IterationOptions): Problem[] {
+  if (options.iterations === undefined || options.repeat === 'until leave') return [];
+  const hint = '`iterations` is the total of the group, and `repeat` the number for each endpoint; remove one of them';
+  return [{ code: 'QUILT_HTTP_ITERATIONS', message: 'cannot be combined with repeat', hint, key: 'iterations' }];
+}

@@ -1,0 +1,44 @@
+// Summarizes the work of a group that was repeated, skipped or interrupted because its shards restarted or were lost (P4).
+
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { plural } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import type { GroupFacts } from '../aggregate/summary-facts.ts';
+import type { GroupSummary } from '../schemas/summary-types.ts';
+import { incompleteSessions } from '../verdict/missing-load.ts';
+
+export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<GroupSummary, 'restartWork'> {
+  const sum = (tags: Record<string, string>): number => {
+    const found = selectMetric(aggregate, METRIC.restartWork, { group: facts.group, ...tags });
+    return found?.kind === 'counter' ? found.sum : 0;
+  };
+  const sessionsNotResumed = Math.min(facts.lostLoad?.sessionsNotResumed ?? 0, incompleteSessions(aggregate, facts));
+  if (sum({}) + sessionsNotResumed === 0) return {};
+  return {
+    restartWork: {
+      unit: sum({ unit: 'iteration' }) > 0 ? 'iteration' : 'session',
+      repeatedMax: sum({ outcome: 'repeated' }),
+      skippedMax: sum({ outcome: 'skipped' }),
+      interruptedMax: sum({ outcome: 'interrupted' }),
+      sessionsNotResumed,
+    },
+  };
+}
+
+function groupText({ group, restartWork: work }: GroupSummary): string[] {
+  if (work === undefined) return [];
+  const part = (count: number, unit: string, outcome: string): string[] => (count > 0 ? [`up to ${plural(count, unit)} ${outcome}`] : []);
+  const parts = [
+    ...part(work.repeatedMax, work.unit, 'repeated'),
+    ...part(work.skippedMax, work.unit, 'skipped'),
+    ...part(work.interruptedMax, work.unit, 'cut off'),
+    ...part(work.sessionsNotResumed, 'session', 'not resumed'),
+  ];
+  return [`${group} had ${parts.join(', ')}`];
+}
+
+export function restartWorkText(groups: readonly GroupSummary[]): string {
+  const texts = groups.flatMap(groupText);
+  return texts.length === 0 ? '' : `a handover or crash affected the work: ${texts.join('; ')}`;
+}

@@ -1,0 +1,57 @@
+// Derives from the log and the plan which load was lost with a node: what its shards planned between its last window and
+// their reassignment. Unlike the comparison of load levels, this also works in the first and last seconds of a run.
+
+import { claimKey } from '../../core/facts.ts';
+import type { NodeState } from '../../core/state.ts';
+import { forEachSession } from '../../plan/endpoint-sessions.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
+import type { Aggregate } from '../../results/aggregate/aggregate.ts';
+import type { GroupFacts, NodeFacts } from '../../results/aggregate/summary-facts.ts';
+import type { LoadedRun } from '../load-run.ts';
+
+/** A node's load can have lasted this long from the start of its last window: that window, and the one that was open. */
+const REPORTED_MS = 2000;
+
+export interface LostLoadInit {
+  readonly state: NodeState;
+  readonly run: Pick<LoadedRun, 'scenario' | 'plan'>;
+  readonly aggregate: Pick<Aggregate, 'nodes' | 'claimsJudged'>;
+  readonly scales: readonly ScaleCommand[];
+  readonly lostNodes: readonly NodeFacts[];
+  readonly endSwarmMs: number | null;
+}
+
+export function lostLoadOf(
+  { state, run, aggregate, scales, lostNodes, endSwarmMs }: LostLoadInit,
+  group: ValidGroup,
+): Pick<GroupFacts, 'lostLoad'> {
+  const { t0SwarmMs } = state.chain;
+  if (lostNodes.length === 0 || t0SwarmMs === null || endSwarmMs === null) return {};
+  const reportedClaims = new Set(aggregate.claimsJudged.values().map(({ claimId }) => claimId));
+  const lostLoad = { endpointMs: 0, endpoints: 0, fromMs: Number.POSITIVE_INFINITY, toMs: 0, sessionsNotResumed: 0 };
+  for (const [key, holder] of state.assignmentState?.holders ?? []) {
+    const shard = run.plan.shards[Number.parseInt(key, 10)];
+    if (shard?.groupIndex !== group.index || state.facts.completions.has(`${key}/${holder}`)) continue;
+    const node = lostNodes.find((lost) => lost.node === holder);
+    const lastKey = claimKey(shard.id, state.assignment?.epochs[shard.id] ?? 0);
+    if (node === undefined || (key !== lastKey && !state.assignmentState?.departures.has(key))) continue;
+    const lastWindowMs = (aggregate.nodes.get(holder)?.newestStartMs ?? Number.NEGATIVE_INFINITY) - t0SwarmMs;
+    const isResumed = key !== lastKey && reportedClaims.has(lastKey);
+    const fromMs = Math.max(0, lastWindowMs + REPORTED_MS);
+    const toMs = Math.min(endSwarmMs, (key === lastKey ? null : node.lostAtSwarmMs) ?? endSwarmMs) - t0SwarmMs;
+    if (fromMs >= toMs) continue;
+    let sessions = 0;
+    forEachSession(run.scenario, group, scales, shard, (_slot, _session, startMs, stopMs) => {
+      if (!isResumed && stopMs > lastWindowMs && startMs < endSwarmMs - t0SwarmMs) lostLoad.sessionsNotResumed++;
+      const overlapMs = Math.min(stopMs, toMs) - Math.max(startMs, fromMs);
+      if (overlapMs <= 0) return;
+      sessions++;
+      lostLoad.endpointMs += overlapMs;
+      lostLoad.fromMs = Math.min(lostLoad.fromMs, Math.max(startMs, fromMs));
+      lostLoad.toMs = Math.max(lostLoad.toMs, Math.min(stopMs, toMs));
+    });
+    lostLoad.endpoints += Math.min(sessions, shard.activeMax);
+  }
+  return lostLoad.endpointMs > 0 ? { lostLoad } : {};
+}

@@ -1,0 +1,38 @@
+// Connects the load of a claim with its progress: selects the sessions that remain after the checkpoint, and records how
+// each of them ends.
+
+import { plural } from '../../../stats/units.ts';
+import type { ClaimInit } from '../claim-load.ts';
+import type { WorkerGroup } from '../group.ts';
+import { expireSession, type ResumeInit, resumeShard } from './resume.ts';
+import { noDeviation, type WorkDeviation } from './shard-progress.ts';
+
+export interface ClaimProgress extends Pick<ClaimInit, 'sessions' | 'postponed' | 'hasEnded' | 'onSessionEnd' | 'onExpired'> {
+  readonly deviation: WorkDeviation;
+}
+
+export function resumeClaim(init: ResumeInit, { workCounters: counters, reportGeneratorError }: WorkerGroup): ClaimProgress {
+  const { shard } = init;
+  const { progress, fromMs, group } = shard;
+  const { deviation, postponed, discardedRows } = resumeShard(init);
+  if (discardedRows > 0) {
+    const rows = `${plural(discardedRows, 'unique row')} of ${group.options.data?.file}`;
+    reportGeneratorError('data-exhausted', `a shard was restarted after a crash and skips ${rows}, which it may have used before`);
+  }
+  counters.countDeviation(deviation);
+  // An endpoint that only keeps up a load tries again after a restart. Otherwise, its failure would no longer be measured.
+  const retriesAfterRestart = group.options.load.unit === 'endpoints' && !group.isCounted && group.options.data?.unique !== true;
+  return {
+    deviation,
+    postponed,
+    // A session that ended early still counts as planned load until its planned end.
+    sessions: init.sessions.filter((session) => session.stopMs > fromMs || postponed.has(session)),
+    hasEnded: (session) => progress.hasEnded(session),
+    onSessionEnd(session, end) {
+      if (end === 'stopped' || (end === 'gave-up' && retriesAfterRestart)) return;
+      progress.endSession(session);
+      if (end === 'completed' && session.startMs >= fromMs) counters.countCompleted();
+    },
+    onExpired: (session) => counters.countDeviation({ ...noDeviation(), skipped: expireSession(shard, session) }),
+  };
+}
