@@ -4,9 +4,10 @@
 
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fail, ok, type Result } from '../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { hostOf } from '../base/host-port.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
-import { unmaskedTargets } from '../plan/allowed-targets.ts';
+import { targetsOf, unmaskedTargets } from '../plan/allowed-targets.ts';
 import { makePlan, stripeCounts, withoutRows, withStripes } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
@@ -29,6 +30,10 @@ export interface LoadedRun {
   readonly maskedText: string;
   readonly scenario: ValidScenario;
   readonly plan: Plan;
+  /** The programs that the scenario needs and this machine lacks. */
+  readonly missingPrograms?: readonly Problem[];
+  /** The names of targets that the operator's machine could not resolve. */
+  readonly hostsToCheck?: readonly string[];
   readonly types: readonly TypeMetrics[];
 }
 
@@ -50,6 +55,8 @@ export type ReadScenario = (source: {
   readonly extrasFolder?: string | null;
   /** True if `folder` is an unpacked bundle, which holds the derived files. Otherwise they are built. */
   readonly isUnpacked?: boolean;
+  /** If true, every program counts as installed. */
+  readonly assumesPrograms?: boolean;
   /** If false, a scenario with a script or a plug-in is refused, because checking it runs its code. Default: true. */
   readonly mayRunCode?: boolean;
 }) => Promise<Result<ScenarioWithTypes>>;
@@ -161,7 +168,10 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { bundle, folder } = unpacked.value;
   const { scenarioFile, scenarioText, variables } = bundle;
   await clock.turn();
-  const parsed = await readScenario({ text: scenarioText, file: scenarioFile, folder, variables, isUnpacked: true });
+  const source = { text: scenarioText, file: scenarioFile, folder, variables, isUnpacked: true };
+  const strict = await readScenario(source);
+  // A node that only lacks programs can still vote and run the other groups.
+  const parsed = strict.ok ? strict : await readScenario({ ...source, assumesPrograms: true });
   if (!parsed.ok) return parsed;
   const { scenario, types } = parsed.value;
   await clock.turn();
@@ -191,6 +201,10 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
     bundle,
     folder,
     maskedText,
+    missingPrograms: strict.ok ? [] : strict.problems,
+    hostsToCheck: targetsOf(scenario)
+      .filter((_, index) => manifest.unresolvedTargets?.includes(index))
+      .map(hostOf),
     scenario: withoutRows(scenario),
     plan: withStripes(scenario, plan, stripes),
     types,

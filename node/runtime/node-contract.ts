@@ -18,6 +18,7 @@ import type { RunFolder } from './run-folder.ts';
 import type { SearchedSwarm, SearchPlan, SearchProgress } from './statistics/capacity-search.ts';
 import type { RunReport } from './statistics/collector.ts';
 import type { OutputsOptions } from './telemetry/node-outputs.ts';
+import type { FindUnresolvedHosts } from './trouble/trouble-reporter.ts';
 
 export interface NodeExit {
   readonly exit: ExitName;
@@ -50,6 +51,7 @@ export interface NodeProcessInit {
   /** File descriptor limit per process. */
   readonly openFilesMax: number;
   readonly readScenario: ReadScenario;
+  readonly unresolvedHosts?: FindUnresolvedHosts;
   readonly extrasFolder?: string | undefined;
   readonly renderSummary: (summary: Summary) => string;
   /** Entry point of the statistics thread. If omitted, a voter computes its statistics on the main thread. */
@@ -87,6 +89,8 @@ export interface NodeProcess {
   /** Calls the listener with each event of the core as it happens. */
   onReport(listener: (report: NodeReportEvent) => void): void;
   status(): StatusView;
+  /** Returns this node's own troubles, each of which completes a sentence about the node. */
+  troubles(): string[];
   report(): RunReport | null;
   /** Returns the result of the run's setup as JSON, or an empty text. It may hold secrets. */
   setupResult(): string;

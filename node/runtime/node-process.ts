@@ -51,6 +51,7 @@ import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createSwarmTimeMeter, measuresBetweenNodes } from './telemetry/swarm-time-meter.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
+import { TroubleReporter } from './trouble/trouble-reporter.ts';
 import { createValueCipher, type ValueCipher } from './value-cipher.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
 import { workerSetupOf } from './worker-setup.ts';
@@ -85,6 +86,7 @@ class RunningNode {
   readonly #artifacts: NodeArtifacts | null;
   readonly #outputs: NodeOutputs | null;
   readonly #notes: NoteList;
+  readonly #troubles: TroubleReporter;
   readonly #reportListeners: ((report: NodeReportEvent) => void)[] = [];
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
@@ -112,6 +114,7 @@ class RunningNode {
     this.#reportServer = new ReportServer(clock);
     this.#directory = new MemberDirectory(init, this.#state);
     this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
+    this.#troubles = new TroubleReporter({ ...init, state: this.#state, emit: (event) => this.#push(event) });
     const perform = createPerformer({
       mesh,
       store,
@@ -148,6 +151,7 @@ class RunningNode {
       watchesLoop: config.role !== 'scout',
       cores: config.capabilities.cores,
       allowances,
+      onPause: (message) => this.#troubles.incident(message),
       throttling: config.role === 'load' ? createThrottlingMeter() : null,
       steal: config.role === 'load' ? createStealMeter() : null,
     });
@@ -239,6 +243,7 @@ class RunningNode {
       control: (request) => this.#onControl(request),
       startSearch: (plan) => this.#statistics.startSearch(plan),
       status: () => this.#status(),
+      troubles: () => this.#troubles.ownTroubles(),
       report: () => this.#statistics.report(),
       setupResult: () => this.#cipher.decryptText(setupProgress(this.#state).result?.data ?? '') ?? '',
     };
@@ -312,7 +317,7 @@ class RunningNode {
   }
 
   async #loadPlan(manifest: Manifest, from: readonly NodeId[]): Promise<void> {
-    const { dataFolder, readScenario, runFolder, log, clock, mesh } = this.#init;
+    const { dataFolder, readScenario, runFolder, clock, mesh } = this.#init;
     const loaded: Result<LoadedRun> = await loadRun({
       manifest,
       from: () => [...from, ...mesh.peers()],
@@ -324,12 +329,7 @@ class RunningNode {
       extrasFolder: this.#init.extrasFolder,
     });
     if (this.#hasExited) return this.#removeBundles();
-    if (!loaded.ok) {
-      const message = loaded.problems.map((problem) => problem.message).join('; ');
-      log.error({ problems: loaded.problems }, 'plan not loaded');
-      this.#push({ type: 'plan-failed', message });
-      return;
-    }
+    if (!loaded.ok) return this.#troubles.planFailed(loaded.problems);
     this.#run = loaded.value;
     this.#statistics.setRun(loaded.value);
     this.#outputs?.begin();
@@ -342,7 +342,7 @@ class RunningNode {
     const { scenario, plan } = loaded.value;
     this.#faultScheduler.begin({ schedule: scenario.faultSchedule, seed: scenario.seed, durationMs: plan.durationMs });
     this.#push({ type: 'plan-loaded', plan });
-    this.#push({ type: 'preflight-finished', troubles: [] });
+    await this.#troubles.preflight(loaded.value, this.#pool);
   }
 
   /** A scout's samples from before the load are omitted, because minutes of idle time would let a host pass its thresholds. */
@@ -381,12 +381,12 @@ class RunningNode {
       onDelta: (worker, delta) => {
         this.#health.add(worker, delta.health, delta.load);
         this.#windows.add(worker, delta);
+        this.#troubles.noteErrors(delta.errors);
       },
       onDeath: (worker, description, lost) => {
         log.error({ worker, description }, 'worker died');
         this.#windows.forget(worker);
-        const name = nodeName(this.#state, this.#init.config.self);
-        this.#notes.add({ kind: 'trouble', level: 'error', text: `a worker of ${name} died (${description}) and is being restarted` });
+        this.#troubles.incident(`restarted a worker that died (${description})`);
         for (const { group, active } of lost) {
           if (active === 0) continue;
           this.#windows.addError({ side: 'generator', group, cause: 'worker-died', count: active, example: description });

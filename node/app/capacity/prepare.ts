@@ -99,7 +99,8 @@ function notesOf({ thresholds, faultSchedule, meetings, groups }: ValidScenario,
  * or at the upper limit.
  */
 export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
-  const scenarioFile = await readScenarioFile(file, flags, extras.folder);
+  const location = { isLoadRemote: nodes > 0 };
+  const scenarioFile = await readScenarioFile(file, { ...flags, ...location }, extras.folder);
   if (!scenarioFile.ok) return scenarioFile;
   const { scenario, types, variables } = scenarioFile.value;
   const { groups } = scenario;
@@ -147,7 +148,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   };
   const prepareStartingRun = async (shardEndpoints?: number): Promise<Result<PreparedRun>> => {
     const startingScenario = await readAt(from, shardEndpoints);
-    return startingScenario.ok ? prepareParsedRun(file, startingScenario.value, flags.tag, extras) : startingScenario;
+    return startingScenario.ok ? prepareParsedRun(file, startingScenario.value, flags.tag, extras, location) : startingScenario;
   };
   const highest = await readAt(upTo);
   if (!highest.ok) return highest;

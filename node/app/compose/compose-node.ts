@@ -10,6 +10,7 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
 import { createLogger } from '../../adapters/logger.ts';
 import type { Mesh, MeshListen } from '../../adapters/mesh/types.ts';
+import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -205,6 +206,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     spawnWorker,
     workerCount,
     openFilesMax: openFilesMax(),
+    unresolvedHosts,
     readScenario: readScenarioLazily,
     extrasFolder: init.extrasFolder ?? undefined,
     renderSummary: summaryText,

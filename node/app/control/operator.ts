@@ -67,13 +67,14 @@ export interface ManifestInit {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly bundleHash: string;
+  readonly unresolvedTargets?: readonly number[] | undefined;
   readonly onNodeLoss: NodeLossPolicy;
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
   readonly wallMsMax: number;
   readonly costUsdMax?: number | undefined;
 }
 
-export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: ManifestInit): Manifest {
+export function makeManifest({ runId, scenario, plan, costUsdMax, unresolvedTargets = [], ...rest }: ManifestInit): Manifest {
   const { bundleHash, onNodeLoss, onCoordinatorLoss, wallMsMax } = rest;
   return {
     ...(costUsdMax === undefined ? {} : { costUsdMax }),
@@ -83,6 +84,7 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
     planHash: plan.hash,
     stripes: stripeCounts(plan),
     targets: maskedTargetsOf(scenario),
+    ...(unresolvedTargets.length > 0 && { unresolvedTargets }),
     onNodeLoss,
     onCoordinatorLoss,
     wallMsMax,

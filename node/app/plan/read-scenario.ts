@@ -105,11 +105,12 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
   };
 }
 
-export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, isUnpacked, mayRunCode = true }) => {
+export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder = null, mayRunCode = true, ...source }) => {
   // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
-  const files = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
-  const builder = folder === null || isUnpacked ? undefined : builderIn(folder, extrasFolder);
+  const localFiles = folder === null ? NO_FILES : scenarioFiles(folder, extrasFolder);
+  const files = source.assumesPrograms ? { ...localFiles, commandExists: () => true } : localFiles;
+  const builder = folder === null || source.isUnpacked ? undefined : builderIn(folder, extrasFolder);
   const derived = mayRunCode ? derivedFilesOf(files, builder) : NO_DERIVED_FILES;
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
   let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files, derived });
@@ -163,13 +164,18 @@ async function scenarioWithTotal(
   return text.ok ? ok({ text: writeTotal(text.value, total.value) }) : text;
 }
 
+export interface LoadLocation {
+  /** Other machines generate the load, and may resolve names that this one cannot. */
+  readonly isLoadRemote?: boolean;
+}
+
 /**
  * Reads and parses a scenario file, or generates a scenario if the path is an address. Also resolves the targets, so
  * that an unknown host name is found before anything starts.
  */
 export async function readScenarioFile(
   path: string,
-  flags: VariableFlags & K6Flags & { readonly target?: readonly string[] | undefined },
+  flags: VariableFlags & K6Flags & LoadLocation & { readonly target?: readonly string[] | undefined },
   extrasFolder: string | null = null,
   total: LoadTotal & Pick<QuickInit, 'only'> = {},
 ) {
@@ -223,7 +229,8 @@ export async function readScenarioFile(
   const hasK6Group = !isScript && scenario.groups.some(({ type }) => type === 'k6');
   const environmentNotes = hasK6Group ? (await import('./script-k6.ts')).withheldVariableNotes(scenario) : (written.value.notes ?? []);
   for (const note of [...located(notes), ...environmentNotes]) err(renderNote(note));
-  const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
+  const hosts = flags.isLoadRemote ? [] : targetsOf(scenario).map(hostOf);
+  const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(hosts));
   return problems.length > 0
     ? fail(...redactProblems(located(problems), scenario.secrets.values))
     : ok({ ...read.value, text, variables, name: basename(path) });

@@ -91,6 +91,7 @@ export async function driveRun(
       scenario,
       plan,
       bundleHash,
+      unresolvedTargets: prepared.unresolvedTargets,
       onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
       onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,
       wallMsMax: flags.maxRunTime ?? scenario.deadlineMs,

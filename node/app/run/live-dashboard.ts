@@ -47,6 +47,7 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
   let cancel: () => void = () => {};
   let isStopped = false;
   let sealedPolls = 0;
+  const printedTroubles = new Set<string>();
   let lastReason: string | null = null;
   let hasWarnedOfOverload = false;
 
@@ -55,6 +56,15 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
     if (warning === undefined || hasWarnedOfOverload) return;
     hasWarnedOfOverload = true;
     dashboard.print(`warning: ${warning.text}`);
+  };
+
+  /** The dashboard may cut these off, and a plain one would show them only with its next line. */
+  const reportNodeTroubles = ({ board }: StatusView): void => {
+    for (const { kind, text } of board.troubles) {
+      if (kind !== 'node' || printedTroubles.has(text)) continue;
+      printedTroubles.add(text);
+      dashboard.print(`warning: ${text}`);
+    }
   };
 
   /** Explains a slow shutdown, and again whenever the reason changes. */
@@ -71,6 +81,7 @@ export function startLiveDashboard({ clock, status, color, plain }: LiveDashboar
         // After the seal, nodes leave one by one, which would look like a failure. The summary follows instead.
         if (current === null || isStopped) return;
         reportOverload(current);
+        reportNodeTroubles(current);
         if (current.phase !== 'sealed') dashboard.show(current.board);
         else reportWait(current.waitingFor);
       })

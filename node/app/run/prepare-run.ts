@@ -2,9 +2,11 @@
 // host names. All problems are reported together (exit 104).
 
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
+import { err } from '../../adapters/terminal.ts';
 import { assert } from '../../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
@@ -17,13 +19,15 @@ import type { Extras } from '../options/extras.ts';
 import type { K6Flags } from '../options/k6-flags.ts';
 import { hideSecretArguments } from '../options/secret-arguments.ts';
 import type { VariableFlags } from '../options/variable-sources.ts';
-import { readScenarioFile } from '../plan/read-scenario.ts';
+import { type LoadLocation, readScenarioFile } from '../plan/read-scenario.ts';
 import type { WriteK6Summaries } from './k6-summaries.ts';
 
 export interface PreparedRun {
   readonly scenario: ValidScenario;
   readonly text: string;
   readonly plan: Plan;
+  /** Indexes of the targets whose names this machine cannot resolve. */
+  readonly unresolvedTargets?: readonly number[];
   /** Names of the variables whose values were given, from any source. */
   readonly givenVariables: readonly string[];
   /**
@@ -37,7 +41,7 @@ export interface PreparedRun {
 type StringRecord = Readonly<Record<string, string>>;
 
 /** The flags that modify the scenario. */
-export interface ScenarioFlags extends VariableFlags, K6Flags {
+export interface ScenarioFlags extends VariableFlags, K6Flags, LoadLocation {
   readonly tag: StringRecord;
   readonly target?: readonly string[] | undefined;
   readonly users?: number | undefined;
@@ -49,7 +53,7 @@ export interface ScenarioFlags extends VariableFlags, K6Flags {
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
   const { tag: tags, users: endpoints, rate, for: forMs, only } = flags;
   const parsed = await readScenarioFile(file, flags, extras?.folder ?? null, { endpoints, rate, for: forMs, only });
-  return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras) : parsed;
+  return parsed.ok ? prepareParsedRun(file, parsed.value, tags, extras, flags) : parsed;
 }
 
 interface ParsedScenarioFile extends Pick<PreparedRun, 'scenario' | 'text'>, Pick<ScenarioWithTypes, 'built'> {
@@ -63,18 +67,21 @@ export async function prepareParsedRun(
   parsed: ParsedScenarioFile,
   tags: StringRecord,
   extras: Extras | null,
+  { isLoadRemote = false }: LoadLocation = {},
 ): Promise<Result<PreparedRun>> {
   const { scenario, text, name, variables } = parsed;
   hideSecretArguments(scenario.secrets);
-  const problems: Problem[] = [];
-  for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
-    problems.push({
+  const hosts = targetsOf(scenario).map(hostOf);
+  const unresolved = await unresolvedHosts(hosts);
+  const lookupProblems = [...unresolved].map(
+    ([host, reason]): Problem => ({
       code: 'QUILT_TARGET_UNRESOLVED',
       file,
       message: `target ${host} does not resolve: ${reason}`,
       hint: 'correct it, or set another target with -e',
-    });
-  }
+    }),
+  );
+  const problems = isLoadRemote ? [] : lookupProblems;
   const bundle = packBundle({
     scenarioPath: isAddress(file) ? name : file,
     scenarioText: text,
@@ -86,6 +93,8 @@ export async function prepareParsedRun(
   });
   if (!bundle.ok) problems.push(...bundle.problems);
   if (problems.length > 0 || !bundle.ok) return fail(...redactProblems(problems, scenario.secrets.values));
+  for (const { message } of redactProblems(lookupProblems, scenario.secrets.values))
+    err(`warning: on this machine, ${sanitizeLine(message)}; the run starts only if a load machine resolves it`);
   const hasK6Group = scenario.groups.some(({ type }) => type === 'k6');
   const summaries = hasK6Group ? (await import('./k6-summaries.ts')).openK6Summaries(parsed, extras?.folder ?? null) : ok(undefined);
   if (!summaries.ok) return summaries;
@@ -100,6 +109,7 @@ export async function prepareParsedRun(
     scenario: withoutRows(scenario),
     text,
     plan: makePlan(scenario),
+    unresolvedTargets: hosts.flatMap((host, index) => (unresolved.has(host) ? index : [])),
     givenVariables: Object.keys(variables),
     takeBundle,
     writeK6Summaries: summaries.value,

@@ -13,6 +13,7 @@ import { composeNode } from '../../app/compose/compose-node.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
 import { type OutputFlags, openOutputs, outputOptions, unsetHeaderVariables } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
+import { printTroubles } from '../../app/compose/print-troubles.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactOptions, openConfiguredStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
@@ -117,6 +118,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   err(`joining swarm ${swarmId} as ${node.self}; data in ${dataFolder}`);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   if (artifacts.ok) void storeProblems(artifacts.value).then(warnArtifactsNotStored);
+  if (options.withParent !== true) printTroubles(node);
   const watch = watchJoining(composed.value, swarmId);
   const closeConsole = await openNodeConsole(options, { folder: dataFolder, canSteer: false, print: err });
   const stopNotices = options.watchInterruption === undefined ? () => {} : leaveOnNotice(node, options.watchInterruption);

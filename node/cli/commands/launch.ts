@@ -83,7 +83,7 @@ export async function launch(
   argv: readonly string[],
   controlled?: ControlledRun,
 ): Promise<void> {
-  const prepared = controlled === undefined ? await prepareRun(file, rawFlags, extras) : ok(controlled.prepared);
+  const prepared = controlled === undefined ? await prepareRun(file, { ...rawFlags, isLoadRemote: true }, extras) : ok(controlled.prepared);
   const load = prepared.ok ? await selectInstances(prepared.value, rawFlags) : parseLaunchRequests(rawFlags.on);
   const layout =
     prepared.ok && load.ok

@@ -67,7 +67,8 @@ const NO_INSTANCES: Problem = {
 async function plan(file: string, flags: Flags): Promise<void> {
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
-  const read = await readScenarioFile(file, flags, extras.value.folder, {
+  const usesCloud = flags.on.length + flags.mix.length > 0;
+  const read = await readScenarioFile(file, { ...flags, isLoadRemote: usesCloud }, extras.value.folder, {
     endpoints: flags.users,
     rate: flags.rate,
     for: flags.for,
@@ -82,7 +83,6 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const faults = faultSchedule && (await planFaults(faultSchedule, located, { text, file }));
   const initialPlan = { scenario, plan: makePlan(scenario) };
   const localNodes = flags.nodes ?? nodesFor(initialPlan.plan, scenario.faultSchedule);
-  const usesCloud = flags.on.length + flags.mix.length > 0;
   if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = usesCloud
     ? await placeOnInstances(initialPlan, flags, flags.cores)

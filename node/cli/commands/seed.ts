@@ -53,7 +53,7 @@ const TICKET_TTL_MS_DEFAULT = 24 * 3_600_000;
 async function serve(flags: Flags, extras: Extras): Promise<void> {
   const minNodes = resolveMinNodes(flags.minNodes, flags.expectNodes);
   if (!minNodes.ok) return finishWithProblems(minNodes.problems);
-  const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
+  const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, { ...flags, isLoadRemote: true }, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags, planned?.scenario.secrets.values);

@@ -1,7 +1,6 @@
 // Derives each node's troubles from its own log entries: the result of its preflight, later incidents, and its crashes.
 // One author's entries arrive in order, so the result does not depend on how authors interleave (P2).
 
-import type { LogFacts } from '../facts.ts';
 import type { EntryOf, NodeId } from '../messages.ts';
 import { TROUBLE_LIMITS } from './work.ts';
 
@@ -13,20 +12,31 @@ export interface NodeTroubles {
   crashes: { readonly count: number; readonly lamport: number; readonly claims: ReadonlySet<string> } | null;
 }
 
+/** The part of the log's facts that this file uses. */
+interface TroubleFacts {
+  readonly troubles: Map<NodeId, NodeTroubles>;
+  readonly hellos: ReadonlyMap<NodeId, EntryOf<'hello'>>;
+  readonly claims: ReadonlyMap<string, ReadonlySet<NodeId>>;
+  readonly done: ReadonlyMap<NodeId, unknown>;
+  readonly leaving: ReadonlySet<NodeId>;
+  readonly byes: ReadonlySet<NodeId>;
+  ignored: number;
+}
+
 const CRASH_MESSAGE = 'crashed and restarted';
 
-function recordOf({ troubles }: LogFacts, node: NodeId): NodeTroubles {
+function recordOf({ troubles }: TroubleFacts, node: NodeId): NodeTroubles {
   const record = troubles.get(node) ?? { preflight: null, preflightCount: 0, incidents: [], crashes: null };
   troubles.set(node, record);
   return record;
 }
 
-export function hasRoomForTrouble({ troubles }: LogFacts, node: NodeId, isPreflight: boolean): boolean {
+export function hasRoomForTrouble({ troubles }: TroubleFacts, node: NodeId, isPreflight: boolean): boolean {
   const { preflightCount = 0, incidents = [] } = troubles.get(node) ?? {};
   return isPreflight ? preflightCount < TROUBLE_LIMITS.preflightsMax : incidents.length < TROUBLE_LIMITS.incidentsMax;
 }
 
-export function applyTrouble(facts: LogFacts, entry: EntryOf<'trouble'>): void {
+export function applyTrouble(facts: TroubleFacts, entry: EntryOf<'trouble'>): void {
   const { author: node, body } = entry;
   if (!facts.hellos.has(node) || !hasRoomForTrouble(facts, node, body.isPreflight)) {
     facts.ignored += 1;
@@ -40,7 +50,7 @@ export function applyTrouble(facts: LogFacts, entry: EntryOf<'trouble'>): void {
 }
 
 /** Call before the `hello` is applied. A new incarnation follows a crash unless the previous one left or had finished. */
-export function detectCrash(facts: LogFacts, { author: node, lamport, body }: EntryOf<'hello'>): void {
+export function detectCrash(facts: TroubleFacts, { author: node, lamport, body }: EntryOf<'hello'>): void {
   const isRestart = body.incarnation > (facts.hellos.get(node)?.body.incarnation ?? body.incarnation);
   if (!isRestart || facts.leaving.has(node) || facts.byes.has(node) || facts.done.has(node)) return;
   const claims = new Set<string>();
@@ -50,7 +60,7 @@ export function detectCrash(facts: LogFacts, { author: node, lamport, body }: En
 }
 
 /** Returns the node's troubles, each of which completes a sentence that begins with its name. */
-export function troublesOf({ troubles }: LogFacts, node: NodeId): string[] {
+export function troublesOf({ troubles }: TroubleFacts, node: NodeId): string[] {
   const record = troubles.get(node);
   if (record === undefined) return [];
   const { preflight, incidents, crashes } = record;

@@ -7,6 +7,7 @@ import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
 import { provisionedMeetings } from '../../core/provisioning.ts';
 import { redundancyWarning } from '../../core/reachability/warning.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
+import { troublesOf } from '../../core/trouble/trouble-facts.ts';
 import { areDispensable, nodeName } from '../../core/view.ts';
 import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
@@ -106,10 +107,23 @@ function groupFacts(
   return { group: group.name, type: group.type, sessionsDue, sessionsUnseen, activePeakPlanned };
 }
 
-function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): NodeFacts[] {
+/** A live node delivers a window every second until it is done. */
+const SILENT_MS_MAX = 5000;
+
+/** A run can end before a dead node is declared down, or without a coordinator that could declare it. */
+function hasVanished({ state, aggregate, end }: RunFactsInit, node: NodeId): boolean {
+  if (node === state.config.self || state.facts.done.has(node)) return false;
+  if (end === 'quorum-lost' && node === state.coordinator?.node) return true;
+  const totals = aggregate.nodes.get(node);
+  return totals !== undefined && swarmNow(state) - totals.newestStartMs > SILENT_MS_MAX;
+}
+
+function nodeFacts(init: RunFactsInit): NodeFacts[] {
+  const { state, lostAtMs } = init;
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
     const lostMs = lostAtMs.get(node);
+    const troubles = troublesOf(facts, node);
     // An observer may disconnect at any time, as when the operator's computer sleeps.
     const isAbsentObserver = node === config.founder && chain.roster.get(node)?.voter === false && chain.down.has(node);
     const hasDeparted =
@@ -120,11 +134,12 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
       // Version 1 of the summary has no scout role, so every node without load is a witness.
       role: role === 'load' ? role : 'witness',
       ...(role === 'scout' ? { isScout: true } : {}),
-      state: hasDeparted ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
+      state: hasDeparted ? 'left' : chain.down.has(node) || hasVanished(init, node) ? 'lost' : 'finished',
       isCoordinator: coordinator?.node === node,
       ...(chain.voters.has(node) ? { isVoter: true } : {}),
       labels: capabilities.labels,
       cores: capabilities.cores,
+      ...(troubles.length > 0 && { troubles }),
       windowLast: facts.done.get(node)?.windowLast ?? 0,
       lostAtSwarmMs: lostMs === undefined ? null : lostMs + clock.offsetMs,
     };
@@ -181,7 +196,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const seen = shardsSeen(aggregate);
   const injections = injectionsOf(state, true);
   const { breach } = faultStateOf(state);
-  const nodes = nodeFacts(state, init.lostAtMs);
+  const nodes = nodeFacts(init);
   const { claims } = state.facts;
   const losses = plannedLossesOf({ injections }).map(({ node, fromMs, toMs }) => {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
@@ -296,6 +311,7 @@ export function dashboardFacts(
     }),
     types: run?.types ?? [],
     nodesLost: members.filter(({ node }) => chain.down.has(node) && !hasLeft(state, node)).map(({ node }) => nodeName(state, node)),
+    nodeTroubles: new Map([...facts.troubles.keys()].map((node) => [node, troublesOf(facts, node)])),
     nodeNames: new Map<NodeId, string>([...facts.hellos.keys()].map((node) => [node, nodeName(state, node)])),
     thresholds,
     note: notes.filter((note) => note !== null).join('; ') || null,

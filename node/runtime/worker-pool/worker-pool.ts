@@ -41,6 +41,8 @@ export interface WorkerPoolInit {
 }
 
 export interface WorkerPool {
+  /** Resolves with null once the initial workers are ready, or with the problem of the first one that fails to start. */
+  readonly started: Promise<string | null>;
   /** Emits 'prepared' once every worker is ready or one has failed its setup. */
   prepare(claims: readonly Claim[]): void;
   /** Emits 'hook-finished', also if the worker dies. */
@@ -88,6 +90,8 @@ export const createWorkerPool = (init: WorkerPoolInit): WorkerPool => new Pool(i
 type TaskResult = Extract<FromWorker, { type: 'provisioned' | 'provision-failed' | 'torn-down' }>;
 
 class Pool implements WorkerPool {
+  readonly #startup = Promise.withResolvers<string | null>();
+  readonly started = this.#startup.promise;
   readonly #init: WorkerPoolInit;
   readonly #slots: WorkerSlot[] = [];
   readonly #facts: MeetingFacts[] = [];
@@ -343,6 +347,7 @@ class Pool implements WorkerPool {
     }
     const isReady = this.#slots.every((slot) => slot.isReady()) && this.#segments.values().every(({ stage }) => stage === 'prepared');
     if (this.#problem === null && !isReady) return;
+    this.#startup.resolve(this.#problem);
     for (const claims of this.#preparing.splice(0)) this.#init.emit({ type: 'prepared', claims, problem: this.#problem });
   }
 

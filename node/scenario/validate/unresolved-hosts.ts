@@ -35,7 +35,8 @@ export function unresolvedProblems(
     if (reason === undefined || seen.has(host)) return [];
     seen.add(host);
     const position = source.ok ? source.value.positionOf(path, 'value') : {};
-    const hint = 'check the spelling, or that this machine is on the right network';
+    const hint =
+      'check the spelling, or that this machine is on the right network; with seed and launch, only the load machines must resolve it';
     return [
       {
         code: 'QUILT_TARGET_UNRESOLVED',
