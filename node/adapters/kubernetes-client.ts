@@ -1,17 +1,20 @@
 // A small client of the Kubernetes API: JSON requests and port forwarding. The official library reads the kubeconfig and
 // authenticates (certificates, tokens, exec plugins, OIDC). It is large, so this module is loaded only by dynamic import.
 
+import { type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { delimiter, dirname, join, resolve as resolvePath } from 'node:path';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { isatty } from 'node:tty';
 import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
 import { type ClientOptions, WebSocket } from 'ws';
 import { parse } from 'yaml';
 import type { KubernetesClient, KubernetesResponse } from '../api/kubernetes.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
+import { inheritedVariables } from '../base/programs/program.ts';
 
 export interface KubernetesClientInit {
   readonly environment: (name: string) => string | undefined;
@@ -81,6 +84,7 @@ export function openKubernetesClient({ environment, context }: KubernetesClientI
   const server = config.getCurrentCluster()?.server;
   if (server === undefined || !URL.canParse(server))
     return invalid(`the context '${name}' names no cluster with a valid server URL`, 'check it with kubectl config view');
+  connectPluginToTerminal(config);
   const authenticated = createAuthenticator(config);
   return ok({
     context: isInPod ? null : name,
@@ -90,6 +94,28 @@ export function openKubernetesClient({ environment, context }: KubernetesClientI
     portForward: (namespace, pod, port) =>
       authenticated((options) => forward(`${server}/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`, options)),
   });
+}
+
+/**
+ * Lets a credential plugin prompt, as kubectl does: it gets the terminal, and KUBERNETES_EXEC_INFO tells it so. The library
+ * offers no option for this, so its private spawn function is replaced.
+ */
+function connectPluginToTerminal(config: KubeConfig): void {
+  const { apiVersion, interactiveMode } = config.getCurrentUser()?.exec ?? {};
+  const { authenticators } = config as unknown as { readonly authenticators: readonly { execFn?: unknown }[] };
+  const authenticator = authenticators.find((each) => 'execFn' in each);
+  if (authenticator === undefined || !isatty(2)) return;
+  authenticator.execFn = (command: string, args: readonly string[] | null, { env = inheritedVariables() }: SpawnOptions) => {
+    // In raw mode, the live view is reading the keys.
+    const interactive = interactiveMode !== 'Never' && isatty(0) && !process.stdin.isRaw;
+    const info = JSON.stringify({ apiVersion, kind: 'ExecCredential', spec: { interactive } });
+    const plugin = spawn(command, args ?? [], {
+      env: { ...env, KUBERNETES_EXEC_INFO: info },
+      stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'pipe'],
+    });
+    plugin.stderr?.on('data', (chunk) => isatty(2) && process.stderr.write(chunk));
+    return plugin;
+  };
 }
 
 const noResponse = (reason: string, error: unknown): KubernetesResponse<never> => {
