@@ -1,5 +1,5 @@
-// Accounts for the meetings that a run created and did not tear down. The seed of a local run tears them down itself if
-// the run breaks off, as on a full disk. Whatever remains is listed in the summary.
+// Accounts for the meetings that a run created and did not tear down. A seed tears them down itself if no load
+// node can (leftovers.ts). Whatever remains is listed in the summary.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

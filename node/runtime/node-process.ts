@@ -28,7 +28,7 @@ import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
 import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
 import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
 import { createInbound } from './inbound.ts';
-import { LeftMeetings, TEARDOWN_MS_MAX } from './left-meetings.ts';
+import { Leftovers } from './leftovers.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
 import { writeLocalReport } from './local-report.ts';
 import { MemberDirectory } from './members/member-directory.ts';
@@ -44,7 +44,7 @@ import { encodeFilePart, parseFileRequest, ReportServer } from './run-files.ts';
 import { runShutdownSteps } from './shutdown-steps.ts';
 import { NodeDelivery } from './statistics/node-delivery.ts';
 import { NodeStatistics } from './statistics/statistics.ts';
-import { hasFailed, reportHandoverOf, reportKeepers } from './surviving-report.ts';
+import { reportHandoverOf, reportKeepers } from './surviving-report.ts';
 import { createHealthMonitor } from './telemetry/health.ts';
 import { createStealMeter, createThrottlingMeter } from './telemetry/machine-limits.ts';
 import { monitorAllowances } from './telemetry/network-allowances.ts';
@@ -91,7 +91,7 @@ class RunningNode {
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
   readonly #cipher: ValueCipher;
-  readonly #leftMeetings: LeftMeetings;
+  readonly #leftovers: Leftovers;
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #relay: ProvisioningRelay | null = null;
@@ -144,7 +144,7 @@ class RunningNode {
     });
     this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
-    this.#leftMeetings = new LeftMeetings({ state: this.#state, clock, cipher: this.#cipher, run });
+    this.#leftovers = new Leftovers({ state: this.#state, clock, cipher: this.#cipher, run }, init);
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
     this.#health = createHealthMonitor(clock.nowMs(), {
@@ -177,7 +177,7 @@ class RunningNode {
       state: this.#state,
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
-      meetingsLeft: () => this.#leftMeetings.describe(),
+      leftovers: this.#leftovers,
       uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
       onReplica: (message) => this.#delivery.fromReplica(message),
       outputFiles: init.outputs?.run ?? [],
@@ -496,7 +496,7 @@ class RunningNode {
     this.#isSignaled = true;
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
-    this.#leftMeetings.stop();
+    this.#leftovers.stop();
     this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, departure)));
     // The node may already be shutting down and waiting for the artifact store.
     this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#resolveExit());
@@ -511,7 +511,7 @@ class RunningNode {
   #end(exit: NodeExit): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    const { clock, config, log, mesh, store, runFolder } = this.#init;
+    const { clock, log, mesh, store, runFolder } = this.#init;
     log.info({ exit: exit.exit, reason: exit.message }, 'leaving');
     this.#windows.stop();
     this.#pool?.close();
@@ -528,11 +528,11 @@ class RunningNode {
     const followers = this.#reportServer.followers();
     const { recipients, observer, observerWaitMs, msMax } = reportHandoverOf(this.#state, exit.exit, this.#run !== null, followers);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
-    const tearsDown = config.isLedBySeed === true && config.role === 'witness' && hasFailed(exit.exit);
-    clock.after(LEAVE_MS_MAX + (tearsDown ? TEARDOWN_MS_MAX : 0) + reportMsMax + sendMsMax + msMax, this.#resolveExit);
+    const tearsDown = this.#leftovers.isDueAtExit(exit.exit);
+    clock.after(LEAVE_MS_MAX + (tearsDown ? this.#leftovers.msMax() : 0) + reportMsMax + sendMsMax + msMax, this.#resolveExit);
     const reportSteps = [
       () => this.#reportCopier.finished(),
-      () => (tearsDown && this.#statistics.report() === null ? this.#leftMeetings.tearDown() : undefined),
+      () => (tearsDown && this.#statistics.report() === null ? this.#leftovers.remove() : undefined),
       () => writeLocalReport(exit, { state: this.#state, statistics: this.#statistics, store, isSignaled: this.#isSignaled }),
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),

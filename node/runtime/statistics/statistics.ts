@@ -5,7 +5,6 @@
 import { closeSync } from 'node:fs';
 import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { teardownProblem } from '../../core/provisioning.ts';
 import type { NodeState } from '../../core/state.ts';
 import { isActing, nodeName } from '../../core/view.ts';
 import type { RecentEvaluations } from '../../faults/scheduler/recent-thresholds.ts';
@@ -20,6 +19,7 @@ import type { RunOutputTypes } from '../../results/outputs/output.ts';
 import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { ArtifactsSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import type { Leftovers } from '../leftovers.ts';
 import type { LoadedRun } from '../load-run.ts';
 import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
 import type { EventDraft } from '../node-loop.ts';
@@ -45,8 +45,8 @@ export interface StatisticsInit
   /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly uploadMsMax: number;
-  /** Describes the meetings that were not torn down. */
-  readonly meetingsLeft?: () => string;
+  /** What the run has left on the target. */
+  readonly leftovers?: Leftovers;
   /** The `--out` files. `close` closes them. */
   readonly outputFiles: readonly RowFile[];
   readonly outputTypes: RunOutputTypes;
@@ -294,8 +294,7 @@ export class NodeStatistics {
       ...input,
       notes: [...notes.notes],
       lostAtMs,
-      meetingsLeft: this.#init.meetingsLeft?.(),
-      teardownProblem: teardownProblem(this.#init.state),
+      ...this.#init.leftovers?.describe(),
     };
     const pendingReport = link.call('evaluateRun', request).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
@@ -307,9 +306,12 @@ export class NodeStatistics {
 
   /** Evaluates the run, writes the report, and passes the verdict to the core. */
   evaluateRun(input: EvaluationInput): void {
-    const { log, emit } = this.#init;
+    const { log, emit, leftovers } = this.#init;
     if (this.#run === null) return emit({ type: 'evaluated', exit: 'setupFailed', message: input.message });
-    this.#write(this.#link ?? this.#connect(undefined), input).then(
+    const write = (): Promise<RunReport> => this.#write(this.#link ?? this.#connect(undefined), input);
+    const report = leftovers?.isDueBeforeVerdict() ? leftovers.remove().then(write, write) : write();
+    this.#evaluating = Promise.allSettled([report]);
+    report.then(
       ({ summary: { verdict } }) => emit({ type: 'evaluated', exit: verdict.exit, message: verdict.reasons[0]?.message ?? 'passed' }),
       (error: Error) => {
         log.error({ error: error.stack }, 'report not written');

@@ -1,0 +1,87 @@
+// Cleans up the target when no load node can: all of them are gone, or a local run breaks off, as on a full disk. A seed
+// then tears down the meetings and runs the scenario's teardown itself, before it writes its report.
+
+import type { ExitName } from '../base/errors.ts';
+import { isTeardownDue, setupProgress, teardownProblem } from '../core/provisioning.ts';
+import { LeftMeetings, type LeftMeetingsInit, TEARDOWN_MS_MAX } from './left-meetings.ts';
+import type { NodeProcessInit } from './node-contract.ts';
+import { hasFailed } from './surviving-report.ts';
+import { runLoneTeardown } from './worker-pool/lone-teardown.ts';
+import { workerSetupOf } from './worker-setup.ts';
+
+export class Leftovers {
+  readonly #init: LeftMeetingsInit;
+  readonly #node: NodeProcessInit;
+  readonly #meetings: LeftMeetings;
+  readonly #stopping = new AbortController();
+  #removal: Promise<void> | undefined;
+  /** The outcome of this node's own teardown, if it has run one. */
+  #teardown: { readonly problem: string | null } | undefined;
+
+  constructor(init: LeftMeetingsInit, node: NodeProcessInit) {
+    this.#init = init;
+    this.#node = node;
+    this.#meetings = new LeftMeetings(init);
+  }
+
+  /** Whether this node, which is about to decide the verdict, must clean up first. */
+  isDueBeforeVerdict(): boolean {
+    const { state } = this.#init;
+    return state.config.role === 'witness' && state.chain.teardownNode === null && isTeardownDue(state);
+  }
+
+  /** Whether this node must clean up as it exits. Silent load nodes do not count as gone, because their run may continue. */
+  isDueAtExit(exit: ExitName): boolean {
+    const { config, chain, facts } = this.#init.state;
+    if (config.role !== 'witness') return false;
+    if (config.isLedBySeed === true && hasFailed(exit)) return true;
+    const loadNodes = [...chain.roster.values()].filter(({ role }) => role === 'load');
+    const haveAllLeft = loadNodes.length > 0 && loadNodes.every(({ node }) => facts.leaving.has(node) || facts.byes.has(node));
+    return haveAllLeft && chain.phase !== 'sealed';
+  }
+
+  /** Returns the longest time that `remove` can take. */
+  msMax(): number {
+    return TEARDOWN_MS_MAX + this.#teardownMsMax();
+  }
+
+  #teardownMsMax(): number {
+    return this.#init.run()?.plan.setup?.teardownMsMax ?? 0;
+  }
+
+  /** Acts only once. Later calls wait for the first. */
+  remove(): Promise<void> {
+    this.#removal ??= this.#meetings.tearDown().finally(() => this.#runTeardown());
+    return this.#removal;
+  }
+
+  async #runTeardown(): Promise<void> {
+    const { state, clock, cipher } = this.#init;
+    const { signal } = this.#stopping;
+    const run = this.#init.run();
+    if (run === null || !isTeardownDue(state) || signal.aborted) return;
+    const problem = await runLoneTeardown({
+      spawn: this.#node.spawnWorker,
+      clock,
+      setup: { ...workerSetupOf(run, this.#node), connections: 0 },
+      shardOf: (id) => run.plan.shards[id]!,
+      onNote: (level, message) => this.#node.log[level]({ part: 'worker' }, message),
+      setupResult: cipher.decryptText(setupProgress(state).result?.data ?? '') ?? '',
+      msMax: this.#teardownMsMax(),
+      signal,
+    });
+    this.#teardown = { problem };
+  }
+
+  /** Abandons the cleanup. */
+  stop(): void {
+    this.#stopping.abort();
+    this.#meetings.stop();
+  }
+
+  /** Returns what the report says about the things that may remain on the target. */
+  describe(): { readonly meetingsLeft: string; readonly teardownProblem: string | null } {
+    const problem = this.#teardown === undefined ? teardownProblem(this.#init.state) : this.#teardown.problem;
+    return { meetingsLeft: this.#meetings.describe(), teardownProblem: problem };
+  }
+}
