@@ -25,7 +25,11 @@ export interface BundleServerInit {
   readonly token: string;
   /** Number of instances that will download the bundle. */
   readonly machines: number;
+  /** The script for machines that join with one shell line (join-command.ts). */
+  readonly joinScript?: string;
 }
+
+export const JOIN_SCRIPT_NAME = 'join';
 
 /** What instances must know to download a bundle from a server. */
 export interface BundlePaths {
@@ -71,6 +75,7 @@ interface ServerState {
   readonly blocks: BlockList;
   readonly blocksText: string;
   readonly script: Buffer;
+  readonly joinScript: string | undefined;
   readonly tracker: Tracker;
   readonly counters: MutableCounters;
 }
@@ -88,14 +93,14 @@ export const bundlePaths = async (bundle: ProgramBundle, token: string): Promise
   pathsOf(bundle, token, encodeBlockList(await readBlockList(bundle)).sha256);
 
 /** Starts the server. Fails with QUILT_BUNDLE_PORT if it cannot listen. */
-export async function serveBundle({ bundle, host, port, token, machines }: BundleServerInit): Promise<Result<BundleServer>> {
+export async function serveBundle({ bundle, host, port, token, machines, joinScript }: BundleServerInit): Promise<Result<BundleServer>> {
   const counters: MutableCounters = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
   const blocks = await readBlockList(bundle);
   const encoded = encodeBlockList(blocks);
   const script = readSpreadScript();
   const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
   const tracker = createTracker({ blockCount: blocks.sha256.length, expected: machines, random });
-  const route = createRouter({ bundle, blocks, blocksText: encoded.text, script, tracker, counters });
+  const route = createRouter({ bundle, blocks, blocksText: encoded.text, script, joinScript, tracker, counters });
   const server = createServer((request, response) => {
     const prefix = `/${token}/`;
     if (request.url?.startsWith(prefix) && route(request.url.slice(prefix.length), request, response)) {
@@ -111,7 +116,7 @@ export async function serveBundle({ bundle, host, port, token, machines }: Bundl
     server.listen(port, host, () => resolve(null));
   });
   if (listenError !== null) {
-    const message = `cannot serve the bundle on ${host} port ${port}: ${listenError.message}`;
+    const message = `cannot serve the bundle on ${host || 'TCP'} port ${port}: ${listenError.message}`;
     return fail({ code: 'QUILT_BUNDLE_PORT', message, hint: 'choose another port with --bundle-port' });
   }
   return ok({
@@ -140,6 +145,7 @@ function createRouter(state: ServerState): (subpath: string, request: IncomingMe
     const range = block === undefined ? null : blockRange(state.blocks, Number(block));
     if (subpath === bundleFileName) sendBundle(state, request, response);
     else if (subpath === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(state.script);
+    else if (subpath === JOIN_SCRIPT_NAME && state.joinScript !== undefined) response.writeHead(200).end(state.joinScript);
     // Returns the client's public address, which most providers do not assign to any interface of the instance.
     else if (subpath === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
     else if (subpath === 'blocks') response.writeHead(200, { 'content-type': 'application/json' }).end(state.blocksText);

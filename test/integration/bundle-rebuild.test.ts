@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { packProgram } from '../../bootstrap/bundle/program-bundle.ts';
-import { builtProgram } from '../../node/cli/commands/bundle.ts';
+import { builtProgram } from '../../node/app/built-program.ts';
 import { createMemoryFolder } from '../support/memory-folder.ts';
 
 const folder = createMemoryFolder('quilt-rebuild-');

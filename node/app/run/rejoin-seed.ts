@@ -22,6 +22,7 @@ import { wantsColor } from './live-dashboard.ts';
 
 export interface RejoinInit extends Pick<DriveRunOptions, 'prepared' | 'folder' | 'flags'> {
   readonly remembered: RememberedSwarm;
+  readonly onListening?: (ticket: string, addresses: readonly string[]) => void;
   readonly node: Pick<ComposeInit, 'listen' | 'announce' | 'labels' | 'extrasFolder' | 'artifacts'>;
 }
 
@@ -74,6 +75,7 @@ export async function rejoinRun(init: RejoinInit, openConsole: OpenConsole): Pro
     outputs: outputs.value,
   });
   if (!composed.ok) return composed;
+  init.onListening?.(ticketText.value, composed.value.addresses());
   removeResults(runFolder);
   err(`rejoining swarm ${ticket.swarmId}, which keeps the scenario, policies and limits of its first start`);
   const exited = recordMembers(folder, composed.value.node).then(() => composed.value.exited);

@@ -2,43 +2,25 @@
 // prints the archive's hash. `launch` packs automatically; this command is for object stores, images and manually
 // prepared machines.
 
-import { spawnSync } from 'node:child_process';
-import { closeSync, constants, existsSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
+import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { gunzipSync, constants as zlib } from 'node:zlib';
 import { Command } from 'commander';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
-import { childEnvironment } from '../../adapters/environment.ts';
-import { out, print } from '../../adapters/terminal.ts';
+import { err, out, print } from '../../adapters/terminal.ts';
+import { builtProgram } from '../../app/built-program.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
 
 interface Flags {
   readonly out: string;
   readonly with: readonly string[];
   readonly json?: boolean;
-}
-
-/**
- * Returns a build of the running program: the one that this process was started from, or a fresh build of the sources
- * in `scratchFolder`, because an existing build may be stale. Fails with QUILT_BUNDLE_BUILD and the build's output.
- */
-export function builtProgram(scratchFolder: string): Result<string> {
-  const programFolder = dirname(entryPaths().node);
-  if (existsSync(join(programFolder, 'worker.mjs'))) return ok(programFolder);
-  const distFolder = join(scratchFolder, 'dist');
-  const built = spawnSync(process.execPath, [join(dirname(programFolder), 'tools', 'build.ts'), '--out', distFolder], {
-    encoding: 'utf8',
-    env: childEnvironment(),
-  });
-  if (built.status === 0) return ok(distFolder);
-  const message = `the program could not be built: ${built.stderr.trim() || built.error?.message}`;
-  return fail({ code: 'QUILT_BUNDLE_BUILD', message, hint: 'install the build dependencies with npm ci' });
 }
 
 /** An earlier archive may be replaced even if it is in a --with folder. */
@@ -73,6 +55,7 @@ async function bundle(flags: Flags): Promise<void> {
       : built;
     if (!packed.ok) return finishWithProblems(packed.problems);
     printBundle(packed.value, flags.json === true);
+    if (flags.json !== true) printUsage(flags);
   } finally {
     extras.value.close();
     rmSync(tempFolder, { recursive: true, force: true });
@@ -82,6 +65,12 @@ async function bundle(flags: Flags): Promise<void> {
 function printBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
   if (isJson) out(JSON.stringify({ path, sha256, sizeBytes }));
   else print(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
+}
+
+function printUsage(flags: Flags): void {
+  err('copy it to the other machine, which needs neither Node nor root, and run there:');
+  err(`  mkdir -p quilt && ${shellJoin('tar', '-xzf', `./${basename(flags.out)}`, '-C', 'quilt')}`);
+  err(`  quilt/quilt-swarm join TICKET${flags.with.length > 0 ? ' --extras quilt/extras' : ''}`);
 }
 
 export function command(): Command {

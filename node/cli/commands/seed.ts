@@ -1,5 +1,5 @@
 // `quilt-swarm seed`: creates a swarm (swarm key, operator key and ticket) and runs as its first node. The ticket is
-// the only line on standard output; everything else goes to standard error. With --scenario, the run is submitted
+// the first line on standard output; progress goes to standard error. With --scenario, the run is submitted
 // immediately and starts when the expected nodes have joined. On the folder of a run in progress, it rejoins that run.
 
 import { rmSync } from 'node:fs';
@@ -13,6 +13,8 @@ import { exitOfAbsence, openRemoteScoutsBesideTicket } from '../../app/enrollmen
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type GateFlags, gateOptions, type RunGate } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
+import { BUNDLE_PORT } from '../../app/launch/ports.ts';
+import { offerProgram } from '../../app/launch/program-offer.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -44,6 +46,8 @@ interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly joinWithin: number;
   readonly scenario?: string;
   readonly maxCost?: number;
+  readonly joinCommand?: true;
+  readonly bundlePort?: number;
 }
 
 const EXPECTED_MAX = 4096;
@@ -81,7 +85,10 @@ async function startInFolder(folder: string, start: SeedStart): Promise<void> {
   const remembered = await inspectSeedFolder(folder, planned?.plan.hash);
   if (!remembered.ok) return finishWithProblems(remembered.problems);
   if (remembered.value === null) return createSwarm(start);
-  const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node }, openNodeConsole);
+  const offer = flags.joinCommand ? await offerProgram(flags) : ok(null);
+  if (!offer.ok) return finishWithProblems(offer.problems);
+  const onListening = offer.value?.printCommand;
+  const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node, onListening }, openNodeConsole);
   return exit.ok ? finish(await gate(exit.value, join(folder, 'report'))) : finishWithProblems(exit.problems);
 }
 
@@ -89,6 +96,8 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario, flags.scenario ?? '');
   if (!remote.ok) return finishWithProblems(remote.problems);
   const isInterrupted = holdSignals();
+  const offer = flags.joinCommand ? await offerProgram(flags) : ok(null);
+  if (!offer.ok) return finishWithProblems(offer.problems);
   const swarm = makeSwarm();
   const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
   const claimed = claimFolder(folder);
@@ -102,6 +111,7 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
     dataFolder: folder,
     runFolder,
     ...node,
+    version: offer.value?.version,
     expectNodes: flags.expectNodes,
     minNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
@@ -132,6 +142,7 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   }
   saveTicket(folder, seed.value);
   out(seed.value.ticket);
+  offer.value?.printCommand(seed.value.ticket, seed.value.addresses());
   warnOfLoopbackTicket(seed.value.addresses(), flags);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const minNodesNote = minNodes < flags.expectNodes ? ` (at least ${minNodes})` : '';
@@ -166,6 +177,12 @@ export function command(): Command {
     )
     .addOption(listenOption())
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
+    .option('--join-command', 'also print a shell line that downloads quilt-swarm from this machine and joins, for machines without it')
+    .addOption(
+      new Option('--bundle-port <port>', `TCP port for that download; implies --join-command (default: ${BUNDLE_PORT})`)
+        .argParser(wholeNumber(0, 65_535))
+        .implies({ joinCommand: true }),
+    )
     .option('--data <folder>', 'data folder of this node; if its run is still in progress, the seed rejoins it')
     .addOption(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)').argParser(durationArgument))
     .addOption(joinWithinOption())

@@ -1,0 +1,75 @@
+// Implements `seed --join-command`: packs the program, serves it with the bundle server of `launch`, and prints the line
+// that downloads it and joins.
+
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { machine, tmpdir, type } from 'node:os';
+import { join } from 'node:path';
+import { joinCommand, joinScript } from '../../../bootstrap/bundle/join-command.ts';
+import { packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
+import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { JOIN_SCRIPT_NAME } from '../../../bootstrap/bundle/server.ts';
+import { err, out } from '../../adapters/terminal.ts';
+import { ok, type Result } from '../../base/errors.ts';
+import { builtProgram } from '../built-program.ts';
+import { programVersion } from '../program-version.ts';
+import { parseHost } from './host.ts';
+import { serveProgram } from './ports.ts';
+
+export interface ProgramOfferInit {
+  /** The seed's listen multiaddr. */
+  readonly listen?: string;
+  readonly bundlePort?: number;
+  readonly expectNodes: number;
+}
+
+export interface ProgramOffer {
+  /** The version of the served program, which the swarm must admit. */
+  readonly version: string;
+  /** `addresses` are the seed's multiaddrs, with the preferred one first. */
+  printCommand(ticket: string, addresses: readonly string[]): void;
+}
+
+function hostAndPortOf(multiaddr = ''): { readonly host: string; readonly port: number } {
+  const [, , host = '', , port = 0] = multiaddr.split('/');
+  return { host, port: Number(port) };
+}
+
+/** Serves the program until this process exits. Fails as `packProgram` and `serveProgram` do. */
+export async function offerProgram({ listen, bundlePort, expectNodes }: ProgramOfferInit): Promise<Result<ProgramOffer>> {
+  const runtime = chooseRuntime();
+  if (!runtime.ok) return runtime;
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-program-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const built = builtProgram(folder);
+  if (!built.ok) return built;
+  const bundle = await packProgram({
+    distFolder: built.value,
+    runtimePath: runtime.value,
+    extras: [],
+    outPath: join(folder, 'program.tar.gz'),
+  });
+  if (!bundle.ok) return bundle;
+  const platform = `${type()} ${machine()}`;
+  const script = joinScript(bundle.value, platform);
+  const token = randomBytes(8).toString('hex');
+  // Without --listen, the host is empty, which stands for all addresses of both IP families.
+  const mesh = hostAndPortOf(listen);
+  const served = await serveProgram(
+    { bundle: bundle.value, host: mesh.host, token, machines: expectNodes, joinScript: script },
+    { meshPort: mesh.port, bundlePort, isRemote: true },
+  );
+  if (!served.ok) return served;
+  const { port } = served.value.server;
+  return ok({
+    version: programVersion(built.value),
+    printCommand(ticket, addresses) {
+      const seed = hostAndPortOf(addresses[0]);
+      const urlHost = parseHost(seed.host)?.urlHost ?? seed.host;
+      err(
+        `run the next line on each ${platform} machine; TCP ports ${port} (download) and ${seed.port} (swarm) must be open at ${urlHost}`,
+      );
+      out(joinCommand(`http://${urlHost}:${port}/${token}/${JOIN_SCRIPT_NAME}`, script, ticket));
+    },
+  });
+}
