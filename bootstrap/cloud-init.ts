@@ -8,6 +8,7 @@
 // encodes the text.
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
+import { KEEP_STEPS, RESTORE_STEPS } from './bundle/program-cache.ts';
 import { type CommitteeBoot, mirrorSteps, receiveSteps } from './committee-boot.ts';
 import { bootCommand, killTimer, REBOOT_UNIT, rebootUnit } from './kill-timer.ts';
 
@@ -31,6 +32,8 @@ export interface DownloadBoot extends CommonBoot {
   readonly bundleUrls: readonly string[];
   /** If absent, every instance downloads the whole bundle from `bundleUrls`. */
   readonly spread?: PeerDownloadConfig;
+  /** Whether the host keeps the bundle for later runs, and uses one that it has kept. */
+  readonly keepsProgram?: boolean;
   /**
    * URL that returns the instance's public address (most providers assign it to no interface), and the port to announce
    * with it. If absent, the instance announces its listen address.
@@ -84,7 +87,7 @@ spread() {
   command -v python3 >/dev/null && fetch ${shellQuote(`${url}/spread.py`)} spread.py && hasHash ${shellQuote(scriptSha256)} spread.py || return 1
   timeout --foreground -k 5 ${PEER_DOWNLOAD_S_MAX} python3 -I -B spread.py ${flags.map(shellQuote).join(' ')}
 }
-spread; code=$?
+[ "$isFetched" = yes ] || spread; code=$?
 if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else log "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
 rm -f spread.py`;
 }
@@ -106,18 +109,32 @@ const PYTHON_EXTRACT = `python3 -I -c 'import sys, tarfile; sys.tracebacklimit =
 /** What runs the script: a cloud instance, an existing host, or a container, which ends when the script does. */
 type Platform = 'instance' | 'host' | 'container';
 
+/** The local provider names this computer's Node in QUILT_LOCAL_NODE. */
+const NODE_FETCH = `"$QUILT_LOCAL_NODE" -e 'http.get(process.argv[1], (body) => body.pipe(fs.createWriteStream(process.argv[2])))' "$1" "$2"`;
+
+const FETCH_WITHOUT_CURL: Readonly<Record<Platform, string>> = {
+  instance: `else ${WGET}`,
+  container: `elif command -v python3 >/dev/null; then ${PYTHON_FETCH}\n  else ${WGET}`,
+  host: `elif command -v wget >/dev/null; then ${WGET}
+  elif [ -n "$QUILT_LOCAL_NODE" ]; then ${NODE_FETCH}
+  else log 'cannot download the bundle: install curl or wget'; exit 1`,
+};
+
+/** The ssh provider sets the variable, because all hosts of a request share one script. */
+const HOST_NAME_FLAG = ` \${QUILT_NODE_NAME:+--label "name=$QUILT_NODE_NAME"}`;
+
 /** Returns shell commands that write the ticket and download bundle.tar.gz with the expected hash, or exit. */
 const downloadSteps = (
-  { ticket, bundleUrls, spread }: DownloadBoot,
+  { ticket, bundleUrls, spread, keepsProgram }: DownloadBoot,
   platform: Platform,
 ): string => `printf '%s\\n' ${shellQuote(ticket)} >ticket
 
 fetch() {
   if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
-  ${platform === 'container' ? `elif command -v python3 >/dev/null; then ${PYTHON_FETCH}\n  ` : ''}else ${WGET}; fi
+  ${FETCH_WITHOUT_CURL[platform]}; fi
 }
 size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
-isFetched=no${spread === undefined ? '' : peerDownloadSteps(spread)}
+isFetched=no${keepsProgram ? RESTORE_STEPS : ''}${spread === undefined ? '' : peerDownloadSteps(spread)}
 round=1
 while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
   for url in ${bundleUrls.map(shellQuote).join(' ')}; do
@@ -139,7 +156,7 @@ hasHash "$wanted" bundle.tar.gz || { log 'the uploaded bundle does not have the 
 /** Returns shell commands that run after the bundle is extracted. They may set $announce to arguments for `join`. */
 function beforeJoinSteps(init: BootInit): string {
   if ('committee' in init) return mirrorSteps(init.committee);
-  return `rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
+  return `${init.keepsProgram ? KEEP_STEPS : ''}rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
 }
 
 const POWER_OFF = 'log "exit code $code: powering off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
@@ -185,7 +202,7 @@ log 'bundle downloaded and verified'
 ${platform === 'container' ? PYTHON_EXTRACT : 'tar -xzf bundle.tar.gz'} || { log 'cannot extract the bundle'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
 ${beforeJoinSteps(init)}log 'joining'
-./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce &
+./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce${platform === 'host' ? HOST_NAME_FLAG : ''} &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP
 wait "$node"

@@ -186,6 +186,8 @@ export interface Cloud {
   terminate(filter: InstanceFilter & { readonly runId: string }, ids: readonly string[], untilWallMs?: number): Promise<TerminateOutcome>;
   /** Opens a tunnel through the provider's API. Absent, or resolves to null, if the launcher connects to the instance's address. */
   readonly tunnel?: (instance: Instance, port: number) => Promise<Result<Tunnel | null>>;
+  /** Returns the addresses from which the region's hosts see this computer connect. Absent if no host exists before a launch. */
+  readonly launcherAddresses?: (region: string) => Promise<Result<readonly string[]>>;
   /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
   readonly account?: (region: string) => Promise<Result<string>>;
   /** Returns how far the local clock is ahead of the provider's, based on the last response, or null before the first. */
@@ -205,6 +207,8 @@ export interface Cloud {
 
 /** Dependencies that are injected into a provider. No provider module reads the environment, the clock or randomness directly. */
 export interface CloudComponents {
+  /** The regions that the caller will use, if it knows them. */
+  readonly regions?: readonly string[];
   readonly environment: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
   /** Resolves after `ms`, or rejects with the signal's reason. */

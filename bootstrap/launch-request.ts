@@ -3,9 +3,11 @@
 // `aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+` means ten instances in these two zones, the second
 // type if the first has no capacity, and spot with fallback to on-demand. The provider module validates the names.
 // Kubernetes has its own form, `k8s:CONTEXT/NAMESPACE:SIZE=COUNT`, in which only the count is required.
+// Existing machines can be listed as `ssh:HOST,HOST`.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Market } from './cloud.ts';
+import { parseHostList, SSH } from './host-list.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from './pod-request.ts';
 
 export interface LaunchRequest {
@@ -45,6 +47,7 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
   if (/^k8s[:=]/.test(text)) return parsePodRequest(text);
+  if (/^ssh:[^=]*$/.test(text)) return parseHostsRequest(text);
   const parts = REQUEST_PATTERN.exec(text);
   if (parts === null) return invalid(text, 'expected NAME:REGION:TYPE=COUNT');
   const [, cloud, location, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
@@ -64,6 +67,14 @@ export function parseLaunchRequest(text: string): Result<LaunchRequest> {
 
 const countError = (count: string): string => `cannot launch ${count} instances: use a count from 1 to ${INSTANCES_MAX}`;
 
+function parseHostsRequest(text: string): Result<LaunchRequest> {
+  const region = text.replace(/^ssh:@?/, '@');
+  const hosts = parseHostList(region);
+  if (hosts !== null) return ok({ cloud: SSH, region, zones: [], machineTypes: ['host'], count: hosts.length, markets: ['on-demand'] });
+  const hint = 'for example ssh:lab1,load@lab2:2222, or ssh:GROUP:host=3 for three hosts of a group in QUILT_SSH_HOSTS';
+  return invalid(text, 'expected distinct hosts as [USER@]HOST[:PORT], separated by commas', hint);
+}
+
 /** A context may contain colons and slashes, so the size is what follows a colon after the last slash. */
 function parsePodRequest(text: string): Result<LaunchRequest> {
   const [, location, machineType = POD_TYPE_DEFAULT, count] = /^k8s(?::((?:.*\/)?[^/:]*)(?::([^/:]*))?)?=(\d+)$/.exec(text) ?? [];
@@ -80,6 +91,7 @@ function parsePodRequest(text: string): Result<LaunchRequest> {
 /** Parses `NAME` or `NAME:REGION`, as `reap` and `doctor` take them. Returns null for any other text. */
 export function parseCloudRegion(text: string): { readonly cloud: string; readonly region: string | undefined } | null {
   const [, cloud, region] = /^([a-z][a-z0-9-]*)(?::(.+))?$/.exec(text) ?? [];
+  if (cloud === SSH && parseHostList(region ?? '') !== null) return { cloud, region };
   const isValid = region === undefined || (cloud === KUBERNETES ? parsePodLocation(region) !== null : /^[\w.-]+$/.test(region));
   return cloud !== undefined && isValid ? { cloud, region } : null;
 }

@@ -70,7 +70,7 @@ export function startLocalInstance(
     cwd: folder,
     detached: true,
     stdio: ['ignore', output, output],
-    env: { PATH: `${bin}:${systemPath}`, HOME: folder, LANG: 'C.UTF-8' },
+    env: { PATH: `${bin}:${systemPath}`, HOME: folder, LANG: 'C.UTF-8', QUILT_LOCAL_NODE: process.execPath },
   });
   closeSync(output);
   child.on('error', () => {

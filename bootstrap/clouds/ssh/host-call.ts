@@ -36,7 +36,16 @@ const SSH_OPTIONS = {
 function sshArguments({ host, user, port }: Host, configPath: string | undefined): string[] {
   const options = Object.entries(SSH_OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   const config = configPath === undefined ? [] : ['-F', configPath];
-  return ['-T', ...config, ...options, '-p', String(port), ...(user === null ? [] : ['-l', user]), '--', host, 'sh -s'];
+  return [
+    '-T',
+    ...config,
+    ...options,
+    ...(port === null ? [] : ['-p', String(port)]),
+    ...(user === null ? [] : ['-l', user]),
+    '--',
+    host,
+    'sh -s',
+  ];
 }
 
 export function callHost(host: Host, script: string, configPath: string | undefined): Promise<HostResult> {
@@ -72,7 +81,7 @@ const sshMissingError = (error: Error): CloudError => ({
 /** ssh exits with 255 for all its own failures. Any other code comes from the script. */
 function toSshError(host: Host, code: number | null, text: string): CloudError {
   const { name } = host;
-  const sshCommand = `ssh -p ${host.port} ${host.user === null ? '' : `${host.user}@`}${host.host}`;
+  const sshCommand = `ssh ${host.port === null ? '' : `-p ${host.port} `}${host.user === null ? '' : `${host.user}@`}${host.host}`;
   const detail = text.trim().split('\n').slice(-3).join(' ').slice(0, 500);
   const sshError = (kind: `QUILT_SSH_${string}`, cause: CloudError['cause'], message: string, hint: string): CloudError => ({
     code: kind,
@@ -106,6 +115,6 @@ function toSshError(host: Host, code: number | null, text: string): CloudError {
     'QUILT_SSH_UNREACHABLE',
     'unreachable',
     detail || 'no connection',
-    `try ${sshCommand}, or remove the host from QUILT_SSH_HOSTS`,
+    `try ${sshCommand}, or remove the host from QUILT_SSH_HOSTS or --on`,
   );
 }

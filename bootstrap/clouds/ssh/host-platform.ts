@@ -22,7 +22,7 @@ export function createPlatformCheck(call: (host: Host, script: string) => Promis
     return {
       code: 'QUILT_SSH_PLATFORM',
       message: `${host.name} is ${platform.replace(/\p{Cc}/gu, '')}, but the program from this computer is for ${expected}`,
-      hint: 'launch from a Linux computer with the architecture of the host, or remove the host from QUILT_SSH_HOSTS',
+      hint: 'launch from a Linux computer with the architecture of the host, or remove the host from QUILT_SSH_HOSTS or --on',
       cause: 'invalid',
     };
   };

@@ -8,6 +8,7 @@
 
 import { shellQuote } from '../../cloud-init.ts';
 import { OUTPUT_PREFIX } from './host-call.ts';
+import type { Host } from './inventory.ts';
 
 export interface SshInstanceTags {
   readonly runId: string;
@@ -94,7 +95,12 @@ const writeFile = (path: string, text: string): string => `printf %s ${shellQuot
  * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
  * occupies the host) or `failed REASON`.
  */
-export function startInstanceScript(folder: string, tags: SshInstanceTags, userData: string, killAfterS: number): string {
+export function startInstanceScript(
+  { folder, name: hostName }: Pick<Host, 'folder' | 'name'>,
+  tags: SshInstanceTags,
+  userData: string,
+  killAfterS: number,
+): string {
   const folderName = instanceFolderName(tags);
   const mockCommandLines = Object.entries(MOCK_COMMANDS).map(
     ([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`,
@@ -103,6 +109,7 @@ export function startInstanceScript(folder: string, tags: SshInstanceTags, userD
   ${openFolder(folder)}
   if [ -d ${folderName} ]; then if isAlive ${folderName}; then reply running; else reply gone; fi; return 0; fi
   for other in */; do if [ -d "$other" ] && isAlive "$other"; then reply busy "\${other%/}"; return 0; fi; done
+  command -v curl >/dev/null || command -v wget >/dev/null || { reply failed 'it has neither curl nor wget'; return 0; }
   mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
   ${mockCommandLines.join('\n  ')}
   chmod 700 bin/*
@@ -110,7 +117,8 @@ export function startInstanceScript(folder: string, tags: SshInstanceTags, userD
   ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
   echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73
-  env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
+  env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 \\
+    QUILT_NODE_NAME=${shellQuote(hostName)} QUILT_PROGRAM_CACHE="$base/.programs" setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done
   if isAlive .; then reply started; else reply failed "$(tail -n 1 output.log)"; fi
@@ -174,3 +182,6 @@ main
 
 /** Prints the host's operating system and architecture, such as `Linux x86_64`. */
 export const PLATFORM_SCRIPT = `echo "${OUTPUT_PREFIX}$(uname -s) $(uname -m)"\n`;
+
+/** Prints the address from which the host sees this connection come. */
+export const CLIENT_ADDRESS_SCRIPT = `echo "${OUTPUT_PREFIX}\${SSH_CONNECTION%% *}"\n`;

@@ -3,22 +3,23 @@
 // instance at a time across all runs.
 //
 // Hosts are tried in file order, skipping those that are busy or unreachable. Teardown leaves nothing on a host, except
-// for an unreachable instance, which its kill timer terminates.
+// for the bundles of --keep-program and an unreachable instance, which its kill timer terminates.
 
-import { ok } from '../../../node/base/errors.ts';
+import { fail, ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, Instance, LaunchOutcome } from '../../cloud.ts';
 import { callHost, type HostResult } from './host-call.ts';
 import { checkDisk } from './host-disk.ts';
 import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
 import {
+  CLIENT_ADDRESS_SCRIPT,
   instanceFolderName,
   listInstancesScript,
   prerequisitesScript,
   startInstanceScript,
   terminateInstancesScript,
 } from './host-scripts.ts';
-import { type Host, type Inventory, readInventory } from './inventory.ts';
+import { type Host, type Inventory, inventoryFor } from './inventory.ts';
 
 /** A login takes half a second. More concurrent calls would load this computer, which also runs the seed. */
 const CONCURRENT_CALLS_MAX = 16;
@@ -78,6 +79,12 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
           ...result.lines.map((line) => notTerminatedError(host, line)),
         ]),
       };
+    },
+    async launcherAddresses(region) {
+      if (!inventory.has(region)) return fail(unknownGroupError(region, inventory));
+      const results = await mapConcurrently(hostsOf(region), (host) => call(host, CLIENT_ADDRESS_SCRIPT));
+      const errors = results.flatMap(({ error }) => error ?? []);
+      return errors.length === results.length ? fail(...errors) : ok(results.flatMap(({ lines }) => lines));
     },
     check: (region) => check(hostsOf(region), region, call, checkPlatform),
   };
@@ -161,7 +168,7 @@ type StartResult = { readonly ok: true; readonly value: Instance } | { readonly 
 
 async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: HostCall): Promise<StartResult> {
   const tags = { ...request, machineType };
-  const { lines, error } = await call(host, startInstanceScript(host.folder, tags, request.userData, Math.ceil(request.wallMsMax / 1000)));
+  const { lines, error } = await call(host, startInstanceScript(host, tags, request.userData, Math.ceil(request.wallMsMax / 1000)));
   if (error !== null) return { ok: false, errors: [error] };
   const [status = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
   if (status === 'started' || status === 'running')
@@ -225,10 +232,13 @@ async function mapConcurrently<Item, Answer>(items: readonly Item[], work: (item
 
 const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_SSH_ORDER', message, hint, cause: 'invalid' });
 
+const unknownGroupError = (region: string, inventory: Inventory): CloudError =>
+  invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]));
+
 function validateRequest(request: CloudLaunchRequest, inventory: Inventory): CloudError[] {
   const { region, machineTypes, zones, count, markets, userData, runId, orderId, wallMsMax, image } = request;
   const hosts = inventory.get(region);
-  if (hosts === undefined) return [invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]))];
+  if (hosts === undefined) return [unknownGroupError(region, inventory)];
   const errors: CloudError[] = [];
   const invalidType = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
   const found = candidatesFor(request, hosts).size;
@@ -301,8 +311,8 @@ export const cloudType: CloudType = {
     const cores = CORES_TYPE.exec(machineType)?.[1];
     return cores === undefined ? [] : ['--cores', cores, '--workers', cores];
   },
-  async create({ environment }) {
-    const inventory = readInventory(environment('QUILT_SSH_HOSTS'));
+  async create({ environment, regions = [] }) {
+    const inventory = inventoryFor(regions, environment('QUILT_SSH_HOSTS'));
     if (!inventory.ok) return inventory;
     const configPath = environment('QUILT_SSH_CONFIG');
     return ok(createSshCloud(inventory.value, (host, script) => callHost(host, script, configPath)));

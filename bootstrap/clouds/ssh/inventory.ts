@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { decodeText, withLineFeeds } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import { parseYaml } from '../../../node/base/yaml/aliases.ts';
+import { nameOfListedHost, parseHostList } from '../../host-list.ts';
 
 export interface Host {
   /** Unique within the file, and the first part of an instance ID. */
@@ -16,7 +17,8 @@ export interface Host {
   readonly host: string;
   /** Null uses ssh's default user. */
   readonly user: string | null;
-  readonly port: number;
+  /** Null leaves the port to the ssh configuration. */
+  readonly port: number | null;
   /** Null if not declared, in which case only the instance type `host` matches. */
   readonly cores: number | null;
   readonly labels: Readonly<Record<string, string>>;
@@ -54,7 +56,7 @@ const EXAMPLE = 'frankfurt: [{ host: 10.0.0.5, user: load, cores: 8, labels: { r
 /** Fails with one QUILT_SSH_HOSTS problem for each error in the file. */
 export function readInventory(path: string | undefined): Result<Inventory> {
   if (path === undefined) {
-    const hint = `set QUILT_SSH_HOSTS to a YAML file such as\n${EXAMPLE}`;
+    const hint = `list the hosts, as in --on ssh:lab1,lab2, or set QUILT_SSH_HOSTS to a YAML file such as\n${EXAMPLE}`;
     return fail({ code: 'QUILT_SSH_HOSTS', message: 'no hosts are configured: QUILT_SSH_HOSTS is not set', hint });
   }
   try {
@@ -64,6 +66,24 @@ export function readInventory(path: string | undefined): Result<Inventory> {
   } catch (error) {
     return fail({ code: 'QUILT_SSH_HOSTS', file: path, message: `cannot be read: ${(error as Error).message}`, hint: EXAMPLE });
   }
+}
+
+/** Returns a group for each region that lists its hosts. The file is read only if another region may need it. */
+export function inventoryFor(regions: readonly string[], path: string | undefined): Result<Inventory> {
+  const listed = new Map<string, readonly Host[]>();
+  for (const region of regions) {
+    const hosts = parseHostList(region)?.map((host) => ({
+      ...host,
+      name: nameOfListedHost(host),
+      cores: null,
+      labels: {},
+      folder: DEFAULT_FOLDER,
+    }));
+    if (hosts !== undefined) listed.set(region, hosts);
+  }
+  if (regions.length > 0 && regions.every((region) => listed.has(region))) return ok(listed);
+  const file = readInventory(path);
+  return file.ok ? ok(new Map([...file.value, ...listed])) : file;
 }
 
 function parseInventory(content: unknown, path: string): Result<Inventory> {

@@ -54,7 +54,7 @@ const defaultRegion = ({ regionVariables = [] }: CloudType): string | undefined 
   regionVariables.map((name) => environmentVariable(name)?.trim()).find((region) => region !== undefined);
 
 async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
-  const opened = await openClouds([cloud]);
+  const opened = await openClouds([cloud], { places: [{ cloud, region }] });
   if (opened.ok) {
     const findings = await opened.value.cloudOf(cloud).check(region);
     // Local instances run on this computer and pods are reached through the API server, so no ports need to be open.

@@ -19,8 +19,8 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { stateFolder } from '../state-folder.ts';
 import { createCloudWaitMessages } from './cloud-wait-messages.ts';
 
-/** The launcher's environment, as stored in a launch record. */
-export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'>;
+/** The launcher's environment, as stored in a launch record, and the regions that will be used if they are known. */
+export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'> & Partial<Pick<LaunchRecord, 'places'>>;
 
 export interface OpenClouds {
   readonly fleet: FleetComponents;
@@ -72,11 +72,12 @@ export function enableProviderProxies(): void {
 }
 
 /** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
-function componentsFor(type: CloudType, { whereabouts = {} }: LaunchEnvironment): CloudComponents {
+function componentsFor(type: CloudType, { whereabouts = {}, places = [] }: LaunchEnvironment): CloudComponents {
   const inventoryVariableNames = Object.keys(type.inventoryVariables?.(environmentVariable) ?? {});
   const environment = (name: string): string | undefined =>
     (inventoryVariableNames.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
-  return { ...components, environment };
+  const regions = places.filter(({ cloud }) => cloud === type.name).map(({ region }) => region);
+  return { ...components, environment, regions };
 }
 
 const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string> =>

@@ -180,7 +180,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   const { seed, parts, launchInterrupts, server, earlier } = options;
   const { prepared, flags, runFolder, clouds, requests, minNodes } = context;
   const load = loadRequestsOf(requests);
-  const { host, meshPort } = flags;
+  const { host, meshPort, keepProgram } = flags;
   const takeover = createTakeover(clouds.fleet);
   const launched = await launchRunInstances(context, { ...clouds.fleet, journal: takeover.journal }, options);
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
@@ -207,7 +207,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     if (!isWaiting) return null;
     if (open !== undefined) reportLaunchErrors(fleet, print);
     if (server === null || host !== undefined)
-      joinWatch = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort });
+      joinWatch = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort, keepProgram });
     joinWatch?.watch(print);
     return watchShortfall(context, parts, fleet, { isForming, confirm });
   };

@@ -5,6 +5,7 @@
 
 import { Option } from 'commander';
 import { buildMixOffers, cheapestMix, type Mix, type MixArea } from '../../../bootstrap/cheapest-mix.ts';
+import { isHostList } from '../../../bootstrap/host-list.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { solveIntegerProgram } from '../../adapters/integer-program.ts';
@@ -30,7 +31,10 @@ const PERCENT_MAX = 100;
 const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
 
 export const instanceOptions = (): Option[] => [
-  new Option('--on <cloud:region:type=count>', 'cloud instances to provision, or pods as k8s:context/namespace=count; repeatable')
+  new Option(
+    '--on <cloud:region:type=count>',
+    'cloud instances to provision, your own machines as ssh:host,host, or pods as k8s:context/namespace=count; repeatable',
+  )
     .argParser(collect)
     .default([], ''),
   new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
@@ -85,6 +89,7 @@ const requestOf = ({ offer: { cloud, region, machineType, market }, machines }: 
 export const formatOnFlags = (requests: readonly LaunchRequest[]): string =>
   requests
     .map(({ cloud, region, zones, machineTypes, count, markets }) => {
+      if (isHostList(region)) return `--on ${cloud}:${region.slice(1)}`;
       const market = markets.length > 1 ? '@spot+' : markets[0] === 'spot' ? '@spot' : '';
       return `--on ${cloud}:${[region, ...(zones.length > 0 ? [zones.join(',')] : [])].join('/')}:${machineTypes.join(',')}=${count}${market}`;
     })

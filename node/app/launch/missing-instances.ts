@@ -22,10 +22,12 @@ export interface JoinProgress {
   readonly host: string;
   readonly bundlePort: number;
   readonly meshPort: number;
+  /** Whether instances may have the program from an earlier run. */
+  readonly keepProgram?: boolean;
 }
 
 /** Returns a diagnosis, or null if all instances have joined. */
-export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundlePort, meshPort }: JoinProgress): string | null {
+export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundlePort, meshPort, keepProgram }: JoinProgress): string | null {
   if (joined >= wanted) return null;
   const instancesText = `${wanted} instance${wanted === 1 ? '' : 's'}`;
   const fetched = Math.min(wanted, bundle.fetched);
@@ -34,6 +36,7 @@ export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundleP
     return `${fetched} of ${instancesText} downloaded the program, but none joined: check that TCP port ${meshPort} is open at ${host}`;
   if (bundle.asked > 0)
     return `none of ${instancesText} has the whole program yet: this computer's uplink may be too slow; allow more time with --join-within`;
+  if (keepProgram) return `none of ${instancesText} has joined: check that TCP ports ${meshPort} and ${bundlePort} are open at ${host}`;
   return `none of ${instancesText} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
 }
 
@@ -60,7 +63,7 @@ export function consoleCommands(cloudInstances: readonly (InstanceLocation & { r
   return firstPerCloud.flatMap((instance) => CONSOLE_COMMANDS[instance.cloud]?.(instance) ?? []);
 }
 
-export interface JoinWatchOptions {
+export interface JoinWatchOptions extends Pick<JoinProgress, 'keepProgram'> {
   readonly node: NodeProcess;
   /** Null if the instances get the program from a committee. */
   readonly server: BundleServer | null;
@@ -71,7 +74,7 @@ export interface JoinWatchOptions {
 }
 
 /** Prints the diagnosis once during the wait, and again if the wait fails. */
-export function watchInstanceJoins({ node, server, parts, instances, host, meshPort }: JoinWatchOptions) {
+export function watchInstanceJoins({ node, server, parts, instances, host, meshPort, keepProgram }: JoinWatchOptions) {
   const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
   const cloudInstances = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
   let cancel: () => void = () => {};
@@ -86,7 +89,7 @@ export function watchInstanceJoins({ node, server, parts, instances, host, meshP
     const diagnosis =
       server === null
         ? committeeDiagnosis
-        : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
+        : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort, keepProgram });
     return diagnosis === null ? [] : [diagnosis, ...consoleCommands(cloudInstances).map((command) => `  ${command}`)];
   };
   return {

@@ -81,7 +81,7 @@ function launcherStateOf(record: LaunchRecord | undefined): RunExpiryInfo['launc
 
 async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ seen: ScannedRegion | null; problems: readonly Problem[] }> {
   try {
-    const opened = await open([location.cloud]);
+    const opened = await open([location.cloud], { places: [location] });
     if (!opened.ok) return { seen: null, problems: opened.problems };
     const cloud = opened.value.cloudOf(location.cloud);
     const listed = await cloud.list({ region: location.region, runId: null });
@@ -117,6 +117,7 @@ export async function reapRun(
       // run was found there, the current account is the intended one.
       const skipsAccountVariableCheck = cloudRegions.every((each) => isSeen(each) || each.account !== undefined);
       const opened = await open([cloud], {
+        places,
         ...(whereabouts && { whereabouts }),
         ...(account && !skipsAccountVariableCheck && { account }),
       });

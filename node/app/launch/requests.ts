@@ -12,6 +12,7 @@ import {
   renderUserData,
 } from '../../../bootstrap/cloud-init.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import { isOneCluster } from '../../../bootstrap/pod-request.ts';
@@ -26,6 +27,7 @@ export interface LaunchRequestFlags {
   readonly meshPort: number;
   readonly joinWithin?: number;
   readonly image?: string;
+  readonly keepProgram?: boolean;
   readonly reserveAddresses?: boolean;
 }
 
@@ -93,7 +95,7 @@ export function commonBoot(context: LaunchRequestContext, request: InstanceReque
     bundleSha256: sha256,
     killAfterS: Math.ceil(lifeMs / 1000),
     isDeletedByProvider: type.selfTermination === 'max-run-duration',
-    labels: { vendor: cloud, region },
+    labels: { vendor: cloud, region: isHostList(region) ? 'hosts' : region },
     joinFlags: [
       ...type.joinFlags(machineTypes[0] as string),
       ...(listen === null ? [] : ['--listen', listen]),
@@ -156,6 +158,7 @@ function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadB
   return {
     ...commonBoot(init, request, isReachable ? `/ip4/0.0.0.0/tcp/${meshPort}` : null),
     ticket,
+    keepsProgram: flags.keepProgram === true && request.cloud === SSH,
     bundleUrls: origins.map((origin) => `${origin}${paths.path}`),
     spread: { url: trackerUrl, ...hashes, listen: isReachable ? `0.0.0.0:${meshPort}` : localListen },
     ...(isReachable ? { announce: { url: `${trackerUrl}/address`, port: meshPort } } : {}),

@@ -24,6 +24,7 @@ export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, Host
   readonly meshPort?: number;
   readonly bundlePort?: number;
   readonly image?: string;
+  readonly keepProgram?: boolean;
   readonly committee?: number;
   readonly seedOn: readonly string[];
   readonly joinWithin: number;

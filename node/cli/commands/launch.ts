@@ -16,6 +16,7 @@ import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err } from '../../adapters/terminal.ts';
+import { builtProgram } from '../../app/built-program.ts';
 import { definedHeaderVariables, openOutputs, outFileProblems, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
 import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
 import { hostsOption } from '../../app/enrollment/host-list.ts';
@@ -35,6 +36,7 @@ import {
   uploadToCommittee,
 } from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
+import { detectHost } from '../../app/launch/detect-host.ts';
 import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
@@ -51,7 +53,7 @@ import {
 import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
-import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
+import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
 import { artifactArgs, openVerifiedStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
@@ -71,7 +73,6 @@ import { openNodeConsole } from '../../console/node-console.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { builtProgram } from './bundle.ts';
 
 /** `version` is that of the bundled program. This node is built from the same sources and reports the same version. */
 type Program = ProgramBundle & { readonly version: string };
@@ -90,7 +91,8 @@ export async function launch(
       ? planLayout(controlled?.peak ?? prepared.value, load.value, { ...rawFlags, isLedBySeed: controlled !== undefined })
       : null;
   const requested = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
-  const clouds = await openClouds(requested.map(({ cloud }) => cloud));
+  const cloudNames = requested.map(({ cloud }) => cloud);
+  const clouds = await openClouds(cloudNames, { places: requested });
   const platformProblems = [
     ...(await checkInstancePlatforms(requested)),
     ...(prepared.ok ? missingInstancePrograms(prepared.value.scenario, extras.folder) : []),
@@ -109,9 +111,9 @@ export async function launch(
   const hasCommittee = committeeOf(requests).length > 0;
   const runtime = chooseRuntime(!isRemote);
   if (!runtime.ok) return finishWithProblems(runtime.problems);
-  const isReachable = rawFlags.host !== undefined || (isRemote && hasCommittee);
-  const flags: LaunchFlags = { ...rawFlags, meshPort: rawFlags.meshPort ?? (isReachable ? MESH_PORT : 0) };
-  if (isRemote && !isReachable) return finishWithProblems([NO_HOST]);
+  const host = rawFlags.host === undefined && isRemote && !hasCommittee ? await detectHost(clouds.value, requests) : ok(rawFlags.host);
+  if (!host.ok) return finishWithProblems(host.problems);
+  const flags: LaunchFlags = { ...rawFlags, host: host.value, meshPort: rawFlags.meshPort ?? (isRemote || host.value ? MESH_PORT : 0) };
   if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
@@ -138,7 +140,7 @@ export async function launch(
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
   const isInterrupted = holdSignals();
-  const started = startRunFolder(flags.runFolder, prepared.value, flags, startInitOf(file, argv, flags));
+  const started = startRunFolder(flags.runFolder, prepared.value, flags, startInitOf(file, argv, rawFlags));
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
     prepared: shardForNodes(prepared.value, instanceCountOf(loadRequestsOf(requests))),
@@ -168,7 +170,7 @@ export async function launch(
 }
 
 /** Returns the arguments that the run folder records, so that the launch can be repeated. */
-const startInitOf = (file: string, argv: readonly string[], flags: LaunchFlags): StartInit => ({
+const startInitOf = (file: string, argv: readonly string[], flags: RawLaunchFlags): StartInit => ({
   verb: 'launch',
   scenario: file,
   words: argv,
@@ -243,7 +245,7 @@ const makeToken = (): string => randomBytes(16).toString('hex');
 /** Instances download the program from this machine and join through it. */
 async function launchWithLocalSeed(baseContext: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
   const { requests, rawFlags, runFolder } = baseContext;
-  const { host } = rawFlags;
+  const { host } = baseContext.flags;
   const served = await serveProgram(
     { bundle: program, host: host?.listenHost ?? LOOPBACK, token: makeToken(), machines: instanceCountOf(requests) },
     { meshPort: rawFlags.meshPort, bundlePort: rawFlags.bundlePort, isRemote: host !== undefined },
@@ -405,7 +407,11 @@ export function command(argv: readonly string[] = []): Command {
   const cli = new Command('launch')
     .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')
     .addArgument(new PathArgument('<scenario>', 'scenario file'))
-    .option('--host <address>', 'address at which cloud instances can reach this machine; not needed with a committee', hostArgument)
+    .option(
+      '--host <address>',
+      'address at which cloud instances can reach this machine; not needed with a committee, and detected for ssh hosts',
+      hostArgument,
+    )
     .option(
       '--mesh-port <port>',
       'TCP port for traffic between nodes (default: 4001, or a free port for local instances)',
@@ -417,6 +423,7 @@ export function command(argv: readonly string[] = []): Command {
       wholeNumber(0, 65_535),
     )
     .option('--image <name>', 'machine image at the cloud provider, or container image of pods (default: a current Debian release)')
+    .option('--keep-program', 'keep quilt-swarm and the --with folders on ssh hosts, and reuse them instead of downloading them again')
     .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
     .addOption(joinWithinOption())
     .addOption(maxCostOption())

@@ -4,7 +4,20 @@
 
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -14,8 +27,8 @@ import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server
 import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData, shellQuote } from '../../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-
 import { needs } from '../../support/prerequisites.ts';
+import { unwrap } from '../../support/unwrap.ts';
 
 let folder: string;
 const pathTo = (...names: string[]): string => join(folder, ...names);
@@ -57,8 +70,11 @@ const bootConfig = (changes: Partial<DownloadBoot>): DownloadBoot => ({
   folder: pathTo('machine'),
   ...changes,
 });
-const boot = (changes: Partial<DownloadBoot>): SpawnSyncReturns<string> =>
-  spawnSync('sh', ['-c', bootScript(bootConfig(changes))], { encoding: 'utf8', env: { PATH: `${pathTo('bin')}:${process.env.PATH}` } });
+const boot = (changes: Partial<DownloadBoot>, variables: Record<string, string> = {}): SpawnSyncReturns<string> =>
+  spawnSync('sh', ['-c', bootScript(bootConfig(changes))], {
+    encoding: 'utf8',
+    env: { PATH: `${pathTo('bin')}:${process.env.PATH}`, ...variables },
+  });
 const calls = (): string[] => readFileSync(pathTo('calls'), 'utf8').trim().split('\n');
 
 describe('instance boot', () => {
@@ -96,6 +112,40 @@ describe('instance boot', () => {
     writeFileSync(pathTo('address'), '<html>$(reboot)');
     expect(boot({ bundleSha256: makeBundle(0), announce }).status).toBe(0);
     expect(readFileSync(pathTo('started'), 'utf8')).toContain('<--label><region=eu>quilt2-TICKET');
+  });
+
+  it('keeps the last two bundles on request, and uses one only if it is intact', () => {
+    const bundleSha256 = makeBundle(0);
+    mkdirSync(pathTo('cache'));
+    for (const [age, name] of ['old', 'older'].entries()) {
+      writeFileSync(pathTo('cache', name), '');
+      utimesSync(pathTo('cache', name), 0, 1000 - age);
+    }
+    const downloadsAfterBoot = (): number => {
+      expect(boot({ bundleSha256, keepsProgram: true }, { QUILT_PROGRAM_CACHE: pathTo('cache') }).status).toBe(0);
+      return calls().filter((call) => call.startsWith('curl')).length;
+    };
+    expect([downloadsAfterBoot(), downloadsAfterBoot()]).toEqual([1, 1]);
+    expect(readdirSync(pathTo('cache')).sort()).toEqual([bundleSha256, 'old']);
+    writeFileSync(pathTo('cache', bundleSha256), 'damaged');
+    expect([downloadsAfterBoot(), downloadsAfterBoot()]).toEqual([2, 2]);
+  });
+
+  it('downloads with the local Node if there is neither curl nor wget, and otherwise says so at once', async () => {
+    const sha256 = makeBundle(0);
+    rmSync(pathTo('bin', 'curl'));
+    for (const name of 'sh mkdir date sha256sum wc rm tar gzip cat tail'.split(' '))
+      symlinkSync(findExecutable(name) as string, pathTo('bin', name));
+    const bundle = { path: pathTo('bundle'), sha256, sizeBytes: statSync(pathTo('bundle')).size };
+    const server = unwrap(await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: 'token', machines: 1 }));
+    const config = bootConfig({ bundleSha256: sha256, bundleUrls: [`http://127.0.0.1:${server.port}${server.path}`] });
+    const env = { PATH: pathTo('bin'), QUILT_LOCAL_NODE: process.execPath };
+    const [status] = await once(spawn('sh', ['-c', bootScript(config)], { env }), 'exit');
+    await server.close();
+    expect(status).toBe(0);
+    expect(boot(config, { PATH: env.PATH }).status).toBe(1);
+    expect(readFileSync(pathTo('machine', 'boot.log'), 'utf8')).toContain('install curl or wget');
+    expect(calls().filter((call) => call.startsWith('sleep'))).toEqual([]);
   });
 
   it('powers off when the node fails, and keeps its exit code', () => {

@@ -55,16 +55,7 @@ groups:
 shards: { endpoints: 1 }
 `,
     );
-    const placementArgs = [
-      '--on',
-      'ssh:lab:c1=2',
-      '--on',
-      'local:here:c1=1',
-      '--host',
-      '127.0.0.1',
-      '--mesh-port',
-      String(await freePort()),
-    ];
+    const placementArgs = ['--on', 'ssh:lab:c1=2', '--on', 'local:here:c1=1', '--mesh-port', String(await freePort())];
     const env = {
       QUILT_SSH_HOSTS: join(folder, 'hosts.yaml'),
       QUILT_SSH_CONFIG: harness.configWith('config'),
@@ -86,6 +77,7 @@ shards: { endpoints: 1 }
     const load = summary.nodes.filter(({ role }) => role === 'load');
     expect(load.map(({ labels }) => `${labels.vendor} ${labels.region}`).sort()).toEqual(['local here', 'ssh lab', 'ssh lab']);
     expect(load.every(({ started }) => (started ?? 0) > 0)).toBe(true);
+    expect(load.map(({ name }) => name)).toEqual(expect.arrayContaining(hosts.map(({ host, port }) => `${host}:${port}`)));
     const providers = summary.places.filter(({ label }) => label === 'vendor');
     expect(providers.map(({ value, nodes }) => `${value} ${nodes}`)).toEqual(['local 1', 'ssh 2']);
     expect(providers.reduce((sum, { started }) => sum + started, 0)).toBe(summary.load.total.started);

@@ -37,7 +37,7 @@ const PURE: readonly string[] = [
   'node/protocols/media/sdp',
   ...['h323', 'hls', 'http', 'media', 'sip', 'websocket'].map((protocol) => `node/protocols/${protocol}/codec`),
   'node/scenario/schema.ts',
-  ...['cloud-init', 'committee-boot', 'kill-timer'].map((file) => `bootstrap/${file}.ts`),
+  ...['cloud-init', 'committee-boot', 'kill-timer', 'bundle/program-cache'].map((file) => `bootstrap/${file}.ts`),
   ...['address', 'ledger', 'manifest', 'resume', 'rotation', 'token-bucket'].map((file) => `node/results/artifacts/${file}.ts`),
   'node/results/outputs/codec',
 ];
