@@ -20,18 +20,18 @@ const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>
 /** Time that a node stays up after its last entry, so that the entry propagates. */
 export const LINGER_MS = 400;
 
+/** Stops all running shards, gracefully unless the operator said otherwise. */
+export function stopLoad(state: NodeState, effects: Effects, reason: string): void {
+  const { owner, plan, chain } = state;
+  const graceMs = operatorCommandsOf(state, chain.manifest?.runId ?? '').stop === 'now' ? 0 : (plan?.gracefulStopMs ?? 0);
+  const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
+  stopShards(state, effects, running, graceMs, reason);
+}
+
 /** Performs one step of draining. Repeated until owner.ts can append `done`, at the next window. */
 export function drain(state: NodeState, effects: Effects): void {
   const { owner, plan, chain } = state;
-  const runId = chain.manifest?.runId ?? '';
-  const graceMs = operatorCommandsOf(state, runId).stop === 'now' ? 0 : (plan?.gracefulStopMs ?? 0);
-  stopShards(
-    state,
-    effects,
-    [...owner.owned.values()].filter((shard) => shard.stage === 'running'),
-    graceMs,
-    `draining: ${chain.endReason}`,
-  );
+  stopLoad(state, effects, `draining: ${chain.endReason}`);
   if (isBusy(state) || owner.setup !== 'idle') return;
   const { facts, torndown } = provisionedMeetings(state);
   let isAwaitingTeardown = false;

@@ -7,7 +7,7 @@ import type { MeetingFacts, Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
 import { announceCompletion } from './completion.ts';
 import { CORE_LIMITS } from './config.ts';
-import { drain, leaveSwarm, undoDrain } from './drain.ts';
+import { drain, leaveSwarm, stopLoad, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
@@ -224,6 +224,11 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   if (phase === 'draining') return drain(state, effects);
   if (state.owner.lastWindowAfter > 0) undoDrain(state, effects);
   if (state.plan === null) return;
+  if (phase === 'running' && operatorCommandsOf(state, state.chain.manifest?.runId ?? '').stop !== 'no') {
+    // No coordinator can overrule a stop command, so the load need not wait for an election.
+    if (!hasCoordinatorContact(state)) stopLoad(state, effects, 'stopped by the operator');
+    return;
+  }
   provision(state, effects, state.plan);
   announceReady(state, effects);
   forwardScaleCommands(state, effects);

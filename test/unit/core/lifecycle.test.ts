@@ -198,6 +198,18 @@ describe('a run ends', () => {
   });
 });
 
+it('a stop command ends the load although no coordinator can be elected', () => {
+  const story = started({}, 2);
+  const isRunning = (): boolean => [...story.nodes.get('n1')!.owner.owned.values()].some(({ stage }) => stage === 'running');
+  for (const node of ['seed', 'n0']) story.kill(node);
+  story.until(5000 + DEFAULT_TIMING.leaseMs);
+  expect(isRunning()).toBe(true);
+  story.dispatch('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
+  expect(isRunning()).toBe(false);
+  story.until(10_000);
+  expect(isRunning()).toBe(false);
+});
+
 it('a scout joins the run without a shard or a vote', () => {
   const story = createStory(3);
   story.join('scout');
