@@ -179,6 +179,8 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
 function readCoordinator(path: string): string | null {
   try {
     const { facts } = JSON.parse(readFileSync(path, 'utf8')) as SavedFacts;
+    // A coordinator may leave before it knows its successor.
+    if (facts.isPartial === true) return null;
     return facts.nodes.find(({ isCoordinator }) => isCoordinator)?.node ?? null;
   } catch {
     // An invalid file is ignored, and the report then uses the windows alone.

@@ -58,6 +58,12 @@ async function save(store: BaselineStore, name: string, runLocation: string, fla
   const path = store.pathOf?.(name);
   const problems = path === undefined ? [] : outputPathProblems([{ label: `baseline ${name}`, path }], runInputsOf(runLocation));
   if (problems.length > 0) return fail(...problems);
+  if (read.value.summary.verdict.isPartial === true)
+    return fail({
+      code: 'QUILT_BASELINE',
+      message: `the report of ${runLocation} is partial`,
+      hint: 'quilt-swarm report fetches the full report, or says where it is',
+    });
   const message = flags.force ? null : await reasonNotToSave(store, name, read.value);
   if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: 'use --force to save it anyway' });
   const text = baselineText(runWithoutSecrets(read.value, secretsOf(runLocation)));

@@ -113,6 +113,8 @@ export interface SummaryFacts {
   readonly startSkewMsP99: number | null;
   /** Name of the node that made this report without a coordinator. Absent in a report of the whole swarm. */
   readonly soleReporter?: string;
+  /** The measurements end where their node left or was lost, and the other nodes were able to continue the run. */
+  readonly isPartial?: true;
   /** A claim had a different winner than was assumed, and the run was too large to aggregate its windows again. */
   readonly hasMisjudgedClaims?: true;
   /** Replaces `soleReporter` if the report combines the windows of several such nodes, and lists their names. */

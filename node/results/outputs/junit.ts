@@ -49,11 +49,16 @@ function suiteText(suite: string, cases: readonly TestCase[], seconds: number): 
 const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: ThresholdResult): string | null =>
   state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
 
+const UNDECIDED = { failure: null, skipped: 'a partial report decides no threshold' };
+
 export function junitText(summary: Summary): string {
   const { run, verdict, thresholds, faults } = summary;
   const seconds = run.durationMs / 1000;
-  const thresholdCases = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
-  const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
+  const thresholdCases = thresholds.map((result) => ({
+    name: `${result.selector} ${result.expression}`,
+    ...(verdict.isPartial === true ? UNDECIDED : { failure: failureOf(result) }),
+  }));
+  const reasons = verdict.reasons.filter(({ level, code }) => level !== 'note' || code === 'one-node').map(({ message }) => message);
   const unhealedCases = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
   const stop = run.stopCondition;
   const stopCases =

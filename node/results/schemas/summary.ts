@@ -98,6 +98,10 @@ const verdictSchema = named(
         )
         .optional(),
     }),
+    isPartial: z
+      .literal(true)
+      .describe('Set if the report ends where its node left or was lost. It is then not the verdict of the run.')
+      .optional(),
     declarations: rows('The lines that together declare as intended what failed the built-in rules. Absent if none failed.', {
       under: text('Where the line belongs in the scenario: thresholds or groups.NAME, or in a script, options or options.thresholds.'),
       line: text('One line of YAML, or of JavaScript for a script. It replaces a line with the same key.'),

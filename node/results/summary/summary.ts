@@ -378,6 +378,7 @@ const nodesOf = ({ nodeErrors }: Aggregate, facts: SummaryFacts): readonly NodeF
 
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
+  if (facts.isPartial === true) return computeVerdict({ ...found, isPartial: true });
   if (revisionOf(facts) < REVISION.declarations) return computeVerdict(found);
   const metrics = metricsOf(facts);
   const thresholdWarnings = [

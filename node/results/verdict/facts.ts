@@ -52,6 +52,7 @@ export interface VerdictFacts {
   readonly abortReason?: string | undefined;
   readonly stopCondition?: StopBreach | undefined;
   readonly soleReporter?: string | undefined;
+  readonly isPartial?: true | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
   readonly groups: readonly GroupVerdictFacts[];

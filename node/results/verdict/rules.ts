@@ -3,6 +3,7 @@
 // load) also outranks thresholds, because a threshold on such data proves nothing.
 
 import type { ExitName } from '../../base/errors.ts';
+import type { EndReason } from '../../core/messages.ts';
 import { DELIVERY_LIMITS } from '../../stats/delivery-account.ts';
 import { HOOK_ABORTED, HOOK_THREW } from '../../stats/metrics/builtin-metrics.ts';
 import { formatCount, formatElapsed, formatPercent, plural } from '../../stats/units.ts';
@@ -46,6 +47,18 @@ const hookRow = (cause: string, exit: ExitName, action: string): VerdictRule => 
   message: ({ end }) => `the k6 script ${action} after the target had failed${end === 'completed' ? ' in teardown()' : ''}`,
 });
 
+const partialRow = (code: string, end: EndReason, exit: ExitName, event: string): VerdictRule =>
+  textRow(code, exit, `The report is partial, because its node ${event} before the run ended, so no later rule applies.`, (facts) =>
+    facts.isPartial === true && facts.end === end
+      ? `this report is partial and is not the verdict of the run: ${facts.soleReporter ?? 'the seed'} ${event} before the run ended`
+      : '',
+  );
+
+export const PARTIAL_RULES: readonly VerdictRule[] = [
+  partialRow('partial-left', 'stopped', 'stoppedByOperator', 'left'),
+  partialRow('partial-lost', 'coordinator-lost', 'quorumLost', 'was lost'),
+];
+
 /** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly VerdictRule[] = [
   // A pipeline reads only the exit code, and must learn that a host may be broken whatever else went wrong.
@@ -61,6 +74,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
   },
   endRow('storage-failed', 'storageFailed', 'The results could not be written to disk.', STORAGE_FAILED),
+  ...PARTIAL_RULES,
   hookRow(HOOK_THREW, 'simulatorBrokeContract', 'threw an exception'),
   hookRow(HOOK_ABORTED, 'abortedByScenario', 'aborted the test'),
   endRow('setup-failed', 'setupFailed', 'The setup of the scenario, a group or the meetings failed.', 'the load did not start'),

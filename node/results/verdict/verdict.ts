@@ -4,7 +4,7 @@
 import { EXIT } from '../../base/errors.ts';
 import type { Verdict, VerdictReason } from '../schemas/summary-types.ts';
 import type { VerdictFacts } from './facts.ts';
-import { STORAGE_FAILED, VERDICT_TABLE } from './rules.ts';
+import { PARTIAL_RULES, STORAGE_FAILED, VERDICT_TABLE } from './rules.ts';
 
 /** The built-in rules that a scenario can outrank. */
 const DECLARABLE_CODES: readonly string[] = [
@@ -26,7 +26,11 @@ export function withStorageFailure(verdict: Verdict, message: string): Verdict {
 }
 
 export function computeVerdict(facts: VerdictFacts): Verdict {
-  const rows = VERDICT_TABLE.filter((row) => row.when(facts));
+  const matching = VERDICT_TABLE.filter((row) => row.when(facts));
+  // A node that did not see the end cannot judge the load, the thresholds or the teardown.
+  const partialIndex = matching.findIndex((row) => PARTIAL_RULES.includes(row));
+  const isPartial = partialIndex >= 0;
+  const rows = isPartial ? matching.slice(0, partialIndex + 1) : matching;
   const decisive = rows.find(({ level }) => level !== 'note');
   // Reasons are in table order. The first row that is not a note decides, and notes come last in the table.
   const reasons = rows.map((row): VerdictReason => {
@@ -37,5 +41,5 @@ export function computeVerdict(facts: VerdictFacts): Verdict {
   const exit = decisive?.exit ?? 'pass';
   const { declarations = [] } = facts;
   const isDeclarable = declarations.length > 0 && rows.some(({ code }) => DECLARABLE_CODES.includes(code));
-  return { verdict, exit, exitCode: EXIT[exit], reasons, ...(isDeclarable && { declarations }) };
+  return { verdict, exit, exitCode: EXIT[exit], reasons, ...(isPartial && { isPartial }), ...(isDeclarable && { declarations }) };
 }

@@ -50,10 +50,13 @@ async function startSeparateProcesses(
   policy: 'terminate' | 'reelect',
   name = policy as string,
   holdS = 25,
-): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[] }> {
+): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[]; startSeed: () => StartedCommand }> {
   const scenario = harness.scenario(`coordinator-${policy}`, { holdS });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
-  const seed = harness.start('seed', '--expect-nodes', '2', '--data', join(harness.folder, `${name}-seed`), ...flags);
+  const data = join(harness.folder, `${name}-seed`);
+  const startSeed = (): StartedCommand =>
+    harness.start('seed', '--expect-nodes', '2', '--data', data, '--out', `junit=${data}.xml`, ...flags);
+  const seed = startSeed();
   await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
   const folders = [1, 2].map((index) => join(harness.folder, `${name}-${index}`));
   const joined = folders.map((folder, index) =>
@@ -71,7 +74,7 @@ async function startSeparateProcesses(
     ),
   );
   await harness.untilStatus(folders[0]!, 'the load is running', ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500);
-  return { seed, joined, folders };
+  return { seed, joined, folders, startSeed };
 }
 
 describe('kill -9', () => {
@@ -199,6 +202,8 @@ describe('kill -9', () => {
   });
 });
 
+const summaryIn = (data: string): Summary => JSON.parse(readFileSync(join(data, 'report', 'summary.json'), 'utf8')) as Summary;
+
 describe('stopping a seed', () => {
   it('with SIGTERM hands the run over to the other nodes, even under `terminate`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
     const { seed, joined, folders } = await startSeparateProcesses('terminate', 'handed-over', UNTIL_STOPPED_S);
@@ -211,9 +216,38 @@ describe('stopping a seed', () => {
       'a load node coordinates the run',
       ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
     );
-    const key = join(harness.folder, 'handed-over-seed', 'operator.key');
-    await harness.start('stop', first, '--key', key).ended;
+    const data = join(harness.folder, 'handed-over-seed');
+    expect(seed.out()).toContain('PARTIAL');
+    expect(summaryIn(data).verdict).toMatchObject({ isPartial: true, reasons: [{ code: 'partial-left' }] });
+    expect(readFileSync(`${data}.xml`, 'utf8')).toContain('this report is partial');
+    expect((await harness.run('baseline', 'save', 'main', join(data, 'report'), '--force')).err()).toContain('is partial');
+
+    const report = harness.start('report', data, '--json');
+    await until('report follows the run', () => report.err().includes('waiting for its report'), SWARM_TIMEOUT_MS);
+    const ticket = (await harness.run('status', data, '--ticket')).out().trim();
+    expect((await harness.run('stop', data, '--key', join(first, 'node.key'))).err()).toMatch(/127\.0\.0\.1:\d+ refused the key/);
+    expect(await harness.start('stop', ticket, '--key', join(data, 'operator.key')).ended).toBe(0);
     for (const ran of joined) expect(await ran.ended).toBe(105);
+    expect(await report.ended).toBe(0);
+    const { run, requests } = JSON.parse(report.out()) as Summary;
+    expect(run.endMessage).toBe('stopped by the operator');
+    for (const folder of folders) expect(seed.err()).toContain(join(folder, 'report'));
+    for (const folder of [data, ...folders]) expect(summaryIn(folder)).toMatchObject({ run, requests });
+  });
+
+  it('with SIGKILL lets the same command rejoin the run, but not repeat it', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
+    const { seed, joined, folders, startSeed } = await startSeparateProcesses('reelect', 'restarted', UNTIL_STOPPED_S);
+    const data = join(harness.folder, 'restarted-seed');
+    process.kill(seed.pid, 'SIGKILL');
+    await seed.ended;
+    const restarted = startSeed();
+    await harness.untilStatus(data, 'the seed has rejoined', ({ term, silentMs }) => term > 1 && silentMs === undefined);
+    await harness.run('stop', folders[0]!, '--key', join(data, 'operator.key'));
+    for (const ran of [restarted, ...joined]) expect(await ran.ended).toBe(105);
+    const { run, requests } = summaryIn(folders[0]!);
+    expect(summaryIn(data)).toMatchObject({ run, requests, load: { total: { started: 12 } } });
+    const repeated = startSeed();
+    expect([await repeated.ended, repeated.err()]).toEqual([104, expect.stringContaining('is over; for its report')]);
   });
 
   it('with Ctrl-C drains the run and prints its summary', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {

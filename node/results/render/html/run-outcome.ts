@@ -18,6 +18,7 @@ const VERDICT_BANNERS = {
   pass: { tone: 'good', word: 'Passed' },
   fail: { tone: 'bad', word: 'Failed' },
   tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
+  partial: { tone: 'warn', word: 'Partial: not the verdict of the run' },
 } as const;
 const MISSING_EXPANDED_MAX = 5;
 /** Metrics that are recorded throughout a session. Join metrics are excluded because they end with the ramp-up. */
@@ -41,7 +42,7 @@ const keyTile = ({ label, value, detail, isBad }: KeyMetric): LabeledValue => [
 
 export function verdictSection({ summary, missing, sources }: ReportContext): HtmlContent {
   const { verdict, run } = summary;
-  const { tone, word } = VERDICT_BANNERS[verdict.verdict];
+  const { tone, word } = VERDICT_BANNERS[verdict.isPartial === true ? 'partial' : verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
   const declarations = (verdict.declarations ?? []).map(
     ({ under, line }) => html`If the failure is intended, set under ${under}: <code>${line}</code>`,

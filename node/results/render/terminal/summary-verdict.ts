@@ -7,7 +7,7 @@ import { outcomeOf, runDurationText } from '../view/outcome.ts';
 import type { TerminalPage } from './page.ts';
 import { displayWidth, justify, truncate, wrap } from './text.ts';
 
-const OUTCOME_TONES = { pass: 'good', fail: 'bad', tainted: 'warn', stopped: 'warn' } as const;
+const OUTCOME_TONES = { pass: 'good', fail: 'bad', tainted: 'warn', stopped: 'warn', partial: 'warn' } as const;
 const NAME_WIDTH_MIN = 12;
 const NAME_WIDTH_MAX = 40;
 

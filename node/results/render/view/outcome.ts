@@ -6,8 +6,14 @@ import { formatElapsed } from '../../../stats/units.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 
 /** The verdict type is generic because a list of runs also contains runs without a verdict. */
-export const outcomeOf = <Verdict extends string>(run: { verdict: Verdict; exitCode: number | null }): Verdict | 'stopped' =>
-  run.exitCode === EXIT.stoppedByOperator ? 'stopped' : run.verdict;
+export function outcomeOf<Verdict extends string>(run: {
+  verdict: Verdict;
+  exitCode: number | null;
+  isPartial?: true | undefined;
+}): Verdict | 'stopped' | 'partial' {
+  if (run.isPartial === true) return 'partial';
+  return run.exitCode === EXIT.stoppedByOperator ? 'stopped' : run.verdict;
+}
 
 /** Returns true if the run ended before its planned duration. */
 export const isCutShort = ({ end, plannedDurationMs }: Summary['run']): boolean => end !== 'completed' && plannedDurationMs !== 0;

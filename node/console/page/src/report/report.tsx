@@ -29,6 +29,7 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
   fail: 'bad',
   tainted: 'warn',
   stopped: 'warn',
+  partial: 'warn',
   running: 'accent',
   unknown: 'calm',
 };
