@@ -31,7 +31,9 @@ export function confirmExclusions(state: NodeState, effects: Effects, { term, se
   const add = troubledMembers(state)
     .filter(({ node, exclusion }) => (facts.troubles.get(node)?.preflight?.seq ?? 0) > (exclusion?.seq ?? 0))
     .map((member) => withExclusion(state, member));
-  if (add.length > 0) append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs: -1 });
+  // Before the start, a member gets shards that it can run in exchange for those that it loses.
+  const movableFromMs = chain.phase === 'claiming' ? 0 : -1;
+  if (add.length > 0) append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs });
 }
 
 function explain(state: NodeState, members: readonly RosterMember[], part: number): string | null {

@@ -111,9 +111,9 @@ function groupFacts(
 const SILENT_MS_MAX = 5000;
 
 /** A run can end before a dead node is declared down, or without a coordinator that could declare it. */
-function hasVanished({ state, aggregate, end }: RunFactsInit, node: NodeId): boolean {
+function hasVanished({ state, aggregate }: RunFactsInit, node: NodeId): boolean {
   if (node === state.config.self || state.facts.done.has(node)) return false;
-  if (end === 'quorum-lost' && node === state.coordinator?.node) return true;
+  if (node === state.coordinator?.node) return state.chain.phase !== 'sealed' && state.nowMs - state.orphanSinceMs > SILENT_MS_MAX;
   const totals = aggregate.nodes.get(node);
   return totals !== undefined && swarmNow(state) - totals.newestStartMs > SILENT_MS_MAX;
 }

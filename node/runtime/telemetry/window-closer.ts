@@ -144,11 +144,13 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     const nowMs = clock.nowMs();
     if (nowMs - dueAtMs >= WINDOW_MS) backlogReadAtMs ??= nowMs + BACKLOG_WAIT_MS;
     if (backlogReadAtMs !== null && nowMs < backlogReadAtMs) return schedule(backlogReadAtMs);
+    // The backlog includes the deltas for a window that is due about now, which would otherwise be empty.
+    const nextDueMsMin = backlogReadAtMs === null ? nowMs - LATE_WORKER_WAIT_MS : nowMs + LATE_WORKER_WAIT_MS;
     backlogReadAtMs = null;
     isClosing = true;
     cancelTimer();
     // Seconds missed during a pause are not made up. One longer window covers them.
-    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - LATE_WORKER_WAIT_MS - dueAtMs) / WINDOW_MS));
+    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nextDueMsMin - dueAtMs) / WINDOW_MS));
     const window = buildWindow(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
     try {

@@ -44,7 +44,7 @@ describe('windows', () => {
     windows.start();
     clock.jump(5000);
     for (let second = 0; second < 5; second++) windows.add(0, delta(10, 1));
-    await clock.advance(200);
+    await clock.advance(900);
     expect(loadValues(closed())).toEqual([[10, 5]]);
   });
 
