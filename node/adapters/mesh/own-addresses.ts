@@ -38,6 +38,7 @@ export class OwnAddresses {
   #awaited: Observation | null = null;
   #tokens: string[] = [];
   #verifiedAddress: string | null = null;
+  #interfaceAddresses: readonly string[] = [];
   #needsRelay: boolean;
   #retry = { pauseSweeps: RETRY_SWEEPS.first, elapsedSweeps: 0 };
   #reportedKey = '';
@@ -76,16 +77,25 @@ export class OwnAddresses {
   }
 
   #isAutomatic(): boolean {
-    const { init, host } = this.#context;
-    return (init.announce ?? []).length === 0 && host.services.transports.listenAddresses().length > 0;
+    const { announce = [], listen } = this.#context.init;
+    return announce.length === 0 && ('preferredPort' in listen || listen.length > 0);
+  }
+
+  #readInterfaceAddresses(): readonly string[] {
+    try {
+      const listening = this.#context.host.services.transports.listenAddresses();
+      this.#interfaceAddresses = listening.length > 1 ? rankAddresses(listening, readInterfaces()) : listening;
+    } catch {
+      // Listing the interfaces needs a file descriptor. A node that has run out of them keeps its last addresses.
+    }
+    return this.#interfaceAddresses;
   }
 
   #directAddresses(): string[] {
     const { init, host } = this.#context;
     const { announce = [] } = init;
     if (announce.length > 0) return announce.map((address) => address.replace(`/p2p/${host.peerId}`, ''));
-    const listening = host.services.transports.listenAddresses();
-    const ranked = listening.length > 1 ? rankAddresses(listening, readInterfaces()) : listening;
+    const ranked = this.#readInterfaceAddresses();
     const addresses = new Set(this.#verifiedAddress === null ? ranked : [this.#verifiedAddress, ...ranked]);
     return dialableAddresses([...addresses]).slice(0, DIRECT_ADDRESSES_MAX);
   }
@@ -104,10 +114,10 @@ export class OwnAddresses {
   }
 
   async #verify(observer: Connection): Promise<void> {
-    const { host, limits, dialBackProtocol } = this.#context;
+    const { limits, dialBackProtocol } = this.#context;
     this.#observer = observer;
     const family = socketOf(observer)?.remoteFamily === 'IPv6' ? '/ip6/' : '/ip4/';
-    const listenAddress = host.services.transports.listenAddresses().find((address) => address.startsWith(family));
+    const listenAddress = this.#readInterfaceAddresses().find((address) => address.startsWith(family));
     if (listenAddress === undefined) return this.#conclude(null);
     const stream = await observer.newStream(dialBackProtocol, { signal: AbortSignal.timeout(limits.dialMsMax) }).catch(() => null);
     const observation = stream && (await requestDialBack(stream, tcpPartsOf(listenAddress).port, limits.dialMsMax));
