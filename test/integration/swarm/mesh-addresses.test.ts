@@ -12,6 +12,7 @@ import { requestDialBack, serveDialBacks } from '../../../node/adapters/mesh/dia
 import { rankAddresses } from '../../../node/adapters/mesh/interfaces.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from '../../../node/adapters/mesh/limits.ts';
 import { listenEverywhere } from '../../../node/adapters/mesh/listen.ts';
+import { warnOfLoopbackTicket } from '../../../node/app/options/listen-option.ts';
 import { startMesh, stopMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
@@ -149,4 +150,14 @@ it('ranks the uplink first, then other interfaces, further addresses and contain
   const addresses = Object.values(byName).flatMap((list) => list.map(({ address, family }) => `/ip${family.at(-1)}/${address}/tcp/1`));
   const hosts = rankAddresses(addresses, { byName, uplinks: ['br-lan'] }).map((address) => address.split('/')[2]);
   expect(hosts).toEqual(['192.0.2.5', '2001:db8::1', '10.8.0.2', '2001:db8::2', '172.17.0.1']);
+});
+
+it('warns of a ticket with only loopback addresses, unless the operator chose them', () => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const loopback = '/ip4/127.0.0.1/tcp/4001';
+  warnOfLoopbackTicket([loopback], { listen: loopback });
+  warnOfLoopbackTicket(['/ip6/2001:db8::1/tcp/4001'], {});
+  warnOfLoopbackTicket([loopback, '/ip6/::1/tcp/4001'], {});
+  expect(write.mock.calls.map(([line]) => line)).toEqual([expect.stringContaining('holds only 127.0.0.1:4001 and [::1]:4001')]);
 });

@@ -43,7 +43,7 @@ const created = await createMesh({
 });
 if (!created.ok) throw new Error(JSON.stringify(created.problems));
 const mesh = created.value;
-process.on('disconnect', () => process.exit());
+process.on('disconnect', () => process.kill(process.pid));
 process.on('message', ({ peer, addresses, isRelay, text }: MeshCommand) => {
   mesh.learn(peer, addresses, isRelay);
   void mesh.send(peer, Buffer.from(text));
