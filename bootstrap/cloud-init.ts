@@ -34,11 +34,6 @@ export interface DownloadBoot extends CommonBoot {
   readonly spread?: PeerDownloadConfig;
   /** Whether the host keeps the bundle for later runs, and uses one that it has kept. */
   readonly keepsProgram?: boolean;
-  /**
-   * URL that returns the instance's public address (most providers assign it to no interface), and the port to announce
-   * with it. If absent, the instance announces its listen address.
-   */
-  readonly announce?: { readonly url: string; readonly port: number };
 }
 
 export type BootInit = DownloadBoot | (CommonBoot & { readonly committee: CommitteeBoot });
@@ -91,14 +86,6 @@ spread() {
 if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else log "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
 rm -f spread.py`;
 }
-
-/** Returns shell commands that set $announce to arguments for `join`, or leave it empty if the response is not an address. */
-const announceSteps = ({ url, port }: NonNullable<DownloadBoot['announce']>): string => `announce=
-if fetch ${shellQuote(url)} address; then
-  address=$(head -c 45 address)
-  case "$address" in '' | *[!0-9.]*) log "invalid public address: $address" ;; *) announce="--announce /ip4/$address/tcp/${port}" ;; esac
-fi
-`;
 
 const WGET = 'wget --quiet --timeout=30 --continue --output-document="$2" "$1"';
 /** Slim images have neither curl nor wget. This download does not resume. */
@@ -156,7 +143,7 @@ hasHash "$wanted" bundle.tar.gz || { log 'the uploaded bundle does not have the 
 /** Returns shell commands that run after the bundle is extracted. They may set $announce to arguments for `join`. */
 function beforeJoinSteps(init: BootInit): string {
   if ('committee' in init) return mirrorSteps(init.committee);
-  return `${init.keepsProgram ? KEEP_STEPS : ''}rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
+  return `${init.keepsProgram ? KEEP_STEPS : ''}rm -f bundle.tar.gz\nannounce=\n`;
 }
 
 const POWER_OFF = 'log "exit code $code: powering off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
@@ -243,15 +230,13 @@ export function renderUserData(init: BootInit, userDataBytesMax: number): Result
 
 function validateBootInit(init: BootInit): string | null {
   const { bundleSha256, killAfterS, folder } = init;
-  const { bundleUrls = [], spread, announce }: Partial<DownloadBoot> = init;
+  const { bundleUrls = [], spread }: Partial<DownloadBoot> = init;
   if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `invalid kill timer: ${killAfterS} s`;
   const hashes = [bundleSha256, ...(spread === undefined ? [] : [spread.scriptSha256, spread.blocksSha256])];
   const invalidHash = hashes.find((hash) => !/^[0-9a-f]{64}$/.test(hash));
   if (invalidHash !== undefined) return `'${invalidHash}' is not a SHA-256 hash`;
   if (bundleUrls.length === 0 && !('committee' in init)) return 'no bundle URL was given';
-  const invalidUrl = [...bundleUrls, ...(spread === undefined ? [] : [spread.url]), ...(announce === undefined ? [] : [announce.url])].find(
-    (url) => !/^https?:\/\/\S+$/.test(url),
-  );
+  const invalidUrl = [...bundleUrls, ...(spread === undefined ? [] : [spread.url])].find((url) => !/^https?:\/\/\S+$/.test(url));
   if (invalidUrl !== undefined) return `'${invalidUrl}' is not an http(s) URL`;
   return folder.startsWith('/') ? null : `'${folder}' is not an absolute path`;
 }

@@ -146,8 +146,6 @@ function createRouter(state: ServerState): (subpath: string, request: IncomingMe
     if (subpath === bundleFileName) sendBundle(state, request, response);
     else if (subpath === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(state.script);
     else if (subpath === JOIN_SCRIPT_NAME && state.joinScript !== undefined) response.writeHead(200).end(state.joinScript);
-    // Returns the client's public address, which most providers do not assign to any interface of the instance.
-    else if (subpath === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
     else if (subpath === 'blocks') response.writeHead(200, { 'content-type': 'application/json' }).end(state.blocksText);
     else if (range !== null) sendRange(state, response, { ...range, status: 200, headers: {}, counter: 'blocks' });
     else return false;

@@ -9,8 +9,8 @@ import { networkInterfaces } from 'node:os';
 import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudFinding } from '../../../bootstrap/cloud.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { MESH_PORT } from '../options/listen-option.ts';
 
-export const MESH_PORT = 4001;
 export const BUNDLE_PORT = 4002;
 /** Maximum number of concurrent launches on one computer. */
 const PORT_PAIRS = 10;

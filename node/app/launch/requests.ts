@@ -18,10 +18,11 @@ import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import { isOneCluster } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { MESH_PORT } from '../options/listen-option.ts';
 import type { OpenClouds } from './clouds.ts';
 import { priceFlags } from './cost.ts';
 import { hasRemoteInstances, mayBeSpot } from './layout.ts';
-import { BUNDLE_PORT, MESH_PORT } from './ports.ts';
+import { BUNDLE_PORT } from './ports.ts';
 
 export interface LaunchRequestFlags {
   readonly meshPort: number;
@@ -148,7 +149,7 @@ function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadB
   const origins = originsOf(request);
   const { path, ...hashes } = paths.spread;
   const trackerUrl = `${origins[0]}${path}`;
-  // The provider's firewall opens the mesh port. Without one, nodes only dial out and are reached through the seeds.
+  // The provider's firewall opens the mesh port. Each node finds out by dial-back whether it needs a relay anyway.
   // A tracker outside the cluster of a pod sees only the address of a NAT gateway.
   const isBesideTracker = committee.length > 0 && isOneCluster([request, ...committee]);
   const isReachable = (clouds.typeOf(request.cloud).boot === 'cloud-init' || isBesideTracker) && meshPort > 0;
@@ -161,6 +162,5 @@ function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadB
     keepsProgram: flags.keepProgram === true && request.cloud === SSH,
     bundleUrls: origins.map((origin) => `${origin}${paths.path}`),
     spread: { url: trackerUrl, ...hashes, listen: isReachable ? `0.0.0.0:${meshPort}` : localListen },
-    ...(isReachable ? { announce: { url: `${trackerUrl}/address`, port: meshPort } } : {}),
   };
 }

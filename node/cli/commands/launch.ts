@@ -52,13 +52,14 @@ import {
 } from '../../app/launch/layout.ts';
 import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
-import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
+import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
 import { artifactArgs, openVerifiedStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
+import { MESH_PORT } from '../../app/options/listen-option.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { addRunFlags, startWith } from '../../app/options/run-flags.ts';

@@ -27,6 +27,7 @@ import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server
 import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData, shellQuote } from '../../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { type LabServedProgram, labLaunchRequests } from '../../../tools/lab/boot/launch-requests.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { unwrap } from '../../support/unwrap.ts';
 
@@ -98,20 +99,14 @@ describe('instance boot', () => {
     expect(statSync(pathTo('machine', 'ticket')).mode & 0o077).toBe(0);
   });
 
-  it('announces the address that the seed reports, and nothing if the response is not an address', () => {
-    // A curl mock that also serves files other than the bundle.
-    mockCommand(
-      'curl',
-      `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; to=bundle.tar.gz; case "$url" in */address) to=address;; esac; cp "$from" $to`,
-    );
-    const announce = { url: 'http://seed/address', port: 4001 };
-    writeFileSync(pathTo('address'), '203.0.113.9');
-    expect(boot({ bundleSha256: makeBundle(0), announce }).status).toBe(0);
-    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<--label><region=eu><--announce></ip4/203.0.113.9/tcp/4001>quilt2-TICKET');
-    rmSync(pathTo('started'));
-    writeFileSync(pathTo('address'), '<html>$(reboot)');
-    expect(boot({ bundleSha256: makeBundle(0), announce }).status).toBe(0);
-    expect(readFileSync(pathTo('started'), 'utf8')).toContain('<--label><region=eu>quilt2-TICKET');
+  it('listens on the mesh port but announces no address, because the instance may share that of a NAT gateway', async () => {
+    const hash = 'a'.repeat(64);
+    const server = { port: 4002, path: '/bundle', spread: { path: '/spread', scriptSha256: hash, blocksSha256: hash } };
+    const served = { bundle: { sha256: hash }, server } as LabServedProgram;
+    const launch = { on: ['openstack:one:small=1'], ticket: 'quilt2-TICKET', host: 'seed', lifeMs: 60_000 };
+    const [part] = await labLaunchRequests({ ...served, ...launch });
+    expect(part?.request.userData).toContain('/ip4/0.0.0.0/tcp/4001');
+    expect(part?.request.userData).not.toContain('--announce');
   });
 
   it('keeps the last two bundles on request, and uses one only if it is intact', () => {

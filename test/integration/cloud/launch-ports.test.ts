@@ -9,12 +9,12 @@ import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
 import {
   BUNDLE_PORT,
   freeLoopbackPorts,
-  MESH_PORT,
   portsFinding,
   portsLine,
   type RequestedPorts,
   serveProgram,
 } from '../../../node/app/launch/ports.ts';
+import { MESH_PORT } from '../../../node/app/options/listen-option.ts';
 
 let folder: string;
 const servers: BundleServer[] = [];
