@@ -21,7 +21,7 @@ import type { LeaderState, NodeState } from './state.ts';
  * coordinator resigns, and its successor completes the change in a term that every voter accepts.
  */
 const CHANGE_LEASES_MAX = 4;
-/** While the load runs, a committee that needs no change is reviewed at this interval, and when the log changes. */
+/** Unless the start waits for it, a committee that needs no change is reviewed at this interval, and when the log changes. */
 const IDLE_REVIEW_MS = 250;
 
 function decide(state: NodeState, effects: Effects, leader: LeaderState, { voters, outgoing }: Committee): void {
@@ -51,7 +51,8 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   const { chain, config, nowMs } = state;
   if (isJoint(chain.committee)) return completeChange(state, effects, leader);
   const survey = surveyOf(state, leader);
-  if (chain.t0SwarmMs !== null && nowMs < survey.reviewAtMs && survey.factsVersion === state.facts.version) return;
+  const isStarting = chain.phase === 'claiming' || !config.voter;
+  if (!isStarting && nowMs < survey.reviewAtMs && survey.factsVersion === state.facts.version) return;
   const voters = chooseVoters(state, effects, leader);
   survey.isChoosing = voters === null;
   if (voters === null) return;

@@ -153,11 +153,15 @@ function startRun(state: NodeState, effects: Effects, leader: LeaderState, leadM
 function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const endCondition = commonEndCondition(state, leader);
   if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
-  const obstacle = readinessObstacle(state) ?? (isCommitteeChanging(state, leader) ? 'waiting' : null);
+  const obstacle = readinessObstacle(state);
   const { manifest } = state.chain;
   if (obstacle === null) {
-    const leadMs = assessBeforeStart(state, effects, leader) ? measureStartLeadMs(state, effects, leader) : null;
-    if (leadMs !== null) startRun(state, effects, leader, leadMs, 'all nodes are ready');
+    // The lead is measured while the committee is still being chosen, so that the two waits do not add up.
+    const leadMs = leader.probe?.leadMs ?? measureStartLeadMs(state, effects, leader);
+    if (leadMs === null) return;
+    if (leader.probe !== null) leader.probe.leadMs = leadMs;
+    if (!isCommitteeChanging(state, leader) && assessBeforeStart(state, effects, leader))
+      startRun(state, effects, leader, leadMs, 'all nodes are ready');
     return;
   }
   leader.probe = null;

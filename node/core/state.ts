@@ -177,7 +177,7 @@ export interface LeaderState {
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
   joined: { readonly count: number; readonly sinceMs: number; assignment: Assignment | null };
   /** The latest heartbeat that measures the lead time before T0 (start-lead.ts). Null while any node is not ready. */
-  probe: { readonly sentMs: number; readonly round: number } | null;
+  probe: { readonly sentMs: number; readonly round: number; leadMs?: number } | null;
   /** When this coordinator began waiting for all nodes to be ready. */
   claimingSinceMs: number;
   sealedMs: number;

@@ -6,6 +6,7 @@ import type { NodeConfig } from '../../node/core/config.ts';
 import type { NodeEvent } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { type SingleLoss, singleLossSpec } from '../../tools/sim/generate/draw-single-loss.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { SimSpec } from '../../tools/sim/spec.ts';
 import type { Sabotage, SimNode, SimWorld } from '../../tools/sim/world.ts';
@@ -38,6 +39,8 @@ const cutOffAndCrashed = faultFreeSpec({
   faults: [fault('isolate', 9_000, 3, 10_000), fault('crash-for-good', 12_500, 3)],
   healMs: 30_000,
 });
+const seedLostIn = (layout: SingleLoss['layout']): SimSpec =>
+  singleLossSpec(faultFreeSpec(), { layout, seeds: 1, loadNodes: 4, lost: 0, kind: 'crash-for-good', isStopped: true });
 const stopped = faultFreeSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
 const isolated = faultFreeSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
@@ -202,6 +205,24 @@ const BUGS: readonly Bug[] = [
         event.type === 'tick' && isPast(world, 20_000) ? { type: 'abort-wanted', nowMs: 0, reason: 'node-lost', message: '' } : event,
     },
     alarm: /^P4: the run ended with node-lost, although/,
+  },
+  {
+    name: 'a connection through the seed counts as direct',
+    spec: seedLostIn('seed-port-only'),
+    sabotage: { event: (event) => (event.type === 'peer-up' ? { ...event, isRelayed: false } : event) },
+    alarm: /^P4: the run ended with no verdict after the loss of w0, without a warning before the load/,
+  },
+  {
+    name: 'a direct connection counts as relayed',
+    spec: seedLostIn('open'),
+    sabotage: { event: (event) => (event.type === 'peer-up' ? { ...event, isRelayed: true } : event) },
+    alarm: /^P4: a swarm with enough open ports was warned/,
+  },
+  {
+    name: 'only the seed accepts commands',
+    spec: seedLostIn('open'),
+    sabotage: { event: (event, node) => (event.type === 'order' && node.index > 0 ? null : event) },
+    alarm: /^P4: the run ended with completed after the loss of w0/,
   },
   {
     name: 'a node never exits',

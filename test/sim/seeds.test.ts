@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { drawPlainSpec, drawSpec } from '../../tools/sim/generate/draw-spec.ts';
+import { drawOpenNetworkSpec, drawPlainSpec, drawSpec } from '../../tools/sim/generate/draw-spec.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import { describeFailure } from '../../tools/sim/summary.ts';
 
@@ -13,7 +13,9 @@ const regressionSeeds = readFileSync(new URL('seeds.txt', import.meta.url), 'utf
   .map((line) => ({ seed: Number.parseInt(line, 10), cause: line.replace(/^\d+\s+/, '') }));
 
 function outcomeOf(seed: number): string {
-  const { failure } = runSeed(seed);
+  // A seed that now draws a network with firewalls may have failed in the open one.
+  const specs = drawSpec(seed).onlyLoss === undefined ? [drawSpec(seed)] : [drawSpec(seed), drawOpenNetworkSpec(seed)];
+  const [failure = null] = specs.flatMap((spec) => runSeed(seed, { spec }).failure ?? []);
   return failure === null ? 'clean' : describeFailure(failure, true);
 }
 
@@ -24,7 +26,7 @@ describe('seeds', () => {
   });
 
   it('336 is also clean if the added witnesses do not vote (the run in which it failed)', () => {
-    const spec = drawSpec(336);
+    const spec = drawOpenNetworkSpec(336);
     const firstAdded = drawPlainSpec(336).nodes.length;
     const nodes = spec.nodes.map((node) => (node.index >= firstAdded ? { ...node, voter: false } : node));
     expect(runSeed(336, { spec: { ...spec, nodes } }).failure).toBeNull();

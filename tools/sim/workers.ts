@@ -176,7 +176,9 @@ export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<S
   if (shard === undefined || workers.loads.has(keyOf(start.claim))) return;
   // Endpoints that start again take as long as if they had all their work left.
   const workEndMs = Math.max(shard.startMs, start.fromMs) + (shard.stopMs - shard.startMs) / 2;
-  const earlyMs = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 ? Math.max(0, shard.stopMs - workEndMs) : 0;
+  // A run with a single loss must last until the operator's last command.
+  const endsEarly = world.spec.seed % EARLY_END_SEEDS === EARLY_END_SEEDS - 1 && world.spec.onlyLoss === undefined;
+  const earlyMs = endsEarly ? Math.max(0, shard.stopMs - workEndMs) : 0;
   const stopAtNodeMs = start.t0Ms + shard.stopMs - earlyMs;
   const { claim, t0Ms, checkpoint = UNKNOWN_PROGRESS } = start;
   const load: Load = { claim, t0Ms, checkpoint, phase: 'waiting', run: null, stopAtNodeMs, earlyMs };

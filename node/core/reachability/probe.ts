@@ -36,9 +36,12 @@ export function noteUnreachable({ reachability }: NodeState, peer: NodeId): void
   if (probe !== undefined && !reachability.direct.has(peer)) probe.hasFailed = true;
 }
 
+/** A node that has just joined knows only the founder, from its ticket. */
+export const surveyorOf = ({ coordinator, config }: NodeState): NodeId => coordinator?.node ?? config.founder;
+
 export function onProbeRequest(state: NodeState, effects: Effects, from: NodeId, peers: readonly NodeId[]): void {
   const { reachability, config, facts } = state;
-  if (from !== state.coordinator?.node) return countRejected(state, 'probe-request-of-no-coordinator');
+  if (from !== surveyorOf(state)) return countRejected(state, 'probe-request-of-no-coordinator');
   const others = peers.filter((peer) => peer !== config.self);
   reachability.probes = new Map(others.map((peer) => [peer, reachability.probes.get(peer) ?? newProbe()]));
   reachability.sentResult = null;

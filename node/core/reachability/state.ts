@@ -17,6 +17,8 @@ export interface Probe {
 export interface Respondent {
   readonly incarnation: number;
   askedFor: readonly NodeId[];
+  /** When the request for these targets was sent first and last. */
+  firstAskedMs: number;
   askedMs: number;
   reached: readonly NodeId[];
   unreachable: readonly NodeId[];

@@ -1,18 +1,18 @@
 // The coordinator's side of the reachability survey. It asks the voters, the nodes that could become voters (together,
 // the targets) and the load nodes to connect to each target. In a healthy swarm the targets are the committee, to which
-// every node connects anyway, so the survey costs two or three messages per node and no log entry.
+// every node connects anyway, so the survey costs a few messages per node and no log entry.
 
 import type { Effects } from '../events.ts';
-import { hasLeft, isLeading, isResponsive } from '../leader.ts';
+import { hasLeft, isResponsive } from '../leader.ts';
 import type { NodeId, ProbeResult } from '../messages.ts';
 import type { LeaderState, NodeState } from '../state.ts';
-import { advanceProbes, onProbeRequest } from './probe.ts';
+import { advanceProbes, onProbeRequest, surveyorOf } from './probe.ts';
 import { createSurvey, type Respondent, type Survey } from './state.ts';
 
 /** A larger swarm is sampled, because its nodes share their firewall rules by region. */
 const LOAD_NODES_MAX = 50;
-/** An unanswered request is repeated soon. Failed dials are repeated rarely, in case the operator has opened the port. */
-const REPEAT_MS = { unanswered: 1000, failed: 10_000 } as const;
+/** An unanswered request is repeated at doubling intervals, and a failed one rarely, in case a port has been opened. */
+const REPEAT_MS = { min: 1000, max: 10_000 } as const;
 
 /** Returns the survey of this coordinator's term. */
 export function surveyOf({ reachability }: NodeState, { term }: LeaderState): Survey {
@@ -25,13 +25,14 @@ export const isPresent = (state: NodeState, node: NodeId): boolean => !state.cha
 export const isAnswering = (state: NodeState, leader: LeaderState, node: NodeId): boolean =>
   node === state.config.self || isResponsive(state, leader, node);
 
-/** Takes load nodes from each region in turn. */
+/** Takes load nodes from each region in turn, in the order of their arrival, so that the start need not wait for the last ones. */
 function sampleLoadNodes(state: NodeState): NodeId[] {
   const countByRegion = new Map<string, number>();
   const turns: { node: NodeId; turn: number }[] = [];
-  for (const { node, role, capabilities } of state.chain.roster.values()) {
-    if (role !== 'load' || !isPresent(state, node)) continue;
-    const region = `${capabilities.labels.vendor}/${capabilities.labels.region}`;
+  for (const [node, { body }] of state.facts.hellos) {
+    const isMember = state.chain.phase === 'forming' || state.chain.roster.has(node);
+    if (body.role !== 'load' || !isMember || !isPresent(state, node)) continue;
+    const region = `${body.capabilities.labels.vendor}/${body.capabilities.labels.region}`;
     const turn = countByRegion.get(region) ?? 0;
     countByRegion.set(region, turn + 1);
     turns.push({ node, turn });
@@ -47,22 +48,19 @@ function chooseRespondents(state: NodeState, survey: Survey): void {
     const incarnation = state.facts.hellos.get(node)?.body.incarnation ?? 0;
     const known = survey.respondents.get(node);
     const isCurrent = known?.incarnation === incarnation;
-    respondents.set(node, isCurrent ? known : { incarnation, askedFor: [], askedMs: 0, reached: [], unreachable: [] });
+    respondents.set(node, isCurrent ? known : { incarnation, askedFor: [], firstAskedMs: 0, askedMs: 0, reached: [], unreachable: [] });
   }
   survey.respondents = respondents;
   survey.factsVersion = state.facts.version;
 }
 
-function askIfDue(
-  state: NodeState,
-  effects: Effects,
-  peers: readonly NodeId[],
-  node: NodeId,
-  respondent: Respondent,
-  isUnanswered: boolean,
-): void {
-  const failedRepeatMs = respondent.unreachable.length > 0 ? REPEAT_MS.failed : Number.POSITIVE_INFINITY;
-  if (respondent.askedFor === peers && state.nowMs - respondent.askedMs < (isUnanswered ? REPEAT_MS.unanswered : failedRepeatMs)) return;
+function isRequestDue({ nowMs }: NodeState, { firstAskedMs, askedMs, unreachable }: Respondent, isUnanswered: boolean): boolean {
+  if (!isUnanswered) return unreachable.length > 0 && nowMs - askedMs >= REPEAT_MS.max;
+  return nowMs - askedMs >= Math.min(REPEAT_MS.max, REPEAT_MS.min + askedMs - firstAskedMs);
+}
+
+function ask(state: NodeState, effects: Effects, peers: readonly NodeId[], node: NodeId, respondent: Respondent): void {
+  if (respondent.askedFor !== peers) respondent.firstAskedMs = state.nowMs;
   respondent.askedFor = peers;
   respondent.askedMs = state.nowMs;
   if (node === state.config.self) onProbeRequest(state, effects, node, peers);
@@ -71,7 +69,7 @@ function askIfDue(
 
 /** Sends the requests that are due, and determines whether the results suffice for a decision. */
 export function advanceSurvey(state: NodeState, effects: Effects, leader: LeaderState, targets: readonly NodeId[]): void {
-  const { config, facts, nowMs } = state;
+  const { chain, config, facts, nowMs } = state;
   const survey = surveyOf(state, leader);
   const hasOtherTargets = targets.length !== survey.targets.length || targets.some((node) => !survey.targets.includes(node));
   if (hasOtherTargets) survey.targets = targets;
@@ -79,17 +77,22 @@ export function advanceSurvey(state: NodeState, effects: Effects, leader: Leader
   // After a stall of this node, the results may still be in its queue.
   const hasStalled = nowMs - survey.advancedMs > config.timing.leaseMs;
   if (survey.isComplete || hasStalled) survey.waitingSinceMs = nowMs;
-  const isOverdue = nowMs - survey.waitingSinceMs > config.timing.ownerLeaseMs;
   const liveTargets = targets.filter((node) => isAnswering(state, leader, node));
   survey.advancedMs = nowMs;
   survey.isComplete = true;
   for (const [node, respondent] of survey.respondents) {
+    // The founder's requests are valid before a node has the log, so the last node to join can dial while it fetches that.
+    if (config.self === config.founder && respondent.askedFor !== survey.targets) ask(state, effects, survey.targets, node, respondent);
     if (!isAnswering(state, leader, node)) continue;
     const unanswered = liveTargets.filter((target) => target !== node && !hasResult(respondent, target));
-    askIfDue(state, effects, survey.targets, node, respondent, unanswered.length > 0);
+    if (respondent.askedFor !== survey.targets || isRequestDue(state, respondent, unanswered.length > 0))
+      ask(state, effects, survey.targets, node, respondent);
+    // Load nodes keep arriving while the swarm forms, and the dedicated voters do not wait for them.
+    if (unanswered.length === 0 || (chain.phase === 'forming' && !targets.includes(node))) continue;
     // A connection that takes longer than an owner lease would be of no use in a failover.
+    const isOverdue = nowMs - Math.max(survey.waitingSinceMs, respondent.firstAskedMs) > config.timing.ownerLeaseMs;
     if (isOverdue) respondent.unreachable = [...respondent.unreachable, ...unanswered];
-    else survey.isComplete &&= unanswered.length === 0;
+    else survey.isComplete = false;
   }
 }
 
@@ -118,8 +121,8 @@ export function onProbeResult({ reachability: { survey }, nowMs }: NodeState, fr
 /** Periodic work of every node: passes the result of its probes to the coordinator. */
 export function probeTick(state: NodeState, effects: Effects): void {
   const result = advanceProbes(state, effects);
-  const { coordinator, config } = state;
-  if (result === null || coordinator === null) return;
-  if (isLeading(state)) onProbeResult(state, config.self, result);
-  else if (coordinator.node !== config.self) effects.send.push({ to: coordinator.node, message: result });
+  if (result === null) return;
+  const to = surveyorOf(state);
+  if (to === state.config.self) onProbeResult(state, to, result);
+  else effects.send.push({ to, message: result });
 }

@@ -23,6 +23,8 @@ const CANDIDATE_WAIT_LEASES = 2;
 interface Candidate {
   readonly node: NodeId;
   readonly isSelf: boolean;
+  /** Whether nodes are already connecting to it, which decides between equals. */
+  readonly isSurveyed: boolean;
   readonly isVoter: boolean;
   /**
    * Whether the node joined before the run began. Any holder of the swarm key can create identities, so later nodes
@@ -51,18 +53,19 @@ function isAvailable(state: NodeState, leader: LeaderState, node: NodeId): boole
   return chain.phase !== 'forming' && waitedMs < CANDIDATE_WAIT_LEASES * config.timing.leaseMs;
 }
 
-/** Load nodes are chosen only from the roster, because the first to join would all come from one region. */
 function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
   const candidates: Candidate[] = [];
+  const { targets } = surveyOf(state, leader);
   for (const [node, { body }] of state.facts.hellos) {
     const isVoter = state.chain.voters.has(node);
     const isDedicated = body.role === 'witness';
-    const isMember = isVoter || state.chain.roster.has(node) || (isDedicated && state.chain.phase === 'forming');
+    const isMember = isVoter || state.chain.roster.has(node) || state.chain.phase === 'forming';
     if (!body.voter || !isMember || !isAvailable(state, leader, node)) continue;
     const { vendor: provider = '', region = '' } = body.capabilities.labels;
     const isRelayed = addressesOf(state, node).some(isRelayedAddress);
     const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
-    candidates.push({ node, isSelf: node === state.config.self, isVoter, isOriginal, isDedicated, isRelayed, provider, region });
+    const [isSelf, isSurveyed] = [node === state.config.self, targets.includes(node)];
+    candidates.push({ node, isSelf, isSurveyed, isVoter, isOriginal, isDedicated, isRelayed, provider, region });
   }
   return candidates;
 }
@@ -81,8 +84,19 @@ function committeeSizeFor(allCandidates: readonly Candidate[], currentSize: numb
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], conflicts = 0, failures = 0): Rank {
   const sameProvider = chosen.filter(({ provider }) => provider === candidate.provider);
   const sameRegion = sameProvider.filter(({ region }) => region === candidate.region);
-  const { isSelf, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
-  return [!isSelf, !isVoter, conflicts, !isOriginal, failures, !isDedicated, isRelayed, sameRegion.length, sameProvider.length];
+  const { isSelf, isSurveyed, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
+  return [
+    !isSelf,
+    !isVoter,
+    conflicts,
+    !isOriginal,
+    failures,
+    !isDedicated,
+    isRelayed,
+    sameRegion.length,
+    sameProvider.length,
+    !isSurveyed,
+  ];
 }
 
 function ranksHigher(a: Rank, b: Rank): boolean {
@@ -134,6 +148,18 @@ function fillSeats(state: NodeState, survey: Survey, shortlist: readonly Candida
   return [...new Set([...nodesOf(seated), ...voters])].slice(0, seats);
 }
 
+/** Advances the survey of the best candidates, and returns them. */
+function surveyShortlist(state: NodeState, effects: Effects, leader: LeaderState, candidates: readonly Candidate[]): Candidate[] {
+  const survey = surveyOf(state, leader);
+  const size = committeeSizeFor(candidates, state.chain.committee.voters.length);
+  let shortlist = pick(candidates, size, rankOf);
+  const newcomers = shortlist.filter(({ isVoter }) => !isVoter);
+  survey.isExtended ||= newcomers.some(({ isRelayed }) => isRelayed) || hasFailures(survey, nodesOf(newcomers));
+  if (survey.isExtended) shortlist = pick(candidates, CORE_LIMITS.probedPeersMax, rankOf);
+  advanceSurvey(state, effects, leader, nodesOf(shortlist));
+  return shortlist;
+}
+
 /**
  * Advances the survey, and returns the desired voters, or null while they are being measured. A lost voter keeps its
  * seat until it can be replaced.
@@ -141,28 +167,29 @@ function fillSeats(state: NodeState, survey: Survey, shortlist: readonly Candida
 export function chooseVoters(state: NodeState, effects: Effects, leader: LeaderState): readonly NodeId[] | null {
   const { voters } = state.chain.committee;
   const survey = surveyOf(state, leader);
-  const candidates = candidatesOf(state, leader);
+  const isForming = state.chain.phase === 'forming';
+  const available = candidatesOf(state, leader);
+  // Load nodes are chosen only from the roster, because the first to join would all come from one region.
+  const candidates = isForming ? available.filter(({ isVoter, isDedicated }) => isVoter || isDedicated) : available;
   // An observer does not hand over to a single witness while more are expected, because losing that witness would end
   // the swarm.
   const candidatesMin = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
-  if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < candidatesMin) return voters;
+  if (!state.config.voter && isForming && candidates.length < candidatesMin) return voters;
   const size = committeeSizeFor(candidates, voters.length);
   // Nearly every review ends here, because an available voter keeps its seat.
   if (size === voters.length && candidates.filter(({ isVoter }) => isVoter).length === size) {
-    survey.isExtended = false;
     survey.candidateAwaitedMs = Number.POSITIVE_INFINITY;
-    advanceSurvey(state, effects, leader, voters);
+    // The load nodes that will probably vote are measured in advance, so that their handshakes do not delay the start.
+    if (isForming && state.config.expectWitnesses < DEDICATED_VOTERS_MIN) surveyShortlist(state, effects, leader, available);
+    else {
+      survey.isExtended = false;
+      advanceSurvey(state, effects, leader, voters);
+    }
     return voters;
   }
-  const shortlist = pick(candidates, survey.isExtended ? CORE_LIMITS.probedPeersMax : size, rankOf);
-  advanceSurvey(state, effects, leader, nodesOf(shortlist));
+  const shortlist = surveyShortlist(state, effects, leader, candidates);
   const newcomers = shortlist.filter(({ isVoter }) => !isVoter);
   if (newcomers.length === 0) return voters;
-  const canExtend = !survey.isExtended && candidates.length > size;
-  if (canExtend && (newcomers.some(({ isRelayed }) => isRelayed) || hasFailures(survey, nodesOf(newcomers)))) {
-    survey.isExtended = true;
-    return null;
-  }
   if (newcomers.some(({ node }) => !isAnswering(state, leader, node))) {
     survey.candidateAwaitedMs = Math.min(survey.candidateAwaitedMs, state.nowMs);
     return null;

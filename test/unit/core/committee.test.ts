@@ -81,6 +81,14 @@ describe('the committee', () => {
     expect(votersAfter(story).sort()).toEqual(['n2', 'n5', 'n6', 'n7', 'seed']);
   });
 
+  it('waits for a slow node instead of giving one provider a majority', () => {
+    const story = swarmOf({ seed: locatedIn('aws', 'us'), n0: locatedIn('aws', 'us'), n1: locatedIn('gce', 'us') }, { expectNodes: 3 });
+    story.join('n2', { ...locatedIn('azure', 'us'), expectNodes: 3 });
+    while (!story.nodes.get('seed')!.facts.hellos.has('n2')) story.until(story.nowMs() + 1);
+    cutOff(story, 'n2', story.nowMs(), 1500);
+    expect(votersAfter(story, 12_000).sort()).toEqual(['n1', 'n2', 'seed']);
+  });
+
   it('takes over from an observer before the roster is fixed, so the observer may be away past the end of the run', () => {
     const witness = { role: 'witness' } as const;
     const story = swarmOf({ ...plainNodes(4), seed: { voter: false }, w0: witness, w1: witness, w2: witness });
