@@ -32,6 +32,7 @@ import { valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { EventNote } from '../event-notes.ts';
 import { type LoadedRun, runMetricsOf } from '../load-run.ts';
+import { lostLoadOf } from './lost-load.ts';
 import { sessionsLostOnPurpose } from './planned-losses.ts';
 
 /** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
@@ -202,6 +203,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
     return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
   });
+  const lostNodes = nodes.filter((each) => each.state === 'lost' && !losses.some(({ node }) => node === each.node));
   let teardownFailures = 0;
   // Any ticket holder can write to the log, so only members of the run count.
   for (const [node, done] of state.facts.done) if (state.chain.roster.has(node)) teardownFailures += done.teardownFailures;
@@ -226,6 +228,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => ({
       ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
+      ...lostLoadOf({ state, run, aggregate, scales, lostNodes, endSwarmMs }, group),
       ...(group.streams && { streams: group.streams }),
       ...(group.impairment && { isImpaired: true }),
       ...(losses.length > 0 && { sessionsLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),

@@ -135,7 +135,16 @@ it('a think time limits the iterations that a crash may have repeated', async ()
 });
 
 it('a program finishes during a handover, and does not run again', async () => {
-  const source = (url: string): string => `await fetch('${url}/a'); await fetch('${url}/b'); process.exit(0)`;
+  const source = (url: string): string => `
+    const send = (message) => console.log(JSON.stringify(message));
+    require('node:readline').createInterface({ input: process.stdin }).on('line', async (line) => {
+      const { type, endpoint } = JSON.parse(line);
+      if (type === 'setup') send({ type: 'ready' });
+      if (type !== 'start') return;
+      await fetch('${url}/a');
+      await fetch('${url}/b');
+      send({ type: 'done', endpoint });
+    });`;
   const lab = await setUp((url) => ({ command: ['node', '-e', source(url)], targets: [url] }), { type: 'exec' }, 'a');
   const checkpoint = stop(await lab.startUntilHeld(), 30_000);
   lab.respond();

@@ -89,3 +89,24 @@ it.each([
   });
   expect(summarize(aggregate, facts).verdict.reasons.find(({ code }) => code === 'load-missing')).toMatchObject({ cause });
 });
+
+it.each([
+  ['was lost near the end of a short run', 0, ['load-missing', 'restart-work']],
+  ['died after its endpoints had done their work', 10, []],
+])('follows from the shards of a node that %s', (_what, completed, codes) => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const series = [{ metric: 'ep_completed', tags: { group: 'viewers' }, data: { kind: 'counter', sum: completed } } as const];
+  addWindowToAggregate(aggregate, 'n0', { ...makeWindow({ number: 1, startMs: T0_MS, load: [{ owned: 10, started: 10 }] }), series });
+  for (const seconds of [4, SECONDS]) {
+    const active = Array.from({ length: seconds + 1 }, () => 10);
+    const lostLoad = { endpointMs: 10_000 * (seconds - 2), endpoints: 10, fromMs: 2000, toMs: 1000 * seconds, sessionsNotResumed: 10 };
+    const facts = sampleFacts({
+      t0SwarmMs: T0_MS,
+      endSwarmMs: T0_MS + 1000 * seconds,
+      groups: [{ group: 'viewers', type: 'http', sessionsDue: 10, activePeakPlanned: 10, lostLoad }],
+      plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
+    });
+    const { reasons } = summarize(aggregate, facts).verdict;
+    expect(reasons.map(({ code }) => code).filter((code) => /load-missing|restart-work/.test(code))).toEqual(codes);
+  }
+});
