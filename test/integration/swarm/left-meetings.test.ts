@@ -24,11 +24,12 @@ const need = needsCapability(probe, 'unshare');
 interface RunInit {
   readonly count?: number;
   readonly captures?: string;
+  readonly hasSetup?: boolean;
   /** Called for each request, before it is answered. */
   readonly onRequest?: (request: string, run: { readonly fillDisk: () => void; readonly child: ChildProcess }) => void;
 }
 
-async function runWithMeetings({ count = 2, captures = 'id: $.id', onRequest }: RunInit) {
+async function runWithMeetings({ count = 2, captures = 'id: $.id', hasSetup = false, onRequest }: RunInit) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-left-'));
   const existing = new Set<string>();
   let created = 0;
@@ -63,11 +64,18 @@ groups:
     load: { endpoints: 1, shape: [{ step: 100%, for: 1h }] }
     behavior: { think: 100ms, requests: [{ url: '${url}/load' }] }
 `;
-  writeFileSync(join(folder, 'left.yaml'), scenario);
+  const hooks = `setup: [{ method: POST, url: '${url}/', captures: { tenant: $.id } }]
+teardown: [{ method: DELETE, url: '${url}/\${setup.tenant}' }]
+`;
+  writeFileSync(join(folder, 'left.yaml'), hasSetup ? scenario + hooks : scenario);
   mkdirSync(join(folder, 'disk'));
   const command = [process.execPath, entry, 'run', 'left.yaml', '--run-folder', 'disk', '--json', '--quiet'];
   const script = `${MOUNT} disk || exit; exec "$@"`;
-  const child = spawn('unshare', ['--mount', 'sh', '-c', script, 'sh', ...command], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn('unshare', ['--mount', 'sh', '-c', script, 'sh', ...command], {
+    cwd: folder,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   onTestFinished(() => {
     child.kill('SIGKILL');
     target.close();
@@ -80,15 +88,25 @@ groups:
   const note = verdict.reasons.find(({ code }) => code === 'meetings-left')?.message;
   const [, ...paths] = files.map(({ path }) => path);
   const isWritten = (path: string): boolean => existsSync(`${openDisk()}/latest/${path}`);
-  return { exitCode, reason: verdict.reasons[0]?.message, note, left: [...existing], paths, isWritten };
+  return { exitCode, verdict, reason: verdict.reasons[0]?.message, note, left: [...existing], paths, isWritten };
 }
 
 describe.skipIf(need.isMissing)(need.title('a run with meetings'), { timeout: 120_000 }, () => {
   it('ends with 118 if the disk fills up under load, and tears them down', async () => {
-    const run = await runWithMeetings({ onRequest: (request, { fillDisk }) => request === 'GET load' && fillDisk() });
+    const run = await runWithMeetings({ hasSetup: true, onRequest: (request, { fillDisk }) => request === 'GET load' && fillDisk() });
     expect(run).toMatchObject({ exitCode: 118, reason: expect.stringContaining('is full'), note: undefined, left: [] });
     expect(run.paths).toContain('nodes');
     expect(run.paths.filter(run.isWritten)).toEqual(run.paths);
+  });
+
+  it('runs the teardown although SIGTERM makes all load nodes leave at once', async () => {
+    let loadRequests = 0;
+    const onRequest: RunInit['onRequest'] = (request, { child }) => {
+      if (request === 'GET load' && ++loadRequests === 1) process.kill(-(child.pid as number), 'SIGTERM');
+    };
+    const run = await runWithMeetings({ hasSetup: true, onRequest });
+    expect(run).toMatchObject({ exitCode: 105, note: undefined, left: [] });
+    expect(JSON.stringify(run.verdict.reasons)).not.toContain('teardown');
   });
 
   it('lists a meeting whose ID could not be captured', async () => {
