@@ -110,6 +110,7 @@ export function startInstanceScript(
   if [ -d ${folderName} ]; then if isAlive ${folderName}; then reply running; else reply gone; fi; return 0; fi
   for other in */; do if [ -d "$other" ] && isAlive "$other"; then reply busy "\${other%/}"; return 0; fi; done
   command -v curl >/dev/null || command -v wget >/dev/null || { reply failed 'it has neither curl nor wget'; return 0; }
+  case $PWD in *:*) reply failed "the folder $PWD contains a colon, so it cannot be in PATH"; return 0 ;; esac
   mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
   ${mockCommandLines.join('\n  ')}
   chmod 700 bin/*

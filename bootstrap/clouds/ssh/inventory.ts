@@ -77,7 +77,8 @@ export function inventoryFor(regions: readonly string[], path: string | undefine
       name: nameOfListedHost(host),
       cores: null,
       labels: {},
-      folder: DEFAULT_FOLDER,
+      // Lab machines often share one home folder over NFS.
+      folder: `.quilt/hosts/${nameOfListedHost(host).replaceAll(':', '_')}`,
     }));
     if (hosts !== undefined) listed.set(region, hosts);
   }

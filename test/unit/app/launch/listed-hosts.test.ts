@@ -18,7 +18,7 @@ it('finds listed hosts by their region alone', () => {
   expect(request.count).toBe(3);
   expect(inventory.get(region)).toMatchObject([
     { name: 'lab1', user: null, port: null },
-    { name: 'lab2:2222', host: 'lab2', user: 'load', port: 2222 },
+    { name: 'lab2:2222', host: 'lab2', user: 'load', port: 2222, folder: '.quilt/hosts/lab2_2222' },
     { host: '2001:db8::1' },
   ]);
   expect(formatOnFlags([request])).toBe(`--on ${TEXT}`);
