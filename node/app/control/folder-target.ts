@@ -9,7 +9,7 @@ import { type ControlRequest, type ControlResponse, sendControlRequest, socketPa
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { hedge } from './hedge.ts';
-import { type RememberedSwarm, writeMembers } from './member-file.ts';
+import { type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
 import { openSwarmClient, type SwarmClient } from './swarm-client.ts';
 
@@ -88,7 +88,7 @@ export class FolderTarget {
     const { folder } = this;
     const swarm = readDetachedSwarm(folder);
     if (swarm === null) return fail(runOverProblem(folder));
-    this.#opening ??= openSwarmClient(swarm.ticket, swarm.list.members, (list) => writeMembers(folder, list));
+    this.#opening ??= openSwarmClient(swarm.ticket, swarm.list.members, (list) => updateMembers(folder, list));
     const client = await this.#opening;
     if (!client.ok) return client;
     this.#client = client.value;

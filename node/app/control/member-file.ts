@@ -51,6 +51,13 @@ export function writeMembers(folder: string, list: MemberList): void {
   }
 }
 
+/** Stores the list of another member, which may lack report locations that the folder already knows. */
+export function updateMembers(folder: string, list: MemberList): void {
+  const known = new Map(readRememberedSwarm(folder)?.list.members.map(({ node, report }) => [node, report]));
+  const members = list.members.map((member) => ({ ...member, report: member.report ?? known.get(member.node) ?? null }));
+  writeMembers(folder, { ...list, members });
+}
+
 /** Keeps the file current. Resolves once the node has exited and its last list is written. */
 export async function recordMembers(folder: string, node: Pick<NodeProcess, 'control' | 'exited'>): Promise<void> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);

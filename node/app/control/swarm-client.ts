@@ -35,7 +35,7 @@ const SEARCH_MS_MAX = 12_000;
 const BETTER_MEMBER_MS = 500;
 const REFRESH_MS = 2000;
 
-const NO_RESPONSE: Problem = { code: 'QUILT_DIAL_UNREACHABLE', message: 'no response', hint: 'check routes and firewalls' };
+const NO_RESPONSE: Problem = { code: 'QUILT_DIAL_UNREACHABLE', message: 'no response' };
 const INVALID_LIST: Problem = { code: 'QUILT_CONTROL_BAD', message: 'it sent no valid list of members' };
 
 export const describeContact = ({ name, addresses }: Contact): string =>
@@ -47,6 +47,9 @@ export const describeContact = ({ name, addresses }: Contact): string =>
         .join(', ') || 'a relay'
     }`,
   );
+
+const failedAt = (member: string, problems: readonly Problem[]): Result<never> =>
+  fail(...problems.map(({ code, message }) => ({ code, message: `tried ${member}: ${message}` })));
 
 export function contactsOf({ seeds }: Pick<Ticket, 'seeds'>): Contact[] {
   const byNode = Map.groupBy(seeds, (address) => address.slice(address.lastIndexOf('/') + 1));
@@ -133,10 +136,8 @@ export class SwarmClient {
     const { clock } = this.#init;
     const contacts = mergeContacts(this.#members, this.#init.contacts);
     const attempts = contacts.map(async (contact): Promise<Result<Reached>> => {
-      const reached = (await within(clock, SEARCH_MS_MAX, this.#ask(contact))) ?? fail(NO_RESPONSE);
-      if (reached.ok) return reached;
-      const [{ code, message } = NO_RESPONSE] = reached.problems;
-      return fail({ code, message: `tried ${describeContact(contact)}: ${message}` });
+      const reached = await within(clock, SEARCH_MS_MAX, this.#ask(contact));
+      return reached ?? failedAt(describeContact(contact), [NO_RESPONSE]);
     });
     const first = await firstSuccess(attempts);
     if (!first.ok) return fail(...(await Promise.all(attempts)).flatMap((attempt) => (attempt.ok ? [] : attempt.problems)));
@@ -150,10 +151,12 @@ export class SwarmClient {
 
   async #ask(contact: Contact): Promise<Result<Reached>> {
     const mesh = await this.connectTo(contact);
-    const response = mesh.ok ? await requestOverMesh(mesh.value, contact.node, { ask: 'members' }) : mesh;
-    if (!response.ok) return response;
+    // The problem of a dial already names its addresses.
+    if (!mesh.ok) return failedAt(sanitizeLine(contact.name), mesh.problems);
+    const response = await requestOverMesh(mesh.value, contact.node, { ask: 'members' });
+    if (!response.ok) return failedAt(describeContact(contact), response.problems);
     const list = response.value.ok ? response.value.value : null;
-    return isMemberList(list) ? ok({ contact, list: list as MemberList }) : fail(INVALID_LIST);
+    return isMemberList(list) ? ok({ contact, list: list as MemberList }) : failedAt(describeContact(contact), [INVALID_LIST]);
   }
 
   #learn(list: MemberList): void {

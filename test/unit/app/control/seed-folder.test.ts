@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { writeMembers } from '../../../../node/app/control/member-file.ts';
+import { readRememberedSwarm, updateMembers, writeMembers } from '../../../../node/app/control/member-file.ts';
 import { makeSwarm, makeTicket } from '../../../../node/app/control/operator.ts';
 import { reportLocationLines } from '../../../../node/app/control/report-location.ts';
 import { inspectSeedFolder } from '../../../../node/app/run/seed-folder.ts';
@@ -59,7 +59,9 @@ it.each([
 
 it("names the other voters' folders and their artifact store", () => {
   const voter = { ...SEED, node: 'a', name: 'n1', report: { host: 'lab1', folder: '/data/report', artifacts: 's3://results' } };
-  expect(reportLocationLines(seedFolder({ members: [SEED, voter] })).slice(1)).toEqual([
+  const folder = seedFolder({ members: [SEED, voter] });
+  updateMembers(folder, { ...readRememberedSwarm(folder)!.list, members: [SEED, { ...voter, report: null }] });
+  expect(reportLocationLines(folder).slice(1)).toEqual([
     '  lab1:/data/report  (n1 at 127.0.0.1:1)',
     "  quilt-swarm report 's3://results#r1'  (their artifact store)",
   ]);

@@ -33,7 +33,7 @@ function createClient(nodes: Record<string, Condition>) {
   };
   const dial = async (node: string) => {
     if (nodes[node] === 'off') return never;
-    return nodes[node] === 'exited' ? fail({ code: 'QUILT_DIAL_REFUSED', message: 'refused' }) : ok(null);
+    return nodes[node] === 'exited' ? fail({ code: 'QUILT_DIAL_REFUSED', message: `refused (${node}.test:4001)` }) : ok(null);
   };
   const request = async (node: string, _protocol: string, bytes: Uint8Array) => {
     const dialed = await dial(node);
@@ -74,7 +74,7 @@ it.each(['off', 'exited', 'leaving'] as const)('moves on to a member that joined
 it('names every address that it tried', async () => {
   expect(await createClient({ a: 'off', b: 'exited' }).outcomeAfter(12_000)).toEqual([
     'tried a at a.test:4001: no response',
-    'tried b at b.test:4001: refused',
+    'tried b: refused (b.test:4001)',
   ]);
 });
 
