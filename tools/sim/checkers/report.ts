@@ -161,7 +161,10 @@ function check(world: SimWorld, evaluator: SimNode, evaluation: EvaluateEffect):
   if (evaluation.missing.length > 0 && !world.spec.isHarmless) return;
   // A killed node delivers nothing of its open window.
   if (!isAllDelivered(world, span.t0Ms) || truth.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
-  const unexpected = summary.verdict.reasons.filter(({ code }) => !BENIGN_CODES.has(code));
+  const { loadPlanFails, prepareFails } = world.spec.failureRates;
+  const mayHaveTroubles =
+    loadPlanFails + prepareFails > 0 || world.nodes.some(({ spec, incarnation }) => spec.defect !== undefined || incarnation > 1);
+  const unexpected = summary.verdict.reasons.filter(({ code }) => !BENIGN_CODES.has(code) && !(code === 'node-trouble' && mayHaveTroubles));
   if (unexpected.length > 0 || reportedMissing(summary.verdict).length > 0)
     failGuarantee(
       'P4',
