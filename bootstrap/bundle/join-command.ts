@@ -1,6 +1,7 @@
 // Renders the shell line that joins a machine without quilt-swarm, and the script that the line downloads. The line holds
 // the script's hash and the script holds the bundle's, so nothing runs unverified although both travel over plain HTTP.
 // The ticket is only in the line. Both need no more than a POSIX shell, curl or wget, sha256sum and tar, as BusyBox has them.
+// wget gets no timeout option, because that crashes the BusyBox of Debian 12.
 
 import { createHash } from 'node:crypto';
 import { EXIT } from '../../node/base/errors.ts';
@@ -23,7 +24,7 @@ program=$(mktemp -d "$PWD/.quilt-program.XXXXXX") || refuse "cannot write to $PW
 archive=$program/bundle.tar.gz
 echo "downloading quilt-swarm (${Math.ceil(bundle.sizeBytes / 1e6)} MB)" >&2
 fetch() {
-  if command -v curl >/dev/null; then curl -gfsS --connect-timeout 10 --speed-time 30 "$url"; else wget -q -t 3 -T 30 -O - "$url"; fi
+  if command -v curl >/dev/null; then curl -gfsS --connect-timeout 10 --speed-time 30 "$url"; else wget -qO- "$url"; fi
 }
 fetch | head -c ${bundle.sizeBytes} >"$archive" || refuse "cannot store $url in $PWD: free some space"
 [ "$(wc -c <"$archive")" -eq ${bundle.sizeBytes} ] || refuse "the download from $url is incomplete: check that the seed is still running"
@@ -37,7 +38,7 @@ exec "$program/quilt-swarm" join "$@"`;
 export function joinCommand(scriptUrl: string, script: string, ticket: string): string {
   const hash = createHash('sha256').update(script).digest('hex');
   const steps = [
-    'e="cannot fetch";s=$(curl -gfsm9 "$0" 2>/dev/null||wget -qt1 -T9 -O- "$0")',
+    'e="cannot fetch";s=$(curl -gfsm9 "$0" 2>/dev/null||timeout 9 wget -qO- "$0")',
     `e="wrong hash at"&&printf %s "$s"|sha256sum|grep -q ^${hash}`,
     `eval "$s";echo "$e $0">&2;exit ${EXIT.badConfiguration}`,
   ];
