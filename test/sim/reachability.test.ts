@@ -79,7 +79,7 @@ describe('the warning', () => {
   it('names the load nodes that reach only the seed', () => {
     const { committees, warnings } = simulate(behindNats(specOf(), [1], [2, 3, 4]));
     expect(committees[0]).toEqual(['w0', 'n2', 'n3']);
-    expect(warnings[0]).toMatch(/^the load of n1 would not survive the loss of w0: .* port of n2 \(n2:4001\), n3 \(n3:4001\) to/);
+    expect(warnings[0]).toMatch(/^the load of n1 would not survive the loss of w0: .* port of n2 \(n2:4001\) to/);
   });
 
   it.each([
@@ -89,16 +89,16 @@ describe('the warning', () => {
     expect(simulate(specOf({ seeds, loadNodes: 1 })).warnings[0]).toMatch(warning);
   });
 
-  it('is withdrawn when the ports are opened during the run', () => {
+  it('is withdrawn when one port is opened during the run', () => {
     const closedTo = [0, 1, 2, 3, 4];
-    const spec = specOf();
-    const nodes = spec.nodes.map((node) => (node.index === 0 ? node : { ...node, closedTo }));
+    const spec = specOf({ layout: 'seed-port-only' });
+    const nodes = spec.nodes.map((node) => (node.index === 3 ? { ...node, closedTo } : node));
     const event: Sabotage['event'] = (event, node) => {
       if (node.state!.chain.phase === 'running') closedTo.length = 0;
       return event;
     };
     const { committees, warnings } = simulate({ ...spec, nodes }, { event });
-    expect(committees.at(-1)).toHaveLength(5);
+    expect(committees[0]).toContain('n3');
     expect(warnings).toEqual([expect.stringContaining('would not survive'), null]);
   });
 

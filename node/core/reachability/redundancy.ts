@@ -55,9 +55,8 @@ function connectionWarning(state: NodeState, survey: Survey, lost: NodeId): stri
     node !== lost && chain.roster.get(node)?.role === 'load' && contacts.every((voter) => areSeparated(survey, node, voter));
   const stranded = [...survey.respondents.keys()].filter(isStranded);
   if (stranded.length === 0) return null;
-  const closed = survivors.filter((voter) => stranded.some((node) => areSeparated(survey, node, voter)));
   const names = listOf(stranded.map((node) => nodeName(state, node)).sort());
-  return `the load of ${names} ${lossOf(state, lost)}: there is no other path to ${nodeName(state, coordinator)}, which would coordinate. ${portAdvice(state, closed)}`;
+  return `the load of ${names} ${lossOf(state, lost)}: there is no other path to ${nodeName(state, coordinator)}, which would coordinate. ${portAdvice(state, [coordinator])}`;
 }
 
 /** A small swarm is no surprise under `terminate`, where a lost coordinator ends the run anyway. */
