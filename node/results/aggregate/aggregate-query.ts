@@ -10,7 +10,7 @@ import { METRIC, TEST_ABORTED } from '../../stats/metrics/builtin-metrics.ts';
 import { mayHideSamples } from '../../stats/overflow.ts';
 import { matchesTags, SOURCE_TAG } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
-import { hasLostPart } from '../schemas/lost-parts.ts';
+import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
 import type { Aggregate, SeriesTotals } from './aggregate.ts';
 import { PEAK_OF_ALL_GROUPS, peakLevelOf } from './peaks.ts';
 import { addTrendCell, cellAt, rollupKey } from './timeline.ts';
@@ -234,9 +234,14 @@ export interface WindowGapFacts {
  */
 function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0SwarmMs }: WindowGapFacts): number | null {
   const lostAtMs = lostAtSwarmMs.get(node);
-  const lastMs = aggregate.nodes.get(node)?.newestStartMs;
-  if (lostAtMs === undefined || lastMs === undefined) return null;
-  const fromMs = t0SwarmMs !== null && (lastMs < t0SwarmMs || lastMs >= lostAtMs) ? t0SwarmMs : lastMs + 1000;
+  const totals = aggregate.nodes.get(node);
+  if (lostAtMs === undefined || totals === undefined) return null;
+  const lastMs = totals.newestStartMs;
+  let fromMs = t0SwarmMs !== null && (lastMs < t0SwarmMs || lastMs >= lostAtMs) ? t0SwarmMs : lastMs + 1000;
+  // A restarted node also uses its own clock until it has a lease. Only its windows with load prove that time has passed.
+  const hasRestarted = aggregate.tainted.some((window) => window.node === node && window.reasons.includes(LOST_PART.node));
+  if (t0SwarmMs !== null && hasRestarted && totals.load.size === 0)
+    fromMs = Math.min(fromMs, t0SwarmMs + Math.max(0, totals.loadWindows - 1) * 1000);
   return Math.max(0, Math.ceil((lostAtMs - fromMs) / 1000));
 }
 

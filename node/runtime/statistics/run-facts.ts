@@ -123,7 +123,8 @@ function nodeFacts(init: RunFactsInit): NodeFacts[] {
   const { state, lostAtMs } = init;
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
-    const lostMs = lostAtMs.get(node);
+    // An earlier loss, from which the node returned, does not limit its last gap.
+    const lostMs = !chain.down.has(node) && hasVanished(init, node) ? undefined : lostAtMs.get(node);
     const troubles = troublesOf(facts, node);
     // An observer may disconnect at any time, as when the operator's computer sleeps.
     const isAbsentObserver = node === config.founder && chain.roster.get(node)?.voter === false && chain.down.has(node);
