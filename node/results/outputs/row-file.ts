@@ -18,6 +18,8 @@ export interface RowFile {
 export interface RowWriter {
   add(text: string): void;
   flush(): void;
+  /** Whether another writer could replace the rows, which is impossible in a pipe or while a process follows the file. */
+  readonly isReplaceable: boolean;
 }
 
 /** About one write per window of a large node. Buffered text is lost if the process dies. */
@@ -39,7 +41,7 @@ export function openRowFile(name: string, path: string): Result<RowFile> {
 }
 
 /** As in k6, an existing file is overwritten. */
-export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
+export function createRowWriter({ name, path, fd, isFollowed }: RowFile, note: OutputComponents['note']): RowWriter {
   let buffered: string[] = [];
   let chars = 0;
   let hasFailed = false;
@@ -51,14 +53,24 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
       note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
     }
   };
-  attempt(() => fstatSync(fd).isFile() && ftruncateSync(fd));
+  /** Null for a pipe or a device. Truncating a file does not reset the position of its descriptor. */
+  let position: number | null = null;
+  attempt(() => {
+    if (!fstatSync(fd).isFile()) return;
+    ftruncateSync(fd);
+    position = 0;
+  });
   const flush = (): void => {
     if (chars === 0) return;
     const bytes = Buffer.from(buffered.join(''));
     buffered = [];
     chars = 0;
     attempt(() => {
-      for (let offset = 0; offset < bytes.length; ) offset += writeSync(fd, bytes, offset);
+      for (let offset = 0; offset < bytes.length; ) {
+        const written = writeSync(fd, bytes, offset, bytes.length - offset, position);
+        offset += written;
+        if (position !== null) position += written;
+      }
     });
   };
   return {
@@ -69,5 +81,6 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
       if (chars >= BUFFER_CHARS_MAX) flush();
     },
     flush,
+    isReplaceable: position !== null && isFollowed !== true,
   };
 }

@@ -25,9 +25,26 @@ export interface OutputFilesInit {
 /** Limited because the operator is waiting for the summary. */
 export const COMPLETE_MS_MAX = 60_000;
 
+/** A rewrite must also read and decode the windows, so it is allowed this multiple of the time that their rows took. */
+const REWRITE_TIME_FACTOR = 3;
+
+interface OpenOutput {
+  readonly writer: RowWriter;
+  readonly output: RunOutput;
+  readonly isFollowed?: boolean;
+}
+
+/** Empties the files and writes their headers. */
+const startOutputs = ({ files, types, note }: OutputFilesInit): OpenOutput[] =>
+  files.map((file) => {
+    const writer = createRowWriter(file, note);
+    return { writer, output: types[file.name]!.start(writer.add), isFollowed: file.isFollowed };
+  });
+
 export class OutputFiles {
   readonly #init: OutputFilesInit;
-  readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput; readonly isFollowed?: boolean }[];
+  #files: readonly OpenOutput[];
+  #writingMs = 0;
   readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
   /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
@@ -36,10 +53,7 @@ export class OutputFiles {
 
   constructor(init: OutputFilesInit) {
     this.#init = init;
-    this.#files = init.files.map((file) => {
-      const writer = createRowWriter(file, init.note);
-      return { writer, output: init.types[file.name]!.start(writer.add), isFollowed: file.isFollowed };
-    });
+    this.#files = startOutputs(init);
   }
 
   /** Duplicate windows are ignored. */
@@ -59,19 +73,32 @@ export class OutputFiles {
       startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };
+    const startMs = clock.nowMs();
     for (const { output, writer, isFollowed } of this.#files) {
       output(outputWindow);
       if (isFollowed) writer.flush();
     }
+    this.#writingMs += clock.nowMs() - startMs;
   }
 
   /**
-   * Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX, or if a window cannot be added,
-   * because it is merged with one that the files already have.
+   * Adds the windows that the files lack. If one is merged with a window that they already have, the files are written
+   * again. Returns false if they remain incomplete, because they cannot be replaced or COMPLETE_MS_MAX is too short.
    */
-  async complete(stored: Iterable<NodeWindow>): Promise<boolean> {
+  async complete(readStored: () => Iterable<NodeWindow>): Promise<boolean> {
     const { clock } = this.#init;
     const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
+    if (await this.#addMissing(readStored(), untilMs)) return true;
+    // A rewrite that is cut short would leave fewer rows than there are now.
+    const hasTime = clock.nowMs() + REWRITE_TIME_FACTOR * this.#writingMs < untilMs;
+    if (!hasTime || this.#isFinished || !this.#files.every(({ writer }) => writer.isReplaceable)) return false;
+    this.#files = startOutputs(this.#init);
+    this.#seen.clear();
+    return this.#addMissing(readStored(), untilMs);
+  }
+
+  async #addMissing(stored: Iterable<NodeWindow>, untilMs: number): Promise<boolean> {
+    const { clock } = this.#init;
     const lacking = new Set<string>();
     const isWanted = (node: NodeId, number: number): boolean => {
       const isNew = !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);

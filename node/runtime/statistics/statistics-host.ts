@@ -111,7 +111,7 @@ export class StatisticsHost {
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
       evaluateRecent: (interval) => this.#recent?.evaluate(interval) ?? null,
       pollSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
-      completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
+      completeOutputFiles: () => this.#outputFiles.complete(() => readWindows(runFolder.path)),
       evaluateRun: (request) => this.collector.evaluateRun(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {

@@ -143,7 +143,7 @@ export class NodeStatistics {
       return;
     }
     const files = this.#claimOutputFiles();
-    this.#areFilesComplete = await files.complete(readWindows(runFolder.path)).finally(() => files.finish());
+    this.#areFilesComplete = await files.complete(() => readWindows(runFolder.path)).finally(() => files.finish());
   }
 
   /** A node without a host is not a voter and holds no lease, so it may write on its main thread. */

@@ -223,19 +223,38 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
   });
 
   it.each([
-    [0, true],
-    [1, false],
-  ])('knows whether a merged group completes --out files that have %d of its windows', async (written, isComplete) => {
-    const group = mergeWindows(raw, MERGE_ALL).find(({ length }) => length > 2) ?? [];
-    const file = openRowFile('csv', join(createFolder().path, 'out.csv'));
-    assert(file.ok);
-    onTestFinished(() => closeSync(file.value.fd));
-    const types = { csv: { start: () => () => {} } } as unknown as OutputFilesInit['types'];
-    const clock = { ...createManualRuntimeClock(), turn: async () => {} };
-    const files = new OutputFiles({ files: [file.value], types, clock, state: simulated.state, run: () => run, note() {} });
-    for (const { node, frame } of group.slice(0, written)) files.add(node, makeWindow({ number: frame.number }));
-    expect(await files.complete(group)).toBe(isComplete);
-  });
+    [0, true, true],
+    [1, true, false],
+    [1, false, true],
+  ])(
+    'knows whether a merged group completes --out files that have %d of its windows (followed: %s)',
+    async (written, isFollowed, isComplete) => {
+      const group = mergeWindows(raw, MERGE_ALL).find(({ length }) => length > 2) ?? [];
+      const file = openRowFile('csv', join(createFolder().path, 'out.csv'));
+      assert(file.ok);
+      onTestFinished(() => closeSync(file.value.fd));
+      // The header is longer than the writer's buffer, so it reaches the file before a rewrite.
+      const header = '#'.repeat(100_000);
+      const start = (write: (text: string) => void) => {
+        write(header);
+        return () => write('row');
+      };
+      const types = { csv: { start } } as unknown as OutputFilesInit['types'];
+      const clock = { ...createManualRuntimeClock(), turn: async () => {} };
+      const files = new OutputFiles({
+        files: [{ ...file.value, isFollowed }],
+        types,
+        clock,
+        state: simulated.state,
+        run: () => run,
+        note() {},
+      });
+      for (const { node, frame } of group.slice(0, written)) files.add(node, makeWindow({ number: frame.number }));
+      expect(await files.complete(() => group)).toBe(isComplete);
+      files.finish();
+      expect(readFileSync(file.value.path, 'utf8').replace(header, '')).toBe('row'.repeat(isComplete ? group.length : written));
+    },
+  );
 
   it('accepts a scenario with a data table', () => {
     const { statistics } = startStatistics(entryPaths().statistics);
