@@ -32,5 +32,7 @@ export function checkProgress(world: SimWorld, node: SimNode, { shard }: Claim):
   if (repeated <= 0) return;
   const repetition = `${node.id} repeats ${Math.ceil(repeated)} ms of the work of shard ${shard}`;
   if (checkpoint.isFinal) failGuarantee('P4', `${repetition} without reporting it`);
-  if (world.spec.faults.every(isGracefulLeave) && world.counts.lapses === 0) failGuarantee('P4', `${repetition} after a graceful handover`);
+  // The crashes of a large swarm are not part of its spec.
+  const isUndisturbed = world.counts.lapses === 0 && world.counts.crashes === 0;
+  if (world.spec.faults.every(isGracefulLeave) && isUndisturbed) failGuarantee('P4', `${repetition} after a graceful handover`);
 }
