@@ -5,8 +5,10 @@ import { describe, expect, it } from 'vitest';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { NodeEvent } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
+import { type Checkpoint, UNKNOWN_PROGRESS } from '../../node/plan/checkpoint.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { type SingleLoss, singleLossSpec } from '../../tools/sim/generate/draw-single-loss.ts';
+import { checkpointAt, positionOf } from '../../tools/sim/progress.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { SimSpec } from '../../tools/sim/spec.ts';
 import type { Sabotage, SimNode, SimWorld } from '../../tools/sim/world.ts';
@@ -57,6 +59,21 @@ function fakeAcknowledgment(event: NodeEvent, node: SimNode, world: SimWorld): N
     message: { type: 'status-report', term: leader.term, heartbeat: leader.heartbeat, sentMs: 0 },
   };
 }
+
+/** Two nodes leave together, and a third leaves with shards that it has taken from them. */
+const handedOver = faultFreeSpec({
+  faults: [fault('signal-leave', 12_000, 3), fault('signal-leave', 12_200, 4), fault('signal-leave', 18_000, 5)],
+  healMs: 30_000,
+});
+
+const resumingFrom = (change: (checkpoint: Checkpoint) => Checkpoint): Sabotage => ({
+  effects: (effects) => ({
+    ...effects,
+    start: effects.start.map((start) =>
+      start.what === 'load' && start.fromMs > 0 ? { ...start, checkpoint: change(start.checkpoint!) } : start,
+    ),
+  }),
+});
 
 /** The last endpoint shard of the plan. */
 const lastShard = (world: SimWorld): number => world.spec.plan.shards.length - 1;
@@ -168,6 +185,30 @@ const BUGS: readonly Bug[] = [
       },
     },
     alarm: /^P3: shard \d+ was claimed 2 times/,
+  },
+  {
+    name: 'a shard is handed over without its progress',
+    spec: handedOver,
+    sabotage: resumingFrom(() => UNKNOWN_PROGRESS),
+    alarm: /^P4: .* repeats .* after a graceful handover/,
+  },
+  {
+    name: 'the last checkpoint of a crashed node is taken as final',
+    spec: crashed,
+    sabotage: resumingFrom((checkpoint) => ({ ...checkpoint, isFinal: true })),
+    alarm: /^P4: .* repeats [12]?\d{1,3} ms .* without reporting it/,
+  },
+  {
+    name: 'the last checkpoint of a restarted node is taken as final',
+    spec: faultFreeSpec({ faults: [fault('crash-restart', 14_000, 3, 1000)], healMs: 30_000 }),
+    sabotage: resumingFrom((checkpoint) => ({ ...checkpoint, isFinal: true })),
+    alarm: /^P4: .* repeats [12]?\d{1,3} ms .* without reporting it/,
+  },
+  {
+    name: 'a shard resumes beyond its checkpoint',
+    spec: handedOver,
+    sabotage: resumingFrom((checkpoint) => checkpointAt(positionOf(checkpoint) + 500, checkpoint.atMs, true)),
+    alarm: /^P4: .* skips 50\d ms/,
   },
   {
     name: 'one shard is silently never started',
