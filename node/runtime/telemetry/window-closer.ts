@@ -50,7 +50,7 @@ const WINDOW_MS_MIN = 100;
 /** How long a window waits for a late worker. Any longer, and a stalled worker would delay the metrics of all others. */
 const LATE_WORKER_WAIT_MS = 400;
 /** After a pause of this process, the window stays open for this long to receive the deltas that queued up meanwhile. */
-const BACKLOG_WAIT_MS = 100;
+const BACKLOG_WAIT_MS = 300;
 /** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
 
@@ -118,7 +118,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   const onTimer = (): void => {
     const lateMs = clock.nowMs() - dueAtMs;
     if (lateMs < 0) schedule(dueAtMs);
-    else if (workers.isComplete()) void close();
+    else if (workers.isComplete() && backlogReadAtMs === null) void close();
     // If this process was paused, the workers' messages are read in the next event loop iteration.
     else if (lateMs >= LATE_WORKER_WAIT_MS) void clock.turn().then(close);
     else schedule(dueAtMs + LATE_WORKER_WAIT_MS);
@@ -140,7 +140,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   };
 
   const close = async (): Promise<void> => {
-    if (isClosing || state !== 'open') return;
+    if (isClosing || state !== 'open' || clock.nowMs() < dueAtMs) return;
     const nowMs = clock.nowMs();
     if (nowMs - dueAtMs >= WINDOW_MS) backlogReadAtMs ??= nowMs + BACKLOG_WAIT_MS;
     if (backlogReadAtMs !== null && nowMs < backlogReadAtMs) return schedule(backlogReadAtMs);
@@ -181,7 +181,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     },
     add(worker, delta) {
       workers.add(worker, delta);
-      if (!isClosing && clock.nowMs() >= dueAtMs && workers.isComplete()) void close();
+      if (backlogReadAtMs === null && workers.isComplete()) void close();
     },
     forget(worker) {
       if (workers.forget(worker)) lostParts.add(LOST_PART.worker);

@@ -37,7 +37,8 @@ export function checkOneOwner(world: SimWorld): Checker {
       if (running.get(claim.shard)?.node === node) running.delete(claim.shard);
     },
     atEnd() {
-      if (!world.spec.isFaultFree) return;
+      // A node with a defect exchanges shards before the start. P4's checker still requires that each runs once.
+      if (!world.spec.isFaultFree || world.spec.nodes.some(({ defect }) => defect !== undefined)) return;
       for (const shard of world.spec.plan.shards) {
         const times = timesClaimed.get(shard.id) ?? 0;
         if (times !== 1) failGuarantee('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
