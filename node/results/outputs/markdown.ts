@@ -77,7 +77,7 @@ export function markdownText(summary: Summary): string {
   const { text, hint } = mainReasonOf(summary);
   return [
     ...unhealedFaultLines(summary),
-    `### ${verdict.verdict.toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
+    `### ${verdict.isPartial === true ? 'PARTIAL' : verdict.verdict.toUpperCase()}: ${escapeMarkdown(run.scenario)}`,
     '',
     `${escapeMarkdown(text)}${hint === null ? '' : ` (${escapeMarkdown(hint)})`}`,
     '',

@@ -112,14 +112,14 @@ function groupFacts(
 const SILENT_MS_MAX = 5000;
 
 /** A run can end before a dead node is declared down, or without a coordinator that could declare it. */
-function hasVanished({ state, aggregate }: RunFactsInit, node: NodeId): boolean {
+function hasVanished({ state, aggregate }: Pick<RunFactsInit, 'state' | 'aggregate'>, node: NodeId): boolean {
   if (node === state.config.self || state.facts.done.has(node)) return false;
   if (node === state.coordinator?.node) return state.chain.phase !== 'sealed' && state.nowMs - state.orphanSinceMs > SILENT_MS_MAX;
   const totals = aggregate.nodes.get(node);
   return totals !== undefined && swarmNow(state) - totals.newestStartMs > SILENT_MS_MAX;
 }
 
-function nodeFacts(init: RunFactsInit): NodeFacts[] {
+export function nodeFacts(init: Pick<RunFactsInit, 'state' | 'aggregate' | 'lostAtMs'>): NodeFacts[] {
   const { state, lostAtMs } = init;
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {

@@ -6,7 +6,8 @@ import type { Manifest, NodeId } from '../../../node/core/messages.ts';
 import { createNode } from '../../../node/core/node.ts';
 import { swarmNow } from '../../../node/core/state.ts';
 import { coordinatorSilentMs } from '../../../node/core/view.ts';
-import { loadEndMs } from '../../../node/runtime/statistics/run-facts.ts';
+import { createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { loadEndMs, nodeFacts } from '../../../node/runtime/statistics/run-facts.ts';
 import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from '../../support/swarm/story.ts';
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
@@ -97,6 +98,8 @@ describe('the committee', () => {
     expect(linesWith(story, 'coordinator-silent')).toEqual([]);
     cutOff(story, 'seed', 5000, 200_000);
     expect([...story.alive]).toEqual(['seed', 'w0']);
+    const listed = nodeFacts({ state: story.nodes.get('w0')!, aggregate: createAggregate({ isWinner: () => true }), lostAtMs: new Map() });
+    expect(listed.find(({ node }) => node === 'seed')?.state).toBe('left');
     story.until(220_000);
     expect(linesWith(story, 'exits pass')).toHaveLength(8);
   });

@@ -36,6 +36,15 @@ function testCasesOf(xml: string): (readonly [string, string | null])[] {
   return cases;
 }
 
+it('marks a partial report as such, and judges neither its thresholds nor its teardown', () => {
+  const facts = { ...sampleFacts(), end: 'stopped', isPartial: true, teardownProblem: 'no node finished the teardown' } as const;
+  const summary = summarize(sampleAggregate(), facts);
+  expect(summary.verdict).toMatchObject({ exitCode: 105, isPartial: true, reasons: [{ code: 'partial-left' }] });
+  expect(testCasesOf(junitText(summary))[0]).toEqual(['run', expect.stringContaining('this report is partial')]);
+  expect(junitText(summary).match(/<skipped/g)).toHaveLength(summary.thresholds.length);
+  expect(markdownText(summary)).toContain('this report is partial');
+});
+
 describe('JUnit', () => {
   it('has a test for each threshold, and one for the run', () => {
     expect(testCasesOf(junitText(failed()))).toEqual([
