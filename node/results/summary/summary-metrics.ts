@@ -22,6 +22,8 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.started,
   METRIC.finished,
   METRIC.failed,
+  METRIC.completed,
+  METRIC.restartWork,
   METRIC.delivered,
   METRIC.streams,
   METRIC.errors,
