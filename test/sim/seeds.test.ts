@@ -13,8 +13,11 @@ const regressionSeeds = readFileSync(new URL('seeds.txt', import.meta.url), 'utf
   .map((line) => ({ seed: Number.parseInt(line, 10), cause: line.replace(/^\d+\s+/, '') }));
 
 function outcomeOf(seed: number): string {
-  // A seed that now draws a network with firewalls may have failed in the open one.
-  const specs = drawSpec(seed).onlyLoss === undefined ? [drawSpec(seed)] : [drawSpec(seed), drawOpenNetworkSpec(seed)];
+  // A seed that draws firewalls or defects may have failed without them.
+  const open = drawOpenNetworkSpec(seed);
+  const specs = drawSpec(seed).onlyLoss === undefined ? [open] : [open, drawSpec(seed)];
+  if (open.nodes.some(({ defect }) => defect !== undefined))
+    specs.push({ ...open, nodes: open.nodes.map(({ defect: _, ...node }) => node) });
   const [failure = null] = specs.flatMap((spec) => runSeed(seed, { spec }).failure ?? []);
   return failure === null ? 'clean' : describeFailure(failure, true);
 }

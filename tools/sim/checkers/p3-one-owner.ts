@@ -1,5 +1,5 @@
 // Checks P3 (one owner): no shard runs on two nodes at the same true time, and a node runs only what it has claimed in
-// the log. In a run without faults, every shard is claimed exactly once.
+// the log. In a run without faults, every shard is claimed exactly once, unless a node's defect moves it before the start.
 
 import type { Claim } from '../../../node/core/messages.ts';
 import type { SimNode, SimWorld } from '../world.ts';
@@ -10,12 +10,19 @@ export function checkOneOwner(world: SimWorld): Checker {
   /** The key `node shard.epoch` of every claim written, and the number of claims per shard. */
   const claimed = new Set<string>();
   const timesClaimed = new Map<number, number>();
+  /** The decisions that confirmed defects after the first roster. Each may move a shard once. */
+  let exchanges = 0;
   const keyOf = (node: SimNode, claim: Claim): string => `${node.id} ${claim.shard}.${claim.epoch}`;
   return {
     afterStep(node, _event, effects) {
       for (const entry of effects.persist) {
+        if (entry.kind === 'roster' && entry.body.manifest === null && entry.body.add.some(({ exclusion }) => exclusion !== undefined))
+          exchanges += 1;
         if (entry.kind !== 'claim') continue;
         for (const claim of entry.body.claims) {
+          const isRepeated = claimed.has(keyOf(node, claim)) || (timesClaimed.has(claim.shard) && node.state?.chain.phase !== 'claiming');
+          if (world.spec.isFaultFree && isRepeated)
+            failGuarantee('P3', `${node.id} claims shard ${claim.shard} again in a run without faults`);
           claimed.add(keyOf(node, claim));
           timesClaimed.set(claim.shard, (timesClaimed.get(claim.shard) ?? 0) + 1);
         }
@@ -37,11 +44,10 @@ export function checkOneOwner(world: SimWorld): Checker {
       if (running.get(claim.shard)?.node === node) running.delete(claim.shard);
     },
     atEnd() {
-      // A node with a defect exchanges shards before the start. P4's checker still requires that each runs once.
-      if (!world.spec.isFaultFree || world.spec.nodes.some(({ defect }) => defect !== undefined)) return;
+      if (!world.spec.isFaultFree) return;
       for (const shard of world.spec.plan.shards) {
         const times = timesClaimed.get(shard.id) ?? 0;
-        if (times !== 1) failGuarantee('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
+        if (times < 1 || times > 1 + exchanges) failGuarantee('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
       }
     },
   };
