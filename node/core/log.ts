@@ -32,6 +32,12 @@ export const createLog = (): LogState => ({ authors: new Map(), pending: new Map
 /** Returns the highest contiguous seq held for `author`, or 0. */
 export const heldSeq = (log: LogState, author: NodeId): number => log.authors.get(author)?.length ?? 0;
 
+/**
+ * Returns whether the author may append an entry that the run can do without. Half of its log is reserved, so that a
+ * flapping network or another member cannot use up the room for its decisions and results.
+ */
+export const hasSpareEntries = (log: LogState, author: NodeId): boolean => heldSeq(log, author) < CORE_LIMITS.entriesPerAuthorMax / 2;
+
 export const entryAt = (log: LogState, author: NodeId, seq: number): Entry | undefined => log.authors.get(author)?.[seq - 1];
 
 const digestOf = (entry: Entry): number => Number.parseInt(entry.hash.slice(0, 8), 16) | 0;

@@ -5,6 +5,7 @@
 import { append } from '../append.ts';
 import { isLargeSwarm } from '../config.ts';
 import type { Effects } from '../events.ts';
+import { hasSpareEntries } from '../log.ts';
 import type { Claim, ClaimCheckpoint, NodeId } from '../messages.ts';
 import { countRejected, type NodeState } from '../state.ts';
 
@@ -95,7 +96,7 @@ export function appendHeldProgress(state: NodeState, effects: Effects, nodes: re
   const { held } = state.progress;
   const checkpoints = nodes.flatMap((node) => (state.facts.leaving.has(node) ? [] : (held.get(node)?.checkpoints ?? [])));
   for (const node of nodes) held.delete(node);
-  appendCheckpoints(state, effects, checkpoints);
+  if (hasSpareEntries(state.log, state.config.self)) appendCheckpoints(state, effects, checkpoints);
 }
 
 /** A node that restarts within its lease keeps its shards, but has lost their checkpoints. */

@@ -4,12 +4,16 @@
 import { troubleSentences } from '../../stats/trouble-sentences.ts';
 import { append } from '../append.ts';
 import { canRun } from '../assign.ts';
+import { isLargeSwarm } from '../config.ts';
 import type { Effects } from '../events.ts';
 import type { RosterMember } from '../messages.ts';
 import { sinceT0Ms } from '../owned-shards.ts';
 import type { LeaderState, NodeState } from '../state.ts';
 import { nodeName } from '../view.ts';
 import { combinedWork, HOOK_WORK, includesWork, isExcluded, TROUBLE_LIMITS } from './work.ts';
+
+/** Before the start, each decision costs a `ready` entry from every node, so a large swarm confirms troubles in batches. */
+const BATCH_MS = 2000;
 
 /** Adds the result of the member's latest preflight. */
 export function withExclusion({ facts }: NodeState, member: RosterMember): RosterMember {
@@ -25,15 +29,19 @@ const troubledMembers = ({ facts, chain }: NodeState): RosterMember[] =>
     .filter(({ node, role }) => role === 'load' && !chain.down.has(node));
 
 /** Adds members to the roster again if their preflight has a newer result. */
-export function confirmExclusions(state: NodeState, effects: Effects, { term, settledAtMs }: LeaderState): void {
+export function confirmExclusions(state: NodeState, effects: Effects, leader: LeaderState): void {
+  const { term, settledAtMs, admittedMs } = leader;
   const { facts, chain, nowMs } = state;
   if (nowMs < settledAtMs || chain.phase === 'sealed') return;
+  if (isLargeSwarm(state.config) && nowMs < admittedMs + BATCH_MS) return;
   const add = troubledMembers(state)
     .filter(({ node, exclusion }) => (facts.troubles.get(node)?.preflight?.seq ?? 0) > (exclusion?.seq ?? 0))
     .map((member) => withExclusion(state, member));
   // Before the start, a member gets shards that it can run in exchange for those that it loses.
   const movableFromMs = chain.phase === 'claiming' ? 0 : -1;
-  if (add.length > 0) append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs });
+  if (add.length === 0) return;
+  leader.admittedMs = nowMs;
+  append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs });
 }
 
 function explain(state: NodeState, members: readonly RosterMember[], part: number): string | null {

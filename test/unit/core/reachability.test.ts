@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { append } from '../../../node/core/append.ts';
+import { CORE_LIMITS } from '../../../node/core/config.ts';
 import { noEffects } from '../../../node/core/events.ts';
 import { step } from '../../../node/core/node.ts';
 import { addressesOf } from '../../../node/core/reachability/addresses.ts';
@@ -25,6 +26,17 @@ it('spreads the last of a hundred address changes with a few entries', () => {
   story.until(8000);
   expect(addressesOf(story.nodes.get('n1')!, 'n0')).toEqual(['/ip4/203.0.113.5/tcp/100']);
   expect(story.lines.filter((line) => line.includes('writes addresses'))).toHaveLength(5);
+});
+
+it('keeps half of a log free of address changes', () => {
+  const state = runningSwarm().nodes.get('n0')!;
+  const kindsAfterChange = (port: number): string[] =>
+    step(state, { type: 'addresses-changed', nowMs: state.nowMs + 300, addresses: [`/ip4/203.0.113.5/tcp/${port}`] }).persist.map(
+      ({ kind }) => kind,
+    );
+  expect(kindsAfterChange(1)).toEqual(['addresses']);
+  for (let count = 0; count < CORE_LIMITS.entriesPerAuthorMax / 2; count++) append(state, noEffects(), 'addresses', { addresses: [] });
+  expect(kindsAfterChange(2)).toEqual([]);
 });
 
 it('probes only for the coordinator, only members, and not again at once', () => {
