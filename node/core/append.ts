@@ -95,9 +95,17 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
 
 /** Appends a node's first entry. A returning node appends it again, which voids its previous `bye`. */
 export function appendHello(state: NodeState, effects: Effects): void {
-  const { incarnation, voter, role, capabilities, version } = state.config;
+  const { incarnation, voter, role, capabilities, version, machine } = state.config;
   const { addresses } = state.reachability;
-  append(state, effects, 'hello', { incarnation, voter, role, capabilities, addresses, version });
+  append(state, effects, 'hello', {
+    incarnation,
+    voter,
+    role,
+    capabilities,
+    addresses,
+    version,
+    ...(machine !== undefined && { machine }),
+  });
   state.sync.neighborsDirty = true;
 }
 

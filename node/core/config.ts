@@ -94,6 +94,8 @@ export interface NodeConfig {
   readonly capabilities: Capabilities;
   readonly addresses: readonly string[];
   readonly version: string;
+  /** See the `hello` entry. */
+  readonly machine?: string | undefined;
   /** From the ticket: the numbers of load nodes and witnesses that the roster waits for. */
   readonly expectNodes: number;
   readonly expectWitnesses: number;

@@ -156,6 +156,8 @@ export interface EntryBodies {
     readonly capabilities: Capabilities;
     readonly addresses: readonly string[];
     readonly version: string;
+    /** An opaque ID that the nodes on one machine share. */
+    readonly machine?: string;
   };
   /** Replaces the addresses in the author's last `hello`. */
   readonly addresses: { readonly addresses: readonly string[] };

@@ -65,6 +65,33 @@ describe('the voters', () => {
   });
 });
 
+describe('nodes that share machines', () => {
+  /** Each letter is the machine of one node, and the seeds come first. */
+  function simulateOn(machines: string, seeds = 1) {
+    const spec = specOf({ seeds, loadNodes: machines.length - seeds });
+    const nodes = spec.nodes.map((node) => ({ ...node, machine: machines[node.index] }));
+    const { committees, warnings } = simulate({ ...spec, nodes });
+    const voters = nodes.filter(({ id }) => committees[0]?.includes(id));
+    return { seats: voters.map(({ machine }) => machine).join(''), warning: warnings[0] };
+  }
+
+  it.each([
+    ['abbbbcc', 'abbcc'],
+    ['abbbbc', 'abc'],
+    ['aaaaa', 'aaaaa'],
+  ])('on %s vote on %s, without a warning', (machines, seats) => {
+    expect(simulateOn(machines)).toEqual({ seats, warning: undefined });
+  });
+
+  it.each([
+    ['abb', 1, 'the machine of n1, n2: it has a majority of the voters'],
+    ['aabcd', 3, 'the machine of w0, w1: it has a majority of the voters'],
+    ['abcdd', 3, 'the machine of n3, n4: it has all load nodes'],
+  ])('on %s with %i seeds cause a warning', (machines, seeds, warning) => {
+    expect(simulateOn(machines, seeds).warning).toContain(warning);
+  });
+});
+
 describe('the warning', () => {
   it('names the ports to open if only that of the seed is, and delays the start by a few seconds', () => {
     const { committees, warnings, claimingMs } = simulate(specOf({ layout: 'seed-port-only' }));

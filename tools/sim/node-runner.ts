@@ -135,6 +135,7 @@ function configOf(world: SimWorld, node: SimNode): NodeConfig {
     capabilities: spec.capabilities,
     addresses: firstAddresses(spec),
     version: 'sim',
+    machine: spec.machine,
     expectNodes: world.spec.expectNodes,
     expectWitnesses: world.spec.expectWitnesses,
     minNodes: world.spec.minNodes,

@@ -33,6 +33,8 @@ export interface NodeSpec {
   readonly bornMs: number;
   readonly clock: SimClock;
   readonly capabilities: Capabilities;
+  /** By default, each node has its own. */
+  readonly machine?: string | undefined;
   readonly defect?: NodeDefect;
 }
 

@@ -2,7 +2,7 @@
 // `seed`, `join` and `run` all use it. Environment errors (a locked or full folder, a port in use, another user's key)
 // are returned as problems before the node starts.
 
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { bootId } from '../../base/programs/boot-id.ts';
 import { isSignedCommand } from '../../core/codec/command-signing.ts';
 import { createEntryCodec } from '../../core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../core/codec/message-codec.ts';
@@ -132,6 +133,13 @@ async function capabilitiesOf({ role, cores = 0, labels: given }: ComposeInit, n
   return { types: [...(await endpointTypeNames()), PLUGIN_TYPE], cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
 }
 
+/** Containers and pods share the ID of their host. It differs between swarms, so it reveals nothing about the machine. */
+const machineIdIn = (swarmId: string): string =>
+  createHash('sha256')
+    .update(`${swarmId} ${bootId() || hostname()}`)
+    .digest('hex')
+    .slice(0, 16);
+
 const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
   createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
 
@@ -181,6 +189,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     capabilities: await capabilitiesOf(init, self.nodeId),
     addresses: mesh.value.addresses(),
     version: init.version,
+    machine: machineIdIn(swarm.swarmId),
     ...timingConfigOf(init),
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),

@@ -139,6 +139,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     capabilities: capabilitiesShape,
     addresses: addressesShape,
     version: nameShape,
+    machine: optionalShape(nameShape),
   }),
   addresses: fields<EntryBodies['addresses']>({ addresses: addressesShape }),
   redundancy: fields<EntryBodies['redundancy']>({ term: countShape, warning: nullOr(messageTextShape) }),

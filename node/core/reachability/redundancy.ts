@@ -1,15 +1,17 @@
-// Determines from the survey whether the run would survive the loss of any one node. If not, the coordinator appends a
+// Determines from the survey whether the run would survive the loss of any one node or machine. If not, the coordinator appends a
 // warning that says what to change. The start waits for this assessment, so the warning precedes the load in every
 // node's log, but the run starts either way.
 
 import { hostPortOf, isRelayedAddress } from '../../base/multiaddr.ts';
 import { append } from '../append.ts';
 import type { Effects } from '../events.ts';
+import { hasSpareEntries } from '../log.ts';
 import type { NodeId } from '../messages.ts';
 import { hasQuorum } from '../quorum.ts';
 import type { LeaderState, NodeState } from '../state.ts';
 import { nodeName } from '../view.ts';
 import { addressesOf } from './addresses.ts';
+import { machineOf } from './machines.ts';
 import type { Survey } from './state.ts';
 import { areSeparated, hasFailures, hasResult, isAnswering, isPresent, surveyOf } from './survey.ts';
 import { redundancyWarning } from './warning.ts';
@@ -21,7 +23,7 @@ const NODES_LISTED_MAX = 4;
 const ITEM_LENGTH_MAX = 200;
 
 function listOf(items: readonly string[]): string {
-  const listed = items.slice(0, NODES_LISTED_MAX).map((item) => item.slice(0, ITEM_LENGTH_MAX));
+  const listed = items.slice(0, NODES_LISTED_MAX).map((item) => item.slice(0, ITEM_LENGTH_MAX).toWellFormed());
   return `${listed.join(', ')}${items.length > listed.length ? ` and ${items.length - listed.length} more` : ''}`;
 }
 
@@ -32,6 +34,8 @@ function portAdvice(state: NodeState, nodes: readonly NodeId[]): string {
   });
   return `Open or forward the TCP port of ${listOf(hosts.sort())} to the other nodes`;
 }
+
+const namesOf = (state: NodeState, nodes: readonly NodeId[]): string => listOf(nodes.map((node) => nodeName(state, node)).sort());
 
 const lossOf = (state: NodeState, node: NodeId): string => `would not survive the loss of ${nodeName(state, node)}`;
 
@@ -55,8 +59,23 @@ function connectionWarning(state: NodeState, survey: Survey, lost: NodeId): stri
     node !== lost && chain.roster.get(node)?.role === 'load' && contacts.every((voter) => areSeparated(survey, node, voter));
   const stranded = [...survey.respondents.keys()].filter(isStranded);
   if (stranded.length === 0) return null;
-  const names = listOf(stranded.map((node) => nodeName(state, node)).sort());
+  const names = namesOf(state, stranded);
   return `the load of ${names} ${lossOf(state, lost)}: there is no other path to ${nodeName(state, coordinator)}, which would coordinate. ${portAdvice(state, [coordinator])}`;
+}
+
+/** A swarm that is entirely on one machine is a local trial, and gets no warning. */
+function machineWarning(state: NodeState, loadNodes: readonly NodeId[]): string | null {
+  const { committee } = state.chain;
+  const byMachine = Map.groupBy(new Set([...committee.voters, ...loadNodes]), (node) => machineOf(state, node));
+  if (byMachine.size < 2) return null;
+  for (const nodes of byMachine.values().filter(({ length }) => length > 1)) {
+    const loss = `the run would not survive the loss of the machine of ${namesOf(state, nodes)}`;
+    if (hasQuorum(committee, (voter) => nodes.includes(voter)))
+      return `${loss}: it has a majority of the voters. Use at least three machines, with at most one seed on each`;
+    if (loadNodes.length > 0 && loadNodes.every((node) => nodes.includes(node)))
+      return `${loss}: it has all load nodes. Add one on another machine`;
+  }
+  return null;
 }
 
 /** A small swarm is no surprise under `terminate`, where a lost coordinator ends the run anyway. */
@@ -65,9 +84,10 @@ function sizeWarning(state: NodeState): string | null {
   if (chain.manifest?.onCoordinatorLoss !== 'reelect') return null;
   if (!hasQuorum(chain.committee, (voter) => voter !== config.self && isPresent(state, voter)))
     return `the run ${lossOf(state, config.self)}: reelect needs three voters. Start the run with more nodes or seeds`;
-  const [first, second] = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && isPresent(state, node));
-  if (first === undefined || second !== undefined) return null;
-  return `the run ${lossOf(state, first.node)}: it is the only load node. Add a second one`;
+  const loadNodes = [...chain.roster.values()].flatMap(({ node, role }) => (role === 'load' && isPresent(state, node) ? node : []));
+  const [first, second] = loadNodes;
+  if (first === undefined || second !== undefined) return machineWarning(state, loadNodes);
+  return `the run ${lossOf(state, first)}: it is the only load node. Add a second one`;
 }
 
 function assess(state: NodeState, survey: Survey): string | null {
@@ -81,7 +101,8 @@ function assess(state: NodeState, survey: Survey): string | null {
 }
 
 function publish(state: NodeState, effects: Effects, { term }: LeaderState, warning: string | null): void {
-  if (warning !== redundancyWarning(state)) append(state, effects, 'redundancy', { term, warning });
+  if (warning !== redundancyWarning(state) && hasSpareEntries(state.log, state.config.self))
+    append(state, effects, 'redundancy', { term, warning });
 }
 
 /** Returns whether a silent node could still change the assessment. */

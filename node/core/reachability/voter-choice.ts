@@ -1,5 +1,5 @@
 // Chooses the voters in two steps. A shortlist is drawn from what the log says about the members: dedicated voters
-// first, spread over regions and providers. The survey then measures the shortlist, and the seats go to nodes that are
+// first, spread over machines, regions and providers. The survey then measures the shortlist, and the seats go to nodes that are
 // connected directly to each other and to the most load nodes. If a connection is missing, the shortlist is extended.
 
 import { isRelayedAddress } from '../../base/multiaddr.ts';
@@ -9,6 +9,7 @@ import { isResponsive } from '../leader.ts';
 import type { NodeId } from '../messages.ts';
 import type { LeaderState, NodeState } from '../state.ts';
 import { addressesOf } from './addresses.ts';
+import { canSpread, machineOf } from './machines.ts';
 import type { Survey } from './state.ts';
 import { advanceSurvey, areSeparated, hasFailures, isAnswering, isPresent, surveyOf } from './survey.ts';
 
@@ -34,6 +35,7 @@ interface Candidate {
   readonly isDedicated: boolean;
   /** A node announces a relay only if it could not be dialed directly. */
   readonly isRelayed: boolean;
+  readonly machine: string;
   readonly provider: string;
   readonly region: string;
 }
@@ -65,7 +67,8 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
     const isRelayed = addressesOf(state, node).some(isRelayedAddress);
     const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
     const [isSelf, isSurveyed] = [node === state.config.self, targets.includes(node)];
-    candidates.push({ node, isSelf, isSurveyed, isVoter, isOriginal, isDedicated, isRelayed, provider, region });
+    const machine = machineOf(state, node);
+    candidates.push({ node, isSelf, isSurveyed, isVoter, isOriginal, isDedicated, isRelayed, machine, provider, region });
   }
   return candidates;
 }
@@ -75,13 +78,17 @@ const seatsFor = (count: number, currentSize: number): number => Math.max(curren
 
 function committeeSizeFor(allCandidates: readonly Candidate[], currentSize: number): number {
   const candidates = allCandidates.filter(({ isOriginal }) => isOriginal);
-  const dedicatedCount = candidates.filter(({ isDedicated }) => isDedicated).length;
-  const count = dedicatedCount >= DEDICATED_VOTERS_MIN ? dedicatedCount : candidates.length;
-  return seatsFor(Math.min(CORE_LIMITS.votersMax, count), currentSize);
+  const dedicated = candidates.filter(({ isDedicated }) => isDedicated);
+  const preferred = dedicated.length >= DEDICATED_VOTERS_MIN ? dedicated : candidates;
+  const size = seatsFor(Math.min(CORE_LIMITS.votersMax, preferred.length), currentSize);
+  // Three voters on three machines survive the loss of any machine, whereas five with three on one machine do not.
+  const smallerSize = seatsFor(size - 2, currentSize);
+  return smallerSize < size && !canSpread(preferred, size) && canSpread(preferred, smallerSize) ? smallerSize : size;
 }
 
 /** `conflicts` counts the chosen nodes that the candidate is separated from, and `failures` all such nodes. */
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], conflicts = 0, failures = 0): Rank {
+  const sameMachine = chosen.filter(({ machine }) => machine === candidate.machine);
   const sameProvider = chosen.filter(({ provider }) => provider === candidate.provider);
   const sameRegion = sameProvider.filter(({ region }) => region === candidate.region);
   const { isSelf, isSurveyed, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
@@ -92,6 +99,7 @@ function rankOf(candidate: Candidate, chosen: readonly Candidate[], conflicts = 
     !isOriginal,
     failures,
     !isDedicated,
+    sameMachine.length,
     isRelayed,
     sameRegion.length,
     sameProvider.length,

@@ -16,6 +16,7 @@ function hasRedundancy({ nodes, expectNodes, expectWitnesses, minNodes = expectN
   const voters = originals.filter(({ voter }) => voter);
   const hasClosedSeed = voters.some(({ role, closedTo }) => role === 'witness' && closedTo !== undefined);
   const loadNodeCount = minNodes < expectNodes ? originals.filter(({ role }) => role === 'load').length : expectNodes;
+  if (originals.some(({ machine }) => machine !== undefined)) return false;
   return loadNodeCount >= 2 && voters.length >= 3 && voters.filter(({ closedTo }) => closedTo === undefined).length >= 2 && !hasClosedSeed;
 }
 
