@@ -4,12 +4,12 @@
 
 import { setMaxListeners } from 'node:events';
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
-import type { TopologyFilter } from '@libp2p/interface';
+import type { PeerId, TopologyFilter } from '@libp2p/interface';
 import type { MeshLimits } from './types.ts';
 
 /** The private members of the server and the transport. The relay tests in mesh.test.ts fail if they change. */
 interface ServerInternals {
-  readonly reservationStore: { get(): { readonly signal: AbortSignal } };
+  readonly reservationStore: { get(peer: PeerId): { readonly signal: AbortSignal } | undefined };
 }
 interface TransportInternals {
   readonly reservationStore: { hasReservation(): boolean };
@@ -30,7 +30,9 @@ export const relayServer =
     })(components);
     const standingReservation = { signal: new AbortController().signal };
     setMaxListeners(0, standingReservation.signal);
-    (server as unknown as ServerInternals).reservationStore.get = () => standingReservation;
+    // libp2p prevents chains of relays by refusing reservations over relayed connections, so this must do the same.
+    const isDirect = (peer: PeerId): boolean => components.connectionManager.getConnections(peer).some(({ direct }) => direct);
+    (server as unknown as ServerInternals).reservationStore.get = (peer) => (isDirect(peer) ? standingReservation : undefined);
     return server;
   };
 

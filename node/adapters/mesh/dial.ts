@@ -10,6 +10,8 @@ import { hostPortOf, isLoopbackAddress, isRelayedAddress } from '../../base/mult
 import { type NodeId, WIRE_VERSION } from '../../core/messages.ts';
 
 const ADDRESSES_PER_PEER_MAX = 16;
+/** libp2p's TCP transport also dials /unix/ paths, with which a member could aim its peers at their local sockets (P7). */
+const TCP_ADDRESS = /^\/(ip6zone\/[^/]+\/)?(ip[46]|dns[46]?)\/[^/]+\/tcp\/\d+\/p2p\//;
 const NO_ROUTE_ERROR = /ENETUNREACH|EADDRNOTAVAIL|EAFNOSUPPORT/;
 
 /** Parses a node ID, or returns null if it is invalid. IDs come from tickets and from other nodes' log entries. */
@@ -21,13 +23,13 @@ export function parsePeer(peer: NodeId): PeerId | null {
   }
 }
 
-/** Returns the valid addresses, each ending in the peer's ID. Skips addresses that do not parse or that name another peer. */
+/** Returns the valid addresses, each ending in the peer's ID. Skips addresses that do not parse, are not TCP, or name another peer. */
 export function parseAddresses(peer: NodeId, addresses: readonly string[]): Multiaddr[] {
   const parsed: Multiaddr[] = [];
   for (const address of addresses.slice(0, ADDRESSES_PER_PEER_MAX)) {
     try {
       const fullAddress = address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address;
-      if (peerOf(fullAddress) === peer) parsed.push(multiaddr(fullAddress));
+      if (peerOf(fullAddress) === peer && TCP_ADDRESS.test(fullAddress)) parsed.push(multiaddr(fullAddress));
     } catch {
       // The peer announced an invalid multiaddr. Its other addresses may still work.
     }

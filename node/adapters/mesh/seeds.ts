@@ -7,7 +7,7 @@ import { hashString } from '../../base/rng.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { NO_ADDRESS, peerOf } from './dial.ts';
 
-/** A relayed node needs reservations on two seeds, and nodes that each keep only one seed can form disconnected groups. */
+/** A relayed node needs a second relay, and nodes that each keep only one seed can form disconnected groups. */
 const SEED_CONNECTIONS = 3;
 /** A seed often starts at the same time as this node. These retries last until the first sweep. */
 const FIRST_RETRIES = { count: 12, pauseMs: 400 };

@@ -7,7 +7,7 @@ import { streamPair } from '@libp2p/utils';
 import { multiaddr } from '@multiformats/multiaddr';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AddressRace } from '../../../node/adapters/mesh/address-race.ts';
-import { dialProblem } from '../../../node/adapters/mesh/dial.ts';
+import { dialProblem, parseAddresses } from '../../../node/adapters/mesh/dial.ts';
 import { requestDialBack, serveDialBacks } from '../../../node/adapters/mesh/dial-back.ts';
 import { rankAddresses } from '../../../node/adapters/mesh/interfaces.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from '../../../node/adapters/mesh/limits.ts';
@@ -30,6 +30,13 @@ describe('a dial', () => {
     await b.mesh.dial(a.mesh.self, a.mesh.addresses());
     expect(await sent).toBe(true);
     expect(a.unreachable).toEqual([]);
+  });
+
+  it('goes only to TCP addresses, and never to a local socket', async () => {
+    const { self } = (await startMesh()).mesh;
+    const tcp = ['/ip4/127.0.0.1/tcp/1', '/ip6/::1/tcp/1', '/dns4/localhost/tcp/1', `/ip4/127.0.0.1/tcp/1/p2p/${self}/p2p-circuit`];
+    const others = ['/unix/%2Ftmp%2Fx.sock', `/unix/%2Ftmp%2Fx.sock/p2p/${self}/p2p-circuit`];
+    expect(parseAddresses(self, [...others, ...tcp]).map(String)).toEqual(tcp.map((address) => `${address}/p2p/${self}`));
   });
 
   it('reports a peer that refuses connections as unreachable', async () => {

@@ -203,6 +203,17 @@ describe('an outbound-only node', () => {
     });
   });
 
+  it('is not reachable through a chain of relays', async () => {
+    // The outer relay announces no usable address, so its connection to the node stays relayed.
+    const [inner, outer] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true, listen: [] })]);
+    const [natted, other] = await Promise.all([startMesh({ listen: [], relayed: true, seeds: inner.mesh.addresses() }), startMesh()]);
+    await until('it announces a relay', () => natted.mesh.addresses().length > 0);
+    for (const { mesh } of [natted, other]) expect(codeOf(await outer.mesh.dial(mesh.self, mesh.addresses()))).toBe('ok');
+    await until('the outer relay is connected', () => other.mesh.peers().includes(outer.mesh.self));
+    const route = `${inner.mesh.addresses()[0]!.replace(inner.mesh.self, outer.mesh.self)}/p2p-circuit`;
+    expect(codeOf(await other.mesh.dial(natted.mesh.self, [route]))).toBe('QUILT_DIAL_UNREACHABLE');
+  });
+
   it('is reachable through another relay when its announced relay is down', async () => {
     const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
     const natted = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
