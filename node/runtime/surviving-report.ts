@@ -106,14 +106,19 @@ const windowCountOf = ({ report }: Pick<SurvivingReport, 'report'>): number => s
 /**
  * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or
  * the search is canceled. A voter without a report may still have a coordinator, so the run may still be in progress.
+ * With the result of an `earlier` search, it waits for further voters to give up.
  */
-export async function findSurvivingReport({ state, clock, requestReport, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
+export async function findSurvivingReport(
+  { state, clock, requestReport, isCancelled }: SurvivorSearch,
+  earlier: SurvivingReport | null = null,
+): Promise<SurvivingReport | null> {
+  const known = earlier?.reporters ?? [];
   const isOver = (): boolean => isCancelled() || state.chain.phase === 'sealed';
   const isIsolated = (): boolean => !isOver() && state.nowMs - state.orphanSinceMs > state.config.timing.graceMs;
   while (!isOver()) {
     await wait(clock, POLL_MS);
     if (!isIsolated()) continue;
-    const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
+    const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self && !known.includes(voter));
     const firstResponses = await Promise.all(voters.map(requestReport));
     if (!firstResponses.some((response) => response?.ok)) continue;
     // Retry unreachable voters, because this machine's network may have recovered after their dials failed.
@@ -122,8 +127,8 @@ export async function findSurvivingReport({ state, clock, requestReport, isCance
     );
     if (!isIsolated() || responses.some(({ answer: response }) => response?.ok === false)) continue;
     const found = responses.flatMap(({ voter, answer: response }) => (response?.ok ? { voter, report: response.value as RunReport } : []));
-    const [best] = found.sort((one, other) => windowCountOf(other) - windowCountOf(one));
-    if (best !== undefined) return { ...best, reporters: found.map(({ voter }) => voter) };
+    const [best] = [...(earlier === null ? [] : [earlier]), ...found].sort((one, other) => windowCountOf(other) - windowCountOf(one));
+    if (best !== undefined) return { ...best, reporters: [...known, ...found.map(({ voter }) => voter)] };
   }
   return null;
 }

@@ -2,7 +2,6 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 
@@ -16,7 +15,7 @@ export function printTroubles(node: Pick<NodeProcess, 'troubles' | 'exited'>): v
   let cancel = (): void => {};
   const poll = (): void => {
     for (const message of node.troubles()) {
-      if (!printed.has(message)) err(`warning: this node ${sanitizeLine(message)}`);
+      if (!printed.has(message)) err(`warning: this node ${message}`);
       printed.add(message);
     }
     cancel = clock.after(POLL_MS, poll);

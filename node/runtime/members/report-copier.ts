@@ -12,7 +12,7 @@ import { COMMITTEE_LOST, createReportRequester, findSurvivingReport, reportKeepe
 
 const ATTEMPTS_MAX = 3;
 
-type CopierInit = Pick<NodeProcessInit, 'runFolder' | 'clock' | 'mesh' | 'artifacts'>;
+type CopierInit = Pick<NodeProcessInit, 'runFolder' | 'clock' | 'mesh' | 'artifacts' | 'log'>;
 
 export class ReportCopier {
   readonly #init: CopierInit;
@@ -34,20 +34,30 @@ export class ReportCopier {
   onSealed(): void {
     const { coordinator, config } = this.#state;
     if (coordinator === null || !reportKeepers(this.#state).includes(config.self)) return;
-    this.#pending = this.#pending.then(() => this.#copyFromCoordinator(coordinator.node));
+    void this.#enqueue(() => this.#copyFromCoordinator(coordinator.node));
   }
 
   /** Resolves to the observer's exit if the surviving voters prove that the run has ended, and otherwise to null. */
   async copySurvivingReport(isCancelled: () => boolean): Promise<NodeExit | null> {
     const { clock, mesh } = this.#init;
-    const found = await findSurvivingReport({ state: this.#state, clock, requestReport: createReportRequester(mesh), isCancelled });
-    if (found === null) return null;
-    const { voter, report, reporters } = found;
-    this.#pending = this.#copy(voter, report);
-    await this.#pending;
-    // The others may be a healthy majority that this machine cannot reach. Their report then replaces this one.
-    if (hasQuorum(this.#state.chain.committee, (node) => !reporters.includes(node))) return null;
-    return { exit: report.summary.verdict.exit, message: COMMITTEE_LOST, hasSurvivingReport: true };
+    const search = { state: this.#state, clock, requestReport: createReportRequester(mesh), isCancelled };
+    let copiedVoter: NodeId | null = null;
+    // Voters that have not given up may be a healthy majority that this machine cannot reach. Their report then replaces
+    // this one. If they give up too, they wait for this machine, so the search continues (P5).
+    for (let found = await findSurvivingReport(search); found !== null; found = await findSurvivingReport(search, found)) {
+      const { voter, report, reporters } = found;
+      if (voter !== copiedVoter) await this.#enqueue(() => this.#copy(voter, report));
+      copiedVoter = voter;
+      if (!hasQuorum(this.#state.chain.committee, (node) => !reporters.includes(node)))
+        return { exit: report.summary.verdict.exit, message: COMMITTEE_LOST, hasSurvivingReport: true };
+    }
+    return null;
+  }
+
+  /** A copy that fails, as on a full disk, must not keep the node from shutting down in order. */
+  #enqueue(copy: () => Promise<void>): Promise<void> {
+    this.#pending = this.#pending.then(copy).catch((error: Error) => this.#init.log.error({ error: error.message }, 'report not copied'));
+    return this.#pending;
   }
 
   async #copyFromCoordinator(coordinator: NodeId): Promise<void> {

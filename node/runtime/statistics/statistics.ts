@@ -25,6 +25,7 @@ import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
 import type { EventDraft } from '../node-loop.ts';
 import type { NoteList } from '../note-list.ts';
 import { RUN_FILES, readWindows } from '../run-folder.ts';
+import { within } from '../runtime-clock.ts';
 import type { SearchPlan } from './capacity-search.ts';
 import { type EvaluationInput, type LiveViews, type RunReport, runFileList, type TimelineResponse } from './collector.ts';
 import { OutputFiles } from './output-files.ts';
@@ -270,10 +271,7 @@ export class NodeStatistics {
     this.#refreshing ??= link.call('views').then((views) => {
       [this.#views, this.#refreshing] = [views, null];
     }, this.#onCallFailed);
-    const timeout = Promise.withResolvers<void>();
-    const cancel = clock.after(VIEWS_WAIT_MS_MAX, timeout.resolve);
-    await Promise.race([this.#refreshing, timeout.promise]);
-    cancel();
+    await within(clock, VIEWS_WAIT_MS_MAX, this.#refreshing);
   }
 
   /** Returns the per-second timeline so far, starting `fromMs` after T0. Null while nothing is collected or T0 is unknown. */
