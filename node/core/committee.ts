@@ -11,7 +11,7 @@ import type { Committee, NodeId } from './messages.ts';
 import { hasQuorum, isJoint } from './quorum.ts';
 import { addressesOf } from './reachability/addresses.ts';
 import { reassess } from './reachability/redundancy.ts';
-import { probeTick, surveyOf } from './reachability/survey.ts';
+import { isPresent, probeTick, surveyOf } from './reachability/survey.ts';
 import { chooseVoters } from './reachability/voter-choice.ts';
 import { reportRedundancy } from './reachability/warning.ts';
 import type { LeaderState, NodeState } from './state.ts';
@@ -46,6 +46,19 @@ function completeChange(state: NodeState, effects: Effects, leader: LeaderState)
   }
 }
 
+/**
+ * Returns the voters that stay if they are no majority without those that are leaving, and otherwise null. A committee
+ * shrinks only then, because nodes that join later can fill vacant seats but not add any.
+ */
+function remainingMinority(state: NodeState): NodeId[] | null {
+  const { committee, phase, roster } = state.chain;
+  const isLeaving = (node: NodeId): boolean => state.facts.leaving.has(node) && !state.facts.byes.has(node);
+  if (phase !== 'running' || !committee.voters.some(isLeaving)) return null;
+  const staying = committee.voters.filter((node) => isPresent(state, node));
+  if (staying.length === 0 || hasQuorum(committee, (node) => staying.includes(node))) return null;
+  return roster.values().some(({ node, role }) => role === 'load' && isPresent(state, node)) ? staying : null;
+}
+
 /** The coordinator's periodic review of the committee. */
 export function reviewCommittee(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, config, nowMs } = state;
@@ -59,7 +72,11 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   const wasNominating = leader.nominees.length > 0;
   leader.nominees = voters.filter((node) => !chain.voters.has(node));
   survey.reviewAtMs = leader.nominees.length === 0 ? nowMs + IDLE_REVIEW_MS : nowMs;
-  if (leader.nominees.length === 0) return reassess(state, effects, leader);
+  if (leader.nominees.length === 0) {
+    const staying = remainingMinority(state);
+    if (staying === null) return reassess(state, effects, leader);
+    return decide(state, effects, leader, { voters: staying, outgoing: chain.committee.voters });
+  }
   if (!wasNominating) leader.committeeStepMs = nowMs;
   // The lease depends on the new voters as soon as the decision is made, so their last heartbeat acknowledgment must
   // stay valid until the next one.
@@ -82,11 +99,11 @@ export const isCommitteeChanging = ({ chain, config, nowMs }: NodeState, leader:
 export const isHandingOver = (state: NodeState, leader: LeaderState): boolean =>
   !state.config.voter && (surveyOf(state, leader).isChoosing || isCommitteeChanging(state, leader));
 
-/** Returns whether this node is a voter that another member could replace. It stays and keeps voting until it is replaced. */
+/** Returns whether this node is a voter whose seat can be refilled or must be removed. It stays and keeps voting until then. */
 export function needsReplacement(state: NodeState): boolean {
   const { chain, config } = state;
   if (!chain.voters.has(config.self) || chain.phase === 'sealed') return false;
-  if (isJoint(chain.committee)) return true;
+  if (isJoint(chain.committee) || remainingMinority(state) !== null) return true;
   return [...chain.roster.values()].some(
     ({ node, voter }) => voter && !chain.voters.has(node) && !chain.down.has(node) && !hasLeft(state, node),
   );

@@ -23,17 +23,28 @@ export const leaderLeaseMs = ({ config }: NodeState): number => config.timing.le
 /** Number of heartbeat send times kept for matching acknowledgments. At one per second, this outlasts any lease. */
 const HEARTBEATS_KEPT = 64;
 
+/** Returns whether the coordinator of the term has left, and all its decisions are in effect. */
+function hasLeftCleanly({ chain, coordinators, facts }: NodeState, term: number): boolean {
+  const node = coordinators.get(term)?.node;
+  if (node === undefined || !facts.leaving.has(node)) return false;
+  const last = facts.decisionLast.get(`${term}/${node}`);
+  return last !== undefined && chain.decisions.includes(last);
+}
+
 /**
  * Returns the latest time at which a lease may have been granted under a decision unknown to this node. Usually that is
  * now, because the predecessor's last decisions may have reached only other nodes. If the predecessor handed over, its
- * handover entry follows all its decisions, so only earlier terms are uncertain.
+ * handover entry follows all its decisions, so only the terms before an unbroken series of handovers are uncertain.
  */
-function unknownLeasesUntilMs({ chain, coordinators, facts, nowMs, supersededMs }: NodeState, term: number): number {
+function unknownLeasesUntilMs(state: NodeState, term: number): number {
+  const { chain, coordinators, facts, nowMs, supersededMs } = state;
   if (term === 1) return Number.NEGATIVE_INFINITY;
   const predecessor = coordinators.get(term - 1);
   if (predecessor === undefined || (!facts.leaving.has(predecessor.node) && chain.voters.has(predecessor.node))) return nowMs;
-  if (predecessor.term === 1) return Number.NEGATIVE_INFINITY;
-  return supersededMs.get([...coordinators.keys()].findLast((earlier) => earlier < predecessor.term) ?? 0) ?? nowMs;
+  let firstKnownTerm = predecessor.term;
+  while (hasLeftCleanly(state, firstKnownTerm - 1)) firstKnownTerm--;
+  if (firstKnownTerm === 1) return Number.NEGATIVE_INFINITY;
+  return supersededMs.get([...coordinators.keys()].findLast((earlier) => earlier < firstKnownTerm) ?? 0) ?? nowMs;
 }
 
 export function becomeLeader(state: NodeState, effects: Effects, term: number, campaignSentMs: number): void {

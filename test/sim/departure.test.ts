@@ -6,7 +6,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Manifest, RELEASED_SHARDS } from '../../node/core/messages.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
-import type { SimFaultTarget } from '../../tools/sim/spec.ts';
+import type { FaultSpec, SimFaultTarget } from '../../tools/sim/spec.ts';
 import type { SimWorld } from '../../tools/sim/world.ts';
 import { fault, faultFreeSpec } from './fault-free-spec.ts';
 
@@ -23,11 +23,10 @@ const POLICIES: readonly [string, Policies][] = [
   ['lost load is reassigned', { onNodeLoss: { kind: 'reassign' }, onCoordinatorLoss: 'reelect' }],
 ];
 
-function simulate(target: SimFaultTarget, policies: Policies, seed: number): { world: SimWorld; failure: string } {
-  const faultFree = faultFreeSpec({
-    faults: [fault('spot-notice', NOTICE_MS, target, MACHINE_MS, GRACE_MS)],
-    healMs: NOTICE_MS + MACHINE_MS,
-  });
+const notice = (target: SimFaultTarget, delayMs = 0): FaultSpec => fault('spot-notice', NOTICE_MS + delayMs, target, MACHINE_MS, GRACE_MS);
+
+function simulate(faults: FaultSpec[], policies: Policies, seed: number): { world: SimWorld; failure: string } {
+  const faultFree = faultFreeSpec({ faults, healMs: faults.at(-1)!.atMs + MACHINE_MS });
   const spec = { ...faultFree, seed, manifest: { ...faultFree.manifest, ...policies } };
   let world: SimWorld | undefined;
   const observer = {
@@ -63,7 +62,7 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
     ['of the coordinator', 'coordinator', 7_000],
   ])('%s', (_who, target, gapBoundMs) => {
     for (let seed = 1; seed <= 12; seed++) {
-      const { world, failure } = simulate(target, policies, seed);
+      const { world, failure } = simulate([notice(target)], policies, seed);
       const label = `seed ${seed}`;
       expect(failure, label).toBe('clean');
       expect(Object.keys(world.counts.endings), label).toEqual(['completed']);
@@ -83,6 +82,21 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
       expect(gapMsMax(world), label).toBeLessThan(gapBoundMs);
     }
   });
+});
+
+const allButTwo = (intervalMs: number): FaultSpec[] =>
+  Array.from({ length: faultFreeSpec().nodes.length - 2 }, (_, index) => notice(index + 2, index * intervalMs));
+
+it.each([
+  ['all nodes but two leave in turn', allButTwo(2500)],
+  ['all nodes but two leave at once', allButTwo(0)],
+  ['a coordinator leaves soon after it took over', [notice('coordinator'), notice('coordinator', 7000)]],
+])('the load continues promptly when %s', (_, faults) => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const { world, failure } = simulate(faults, POLICIES[0]![1], seed);
+    expect([failure, Object.keys(world.counts.endings), undelivered(world)], `seed ${seed}`).toEqual(['clean', ['completed'], []]);
+    expect(gapMsMax(world), `seed ${seed}`).toBeLessThan(7000);
+  }
 });
 
 it('an instance that ends during the handover is a lost node under its policy', () => {
