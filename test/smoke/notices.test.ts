@@ -53,8 +53,10 @@ describe('package.json', () => {
     });
 
   it('declares the packages that the program imports, at exactly their bundled versions', () => {
-    // The mesh imports only types from the first, and patches a private member of the second through Noise.
-    const { '@libp2p/interface': interfaceVersion, '@libp2p/utils': utilsVersion, ...required } = manifest.dependencies;
+    // The mesh imports only types from this package.
+    const { '@libp2p/interface': interfaceVersion, ...required } = manifest.dependencies;
+    // It patches a private member of this one through Noise, so there must be only one copy.
+    const utilsVersion = required['@libp2p/utils'];
     const optional = purlsOf(manifest.optionalDependencies);
     const imported = sbom.dependencies[0]?.dependsOn.filter((purl) => purl.startsWith('pkg:npm/') && !optional.includes(purl));
     expect(imported).toEqual(purlsOf(required).sort());

@@ -44,6 +44,7 @@ function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = [
   const node = {
     putBundle: () => 'h',
     submitCommand() {},
+    onReport() {},
     signal: (...[mode, reason]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, reason)),
     status: () => ({ phase: 'running', plays }),
     report: () => null,
