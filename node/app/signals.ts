@@ -12,24 +12,42 @@ import { showSummary } from './run-report.ts';
 
 const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+/** `timeout` signals the process and then its group, and a wrapper such as npm forwards the signal again. These count as one. */
+const DUPLICATE_SIGTERM_MS = 1000;
+
+/** A busy process runs its timers before it reads pending signals, so the event loop gets one more turn. */
+const afterDuplicates = (action: () => void): void => void setTimeout(setImmediate, DUPLICATE_SIGTERM_MS, action).unref();
+
 /**
  * A terminal that closes sends SIGHUP twice, from the shell and from the kernel. SIGHUP therefore counts only as the first
  * signal, and never shortens a graceful stop. Under `nohup` it does not count at all.
  */
 export function onSignals(onSignal: (name: (typeof SIGNAL_NAMES)[number]) => void): void {
-  let acceptsHangup = !isHangupIgnored;
+  const ignored = new Set(isHangupIgnored ? ['SIGHUP'] : []);
   for (const name of SIGNAL_NAMES) {
     process.on(name, () => {
-      if (name === 'SIGHUP' && !acceptsHangup) return;
-      acceptsHangup = false;
+      if (ignored.has(name)) return;
+      ignored.add('SIGHUP');
+      if (name === 'SIGTERM') {
+        ignored.add(name);
+        afterDuplicates(() => ignored.delete(name));
+      }
       onSignal(name);
     });
   }
 }
 
+/** Like `onSignals`, but a repeated SIGINT or SIGTERM finds no listener, and terminates the process. */
+export function onFirstSignals(onSignal: () => void): void {
+  const ignore = (): void => {};
+  process.on('SIGTERM', ignore).once('SIGTERM', () => afterDuplicates(() => process.off('SIGTERM', ignore)));
+  process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
+  if (!isHangupIgnored) process.on('SIGHUP', onSignal);
+}
+
 /**
  * Defers signals while the run folder exists but no node could stop the run yet. The returned function ends this phase
- * and returns whether a signal arrived. A repeated SIGINT or SIGTERM finds no listener, and terminates the process.
+ * and returns whether a signal arrived.
  */
 export function holdSignals(): () => boolean {
   let isHeld = true;
@@ -39,8 +57,7 @@ export function holdSignals(): () => boolean {
     isInterrupted = true;
     err('stopping before the run starts; press Ctrl-C again to exit immediately');
   };
-  process.once('SIGINT', onEarlySignal).once('SIGTERM', onEarlySignal);
-  if (!isHangupIgnored) process.on('SIGHUP', onEarlySignal);
+  onFirstSignals(onEarlySignal);
   return () => {
     // Keep the listeners, or a signal would kill the process before the next ones are installed.
     isHeld = false;

@@ -12,8 +12,8 @@ import { keyOption } from '../../app/control/send-command.ts';
 import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
 import { tlsOf } from '../../app/options/console-listen.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { onFirstSignals } from '../../app/signals.ts';
 import { ok, type Problem } from '../../base/errors.ts';
-import { isHangupIgnored } from '../../base/programs/hangup.ts';
 import { type RunningConsole, startConsole } from '../../console/console-server.ts';
 import { createCatapult } from '../../console/server/catapult.ts';
 
@@ -75,10 +75,7 @@ async function openConsole(targetArgument: string | undefined, flags: Flags): Pr
   printLinks(consoleResult.value, flags);
   if (isInteractive) err('press Enter for another link');
   const stopListening = isInteractive ? listenToLines(() => out(consoleResult.value.link())) : () => {};
-  await new Promise((resolve) => {
-    process.once('SIGINT', resolve).once('SIGTERM', resolve);
-    if (!isHangupIgnored) process.on('SIGHUP', resolve);
-  });
+  await new Promise<void>((resolve) => onFirstSignals(resolve));
   stopListening();
   err('closing the console; any active run continues');
   await consoleResult.value.close();

@@ -91,6 +91,17 @@ it('exits with 114 without a report if a host has not confirmed healing, whateve
   expect(process.exitCode).toBe(114);
 });
 
+it('counts the two SIGTERMs of `timeout` as one, and a later one as the second', async () => {
+  const { interrupts } = startRun({});
+  await vi.advanceTimersByTimeAsync(0);
+  signal('SIGTERM');
+  signal('SIGTERM');
+  expect(interrupts).toEqual(['1']);
+  await vi.advanceTimersByTimeAsync(2000);
+  signal('SIGTERM');
+  expect(interrupts).toEqual(['1', '2']);
+});
+
 it('aborts a hopeless wait with the given reason', async () => {
   const { run, ended } = startRun({ watch: (_print, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
   ended.resolve();
