@@ -38,7 +38,7 @@ exec "$program/quilt-swarm" join "$@"`;
 export function joinCommand(scriptUrl: string, script: string, ticket: string): string {
   const hash = createHash('sha256').update(script).digest('hex');
   const steps = [
-    'e="curl or wget cannot fetch";s=$(exec 2>/dev/null;curl -gfsm9 "$0"||timeout 9 wget -qO- "$0")',
+    'e="is the seed running, and its port open? curl or wget cannot fetch";s=$(exec 2>/dev/null;curl -gfsm9 "$0"||timeout 9 wget -qO- "$0")',
     `e="wrong hash at"&&printf %s "$s"|sha256sum|grep -q ^${hash}`,
     `eval "$s";echo "$e $0">&2;exit ${EXIT.badConfiguration}`,
   ];

@@ -1,7 +1,7 @@
 // Implements `seed --join-command`: packs the program, serves it with the bundle server of `launch`, and prints the line
 // that downloads it and joins.
 
-import { randomBytes } from 'node:crypto';
+import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { machine, tmpdir, type } from 'node:os';
 import { join } from 'node:path';
@@ -36,7 +36,10 @@ function hostAndPortOf(multiaddr = ''): { readonly host: string; readonly port: 
 }
 
 /** Serves the program until this process exits. Fails as `packProgram` and `serveProgram` do. */
-export async function offerProgram({ listen, bundlePort, expectNodes }: ProgramOfferInit): Promise<Result<ProgramOffer>> {
+export async function offerProgram(
+  { listen, bundlePort, expectNodes }: ProgramOfferInit,
+  swarmKey: Uint8Array,
+): Promise<Result<ProgramOffer>> {
   const runtime = chooseRuntime();
   if (!runtime.ok) return runtime;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-program-'));
@@ -52,7 +55,8 @@ export async function offerProgram({ listen, bundlePort, expectNodes }: ProgramO
   if (!bundle.ok) return bundle;
   const platform = `${type()} ${machine()}`;
   const script = joinScript(bundle.value, platform);
-  const token = randomBytes(8).toString('hex');
+  // A restarted seed serves the same URL, so that the line of its first start still works.
+  const token = createHmac('sha256', swarmKey).update('quilt join command').digest('hex').slice(0, 16);
   // Without --listen, the host is empty, which stands for all addresses of both IP families.
   const mesh = hostAndPortOf(listen);
   const served = await serveProgram(

@@ -85,7 +85,7 @@ async function startInFolder(folder: string, start: SeedStart): Promise<void> {
   const remembered = await inspectSeedFolder(folder, planned?.plan.hash);
   if (!remembered.ok) return finishWithProblems(remembered.problems);
   if (remembered.value === null) return createSwarm(start);
-  const offer = flags.joinCommand ? await offerProgram(flags) : ok(null);
+  const offer = flags.joinCommand ? await offerProgram(flags, remembered.value.ticket.swarmKey) : ok(null);
   if (!offer.ok) return finishWithProblems(offer.problems);
   const onListening = offer.value?.printCommand;
   const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node, onListening }, openNodeConsole);
@@ -96,9 +96,9 @@ async function createSwarm({ flags, planned, node, gate, minNodes }: SeedStart):
   const remote = await openRemoteScoutsBesideTicket(flags, planned?.scenario, flags.scenario ?? '');
   if (!remote.ok) return finishWithProblems(remote.problems);
   const isInterrupted = holdSignals();
-  const offer = flags.joinCommand ? await offerProgram(flags) : ok(null);
-  if (!offer.ok) return finishWithProblems(offer.problems);
   const swarm = makeSwarm();
+  const offer = flags.joinCommand ? await offerProgram(flags, swarm.swarmKey) : ok(null);
+  if (!offer.ok) return finishWithProblems(offer.problems);
   const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
   const claimed = claimFolder(folder);
   if (!claimed.ok) return finishWithProblems(claimed.problems);
