@@ -7,6 +7,8 @@ export interface Problem {
   readonly code: `QUILT_${string}`;
   readonly message: string;
   readonly hint?: string;
+  /** Further lines, such as the addresses that were tried. */
+  readonly details?: readonly string[];
   /** The file that contains the problem, as the user specified it. */
   readonly file?: string;
   /** 1-based line and column within `file`. */

@@ -246,7 +246,10 @@ async function fetchLog(request: ControlRequest, context: ControlContext): Promi
     const response = await forward(peer, { ...request, direct: true });
     if (response.ok) return response.value;
   }
-  return errorResponse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
+  return errorResponse(
+    'QUILT_NODE_AWAY',
+    `${nodeName(state, node)} does not respond; its log is on its machine, in node.log in its data folder`,
+  );
 }
 
 function submitCommand(text: string | undefined, context: ControlContext): ControlResponse {

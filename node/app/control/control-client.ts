@@ -9,7 +9,7 @@ import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ControlRequest, ControlResponse } from '../../runtime/control.ts';
 import { FolderTarget, type FolderTargetOptions, requestLocally } from './folder-target.ts';
 import { operatorFolderOf } from './report-location.ts';
-import { openSwarmClient } from './swarm-client.ts';
+import { attemptLines, openSwarmClient } from './swarm-client.ts';
 import { readTicketArgument } from './ticket-argument.ts';
 
 export interface ControlTarget {
@@ -58,7 +58,7 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
     ticket: ticket.value,
     async request(request) {
       const response = await client.value.request(request);
-      return response.ok ? response : fail(TICKET_UNREACHABLE, ...response.problems);
+      return response.ok ? response : fail({ ...TICKET_UNREACHABLE, details: attemptLines(response.problems) });
     },
     describe: () => client.value.describe(),
     close: () => client.value.close(),

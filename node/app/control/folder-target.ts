@@ -11,7 +11,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { hedge } from './hedge.ts';
 import { type RememberedSwarm, updateMembers } from './member-file.ts';
 import { readDetachedSwarm, reportLocationLines, resultsFolderOf } from './report-location.ts';
-import { openSwarmClient, type SwarmClient } from './swarm-client.ts';
+import { attemptLines, openSwarmClient, type SwarmClient } from './swarm-client.ts';
 
 export interface FolderTargetOptions {
   /** Copies the report into the folder when the run ends without its seed. */
@@ -44,12 +44,12 @@ export const hasLocalNode = async (folder: string): Promise<boolean> => (await r
 /** Failures which prove that the member's process has ended. Silence proves nothing. */
 const ENDED_CODES: ReadonlySet<string> = new Set(['QUILT_DIAL_REFUSED', 'QUILT_DIAL_WRONG_PEER']);
 
-function unreachableProblems(folder: string, { list }: RememberedSwarm, attempts: readonly Problem[]): Problem[] {
+function unreachableProblem(folder: string, { list }: RememberedSwarm, attempts: readonly Problem[]): Problem {
   const isOver = list.phase === 'sealed' || attempts.every(({ code }) => ENDED_CODES.has(code));
   const message = isOver
     ? `the run of ${folder} is over: none of its known members is running`
     : `no member of the swarm of ${folder} responds: its run is over, or this machine cannot reach it`;
-  return [...[message, ...reportLocationLines(folder)].map((line): Problem => ({ code: 'QUILT_RUN_OVER', message: line })), ...attempts];
+  return { code: 'QUILT_RUN_OVER', message, details: [...attemptLines(attempts), ...reportLocationLines(folder)] };
 }
 
 export class FolderTarget {
@@ -93,7 +93,7 @@ export class FolderTarget {
     if (!client.ok) return client;
     this.#client = client.value;
     const response = await client.value.request(request);
-    if (!response.ok) return fail(...unreachableProblems(folder, swarm, response.problems));
+    if (!response.ok) return fail(unreachableProblem(folder, swarm, response.problems));
     if (this.#options.followsReport === true) this.#following ??= this.#follow(client.value, swarm);
     return response;
   }
@@ -121,5 +121,6 @@ export async function collectReport(folder: string): Promise<void> {
   if (reached.ok) err(`the run continues without its seed: waiting for its report from ${target.describe()}; Ctrl-C leaves it running`);
   await target.followed();
   await target.close();
-  for (const line of reached.ok ? reportLocationLines(folder) : reached.problems.map(({ message }) => message)) err(line);
+  const lines = reached.ok ? reportLocationLines(folder) : reached.problems.flatMap(({ message, details = [] }) => [message, ...details]);
+  for (const line of lines) err(line);
 }

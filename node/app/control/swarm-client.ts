@@ -51,6 +51,8 @@ export const describeContact = ({ name, addresses }: Contact): string =>
 const failedAt = (member: string, problems: readonly Problem[]): Result<never> =>
   fail(...problems.map(({ code, message }) => ({ code, message: `tried ${member}: ${message}` })));
 
+export const attemptLines = (attempts: readonly Problem[]): string[] => attempts.map(({ message }) => `  ${message}`);
+
 export function contactsOf({ seeds }: Pick<Ticket, 'seeds'>): Contact[] {
   const byNode = Map.groupBy(seeds, (address) => address.slice(address.lastIndexOf('/') + 1));
   return [...byNode].map(([node, addresses]) => ({ node, name: `node ${node.slice(-6)}`, addresses }));

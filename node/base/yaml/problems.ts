@@ -30,7 +30,7 @@ const PROBLEMS_SHOWN_MAX = 50;
 export function renderProblems(problems: readonly Problem[], withColor = false): string {
   const lines = sortProblems(problems)
     .slice(0, PROBLEMS_SHOWN_MAX)
-    .map((problem) => renderProblem(problem, withColor));
+    .flatMap((problem) => [renderProblem(problem, withColor), ...(problem.details ?? []).map(sanitizeLine)]);
   if (problems.length > PROBLEMS_SHOWN_MAX) lines.push(`... and ${problems.length - PROBLEMS_SHOWN_MAX} more`);
   const files = new Set(problems.map((problem) => problem.file).filter((file) => file !== undefined));
   const fileSuffix = files.size === 1 ? ` in ${sanitizeLine([...files][0] ?? '')}` : '';

@@ -82,8 +82,8 @@ async function heal(name: string | undefined, flags: Flags, cli: Command): Promi
     await target.value.close();
   }
   if (status.ok) return;
-  if ((name ?? flags.run) !== undefined)
-    return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint: HEAL_HERE_HINT })));
+  const hint = flags.run === undefined ? `select a run with --run FOLDER; ${HEAL_HERE_HINT}` : HEAL_HERE_HINT;
+  if ((name ?? flags.run) !== undefined) return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint })));
   err('no swarm is running in this folder (select another with --run): healing this host');
   return healHere();
 }
