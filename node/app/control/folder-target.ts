@@ -78,6 +78,14 @@ export class FolderTarget {
     await this.#following;
   }
 
+  /** Begins to follow the report. Returns false if that is needless, because a node in the folder receives it. */
+  async startFollowing(): Promise<boolean> {
+    const [client, swarm] = [this.#client, readDetachedSwarm(this.folder)];
+    if (client === null || swarm === null || (await hasLocalNode(this.folder))) return false;
+    this.#following ??= this.#follow(client, swarm);
+    return true;
+  }
+
   async close(): Promise<void> {
     const client = await this.#opening;
     [this.#opening, this.#client] = [null, null];

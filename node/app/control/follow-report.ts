@@ -15,6 +15,7 @@ import { createRuntimeClock, wait, within } from '../../runtime/runtime-clock.ts
 import { type RunReport, runFileList } from '../../runtime/statistics/collector.ts';
 import { summaryText } from '../run-report.ts';
 import { firstSuccess } from './hedge.ts';
+import { readSwarmSummary } from './report-location.ts';
 import type { SwarmClient } from './swarm-client.ts';
 
 const POLL_MS = 500;
@@ -43,6 +44,8 @@ async function download(clock: RuntimeClock, offer: Offer, folder: string): Prom
     const summary = { ...offer.summary, files: runFileList(folder) };
     const text = summaryText(summary);
     relocateFacts(staging, summary.files);
+    // Another command may have stored the report meanwhile, and be reading it.
+    if (readSwarmSummary(folder) !== null) return summary;
     removeResults(folder);
     for (const name of names) renameSync(join(staging, name), join(folder, name));
     writeSummaryTo(folder, summary, text);

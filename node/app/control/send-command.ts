@@ -53,12 +53,11 @@ export async function sendOperatorCommandTo(
   targetArgument: string | undefined,
   keyPath: string | undefined,
   buildCommand: (status: StatusView) => Result<OperatorCommand>,
-  options?: { readonly isUrgent: boolean },
 ): Promise<Result<StatusView>> {
   const target = await findTarget(targetArgument);
   if (!target.ok) return target;
   try {
-    return await sendOperatorCommand(target.value, keyPath, buildCommand, options);
+    return await sendOperatorCommand(target.value, keyPath, buildCommand);
   } finally {
     await target.value.close();
   }

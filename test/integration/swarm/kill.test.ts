@@ -2,7 +2,7 @@
 // Also stops a seed with SIGTERM and SIGINT. The tests check the survivors' logs, the verdict and the process table.
 // test/integration/results/artifacts-run.test.ts covers `terminate`.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
@@ -222,17 +222,21 @@ describe('stopping a seed', () => {
     expect(readFileSync(`${data}.xml`, 'utf8')).toContain('this report is partial');
     expect((await harness.run('baseline', 'save', 'main', join(data, 'report'), '--force')).err()).toContain('is partial');
 
+    const [copy, lateCopy] = [`${data}-copy`, `${data}-late`];
+    for (const folder of [copy, lateCopy]) cpSync(data, folder, { recursive: true });
     const report = harness.start('report', data, '--json');
     await until('report follows the run', () => report.err().includes('waiting for its report'), SWARM_TIMEOUT_MS);
     const ticket = (await harness.run('status', data, '--ticket')).out().trim();
     expect((await harness.run('stop', data, '--key', join(first, 'node.key'))).err()).toMatch(/127\.0\.0\.1:\d+ refused the key/);
-    expect(await harness.start('stop', ticket, '--key', join(data, 'operator.key')).ended).toBe(0);
+    expect(await harness.start('heal', '--run', ticket, '--key', join(data, 'operator.key')).ended).toBe(0);
+    expect(await harness.start('stop', copy).ended).toBe(0);
     for (const ran of joined) expect(await ran.ended).toBe(105);
     expect(await report.ended).toBe(0);
     const { run, requests } = JSON.parse(report.out()) as Summary;
     expect(run.endMessage).toBe('stopped by the operator');
     for (const folder of folders) expect(seed.err()).toContain(join(folder, 'report'));
-    for (const folder of [data, ...folders]) expect(summaryIn(folder)).toMatchObject({ run, requests });
+    for (const folder of [data, copy, ...folders]) expect(summaryIn(folder)).toMatchObject({ run, requests });
+    expect((await harness.run('status', lateCopy)).err()).toMatch(/tried .*127\.0\.0\.1.*keeps its full report.*\n1 problem\n/s);
   });
 
   it('with SIGKILL lets the same command rejoin the run, but not repeat it', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {
