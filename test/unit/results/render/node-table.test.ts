@@ -6,6 +6,12 @@ import type { NodeSummary } from '../../../../node/results/schemas/summary-types
 
 const usage = { cores: 2, cpuCoresMean: 1, cpuCoresMax: 1, memoryMbMax: 90, latenessMsP99Max: 1, socketDrops: 0 };
 
+it('does not show a node as finished in a partial report', () => {
+  const node = { name: 'node-1', role: 'load', state: 'finished', started: 1, windows: 0 } as NodeSummary;
+  expect(JSON.stringify(nodeTable([node]))).toContain('"finished"');
+  expect(JSON.stringify(nodeTable([node], { isPartial: true }))).toContain('"still running"');
+});
+
 it.each([
   [400, 0, '400 ms (main process)'],
   [400, 1, '400 ms'],
