@@ -6,7 +6,8 @@ import { PLACEMENTS_MAX } from '../limits.ts';
 import { problemViewSchema } from './problems.ts';
 import { namedRequest } from './request.ts';
 
-const ARGUMENT_LENGTH_MAX = 200;
+/** Enough for a list of about a hundred ssh hosts. */
+const ARGUMENT_LENGTH_MAX = 4096;
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$/;
 const MAX_COST_USD = 1e9;
 
@@ -17,7 +18,7 @@ export const instancesRequestSchema = namedRequest(
   'MachinesRequest',
   'The cloud instances to launch, in the syntax of `launch`.',
   z.strictObject({
-    on: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION:TYPE=N, as with --on.'),
+    on: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION:TYPE=N or ssh:HOST,HOST, as with --on.'),
     mix: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION, as with --mix. An alternative to `on`.'),
     spotSharePercent: z.int().min(0).max(100).default(0).describe('Maximum percentage of spot capacity in a mix, as with --spot-percent.'),
     host: z

@@ -3,6 +3,7 @@
 // twice a minute.
 
 import { cloudFiles, loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import { checkCostLimit } from '../../../bootstrap/prices.ts';
 import { monotonicNowMs } from '../../adapters/clock.ts';
@@ -129,8 +130,11 @@ export async function planOnInstances(
   if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
   const requests = placed.value.layout?.requests ?? [];
   const cost = costOfLaunch(planned, requests, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
-  const problems = (await Promise.all([...new Set(requests.map(({ cloud }) => cloud))].map(checkCloud))).flat();
-  if (hasRemoteInstances(requests) && machines.host === null && committeeOf(requests).length === 0) problems.push(NO_HOST);
+  // Listed hosts need no inventory, and `launch` asks ssh hosts for this computer's address.
+  const configuredClouds = new Set(requests.filter(({ region }) => !isHostList(region)).map(({ cloud }) => cloud));
+  const problems = (await Promise.all([...configuredClouds].map(checkCloud))).flat();
+  const needsHost = hasRemoteInstances(requests.filter(({ cloud }) => cloud !== SSH));
+  if (needsHost && machines.host === null && committeeOf(requests).length === 0) problems.push(NO_HOST);
   if (machines.maxCostUsd !== null) problems.push(...checkCostLimit(cost.estimate, machines.maxCostUsd));
   const on = placed.value.machines.map((request) => formatOnFlags([request]).replace(/^--on /, ''));
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };

@@ -120,6 +120,11 @@ describe('before a launch', () => {
     );
   });
 
+  it('accepts listed ssh hosts without an inventory or an address', async () => {
+    const on = ['ssh:lab1,load@lab2:2222'];
+    expect((await plan(instanceSpec(on))).machines).toMatchObject({ on, problems: [] });
+  });
+
   it('selects the same cheapest mix as the command', async () => {
     const locations = ['aws:us-east-1', 'gce:us-central1'];
     const view = await plan(instanceSpec([], { mix: locations }));
@@ -133,7 +138,8 @@ describe('before a launch', () => {
     [instanceSpec([]), 'QUILT_LAUNCH_REQUEST'],
     [instanceSpec(['nowhere']), 'QUILT_LAUNCH_REQUEST'],
     [instanceSpec(['loca:eu:c1=1']), 'QUILT_CLOUD_UNKNOWN'],
-    [instanceSpec(['ssh:rack:any=1']), 'QUILT_LAUNCH_HOST'],
+    [instanceSpec(['ssh:rack:any=1']), 'QUILT_SSH_HOSTS'],
+    [instanceSpec(['ssh:lab1', 'openstack:one:small=1']), 'QUILT_LAUNCH_HOST'],
     [instanceSpec(['aws:us-east-1:c7i.large=100'], { maxCostUsd: 0.01 }), 'QUILT_COST_OVER'],
     [instanceSpec(['aws:us-east-1:no-such.type=1'], { maxCostUsd: 1 }), 'QUILT_PRICE_MISSING'],
     [instanceSpec([], { mix: ['aws:atlantis'] }), 'QUILT_MIX_NONE'],

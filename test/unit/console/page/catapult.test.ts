@@ -127,12 +127,15 @@ describe('factors', () => {
 });
 
 describe('instances in the form', () => {
-  it.each(['aws:us-east-1:c7i.large=10', 'gce:europe-west1/europe-west1-b:e2-standard-4,e2-standard-2=5@spot+', 'local:eu:c1=1@spot'])(
-    'round-trip as --on values: %s',
-    (word) => {
-      expect(formatOnArgument(parsePlacementRow(word))).toBe(word);
-    },
-  );
+  it.each([
+    'aws:us-east-1:c7i.large=10',
+    'gce:europe-west1/europe-west1-b:e2-standard-4,e2-standard-2=5@spot+',
+    'local:eu:c1=1@spot',
+    'ssh:rack:host=2',
+    'ssh:lab1,load@lab2:2222,[::1]',
+  ])('round-trip as --on values: %s', (word) => {
+    expect(formatOnArgument(parsePlacementRow(word))).toBe(word);
+  });
 
   it('round-trip from a request through the form', () => {
     const word = fc.stringMatching(/^[a-z][a-z0-9-]{0,8}$/);

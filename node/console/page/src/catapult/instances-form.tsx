@@ -7,13 +7,16 @@ import type { CloudRow } from '../../../protocol.ts';
 import { ErrorNotice } from '../components/components.tsx';
 import { api } from '../state/api.ts';
 import { displayText } from '../state/text.ts';
-import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation } from './placements.ts';
+import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation, sshPlacement } from './placements.ts';
 
 const choices: ReadonlyArray<readonly [RunLocation, string]> = [
   ['here', 'This computer'],
   ['on', 'Clouds'],
   ['mix', 'Cheapest mix'],
 ];
+
+/** The choice of listed hosts, which need no inventory, unlike the groups of the provider `ssh`. */
+const SSH_HOSTS = 'ssh hosts';
 
 interface InstancesFormProps {
   readonly instances: InstancesFormValues;
@@ -131,15 +134,16 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
   const textField = (name: string, value: string, suggestions: readonly string[], change: (value: string) => PlacementRow) => (
     <Field name={name} value={value} known={suggestions} onInput={(next) => onChange(change(next))} />
   );
+  const hasInstances = !isMix && row.hosts === undefined;
+  const placementOf = (choice: string): PlacementRow =>
+    choice === SSH_HOSTS ? sshPlacement('') : defaultPlacement(clouds.find(({ name }) => name === choice));
   return (
-    <div class={`placement ${isMix ? 'mix' : ''}`}>
+    <div class={`placement ${hasInstances ? '' : 'mix'}`}>
       <label>
         <span>Cloud</span>
         <select
-          value={row.cloud}
-          onChange={(event) =>
-            onChange({ ...defaultPlacement(clouds.find(({ name }) => name === event.currentTarget.value)), count: row.count })
-          }
+          value={row.hosts === undefined ? row.cloud : SSH_HOSTS}
+          onChange={(event) => onChange({ ...placementOf(event.currentTarget.value), count: row.count })}
         >
           {cloud === undefined && <option value={row.cloud}>{displayText(row.cloud)}</option>}
           {clouds.map(({ name, problem }) => (
@@ -147,17 +151,20 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
               {problem === null ? displayText(name) : `${displayText(name)} (not set up)`}
             </option>
           ))}
+          {!isMix && <option value={SSH_HOSTS}>ssh, by host name</option>}
         </select>
       </label>
-      {textField('Region', row.region, regions, (region) => ({ ...row, region }))}
-      {!isMix && textField('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
-      {!isMix && (
+      {row.hosts === undefined
+        ? textField('Region', row.region, regions, (region) => ({ ...row, region }))
+        : textField('Hosts, separated by commas', row.hosts, [], (hosts) => ({ ...row, hosts }))}
+      {hasInstances && textField('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
+      {hasInstances && (
         <label>
           <span>Instances</span>
           <input type="number" min={1} value={row.count} onInput={(event) => onChange({ ...row, count: event.currentTarget.value })} />
         </label>
       )}
-      {!isMix && (
+      {hasInstances && (
         <label>
           <span>Market</span>
           <select
@@ -175,7 +182,7 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
         type="button"
         class="remove"
         disabled={onRemove === null}
-        aria-label={`Remove ${displayText(row.cloud)} ${displayText(row.region)}`}
+        aria-label={`Remove ${displayText(row.cloud)} ${displayText(row.hosts ?? row.region)}`}
         onClick={() => onRemove?.()}
       >
         ×
@@ -219,16 +226,16 @@ function Field({
 
 function LaunchFields({ instances, onInstances }: Pick<InstancesFormProps, 'instances' | 'onInstances'>) {
   const { where, on, mix, host, maxCostUsd, spotSharePercent } = instances;
-  const isRemote = (where === 'mix' ? mix : on).some(({ cloud }) => cloud !== 'local');
+  const remoteRows = (where === 'mix' ? mix : on).filter(({ cloud }) => cloud !== 'local');
   return (
     <div class="values-form">
-      {isRemote && (
+      {remoteRows.length > 0 && (
         <label>
           <span>Public address of this computer</span>
           <input
             type="text"
             value={host}
-            placeholder="203.0.113.7"
+            placeholder={remoteRows.every(({ cloud }) => cloud === 'ssh') ? 'automatic' : '203.0.113.7'}
             autocomplete="off"
             spellcheck={false}
             onInput={({ currentTarget: { value } }) => onInstances((current) => ({ ...current, host: value }))}

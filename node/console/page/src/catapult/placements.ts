@@ -11,6 +11,8 @@ export interface PlacementRow {
   readonly machineType: string;
   readonly count: string;
   readonly market: '' | 'spot' | 'spot+';
+  /** Listed ssh hosts, as in lab1,load@lab2:2222. They replace the region, the type and the count. */
+  readonly hosts?: string | undefined;
 }
 
 /** Where a run executes: locally, on specific instances, or on the cheapest mix. */
@@ -27,19 +29,27 @@ export interface InstancesFormValues {
 }
 
 export const newPlacement = (cloud: string): PlacementRow => ({ cloud, region: '', machineType: '', count: '1', market: '' });
+export const sshPlacement = (hosts: string): PlacementRow => ({ ...newPlacement('ssh'), machineType: 'host', hosts });
 export const localOnly: InstancesFormValues = { where: 'here', on: [], mix: [], spotSharePercent: '0', host: '', maxCostUsd: '' };
 
-export const formatOnArgument = ({ cloud, region, machineType, count, market }: PlacementRow): string =>
-  `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}`;
+export const formatOnArgument = ({ cloud, region, machineType, count, market, hosts }: PlacementRow): string =>
+  hosts !== undefined
+    ? `${cloud}:${hosts
+        .split(/[\s,]+/)
+        .filter(Boolean)
+        .join(',')}`
+    : `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}`;
 
 export function parsePlacementRow(argument: string): PlacementRow {
+  const hosts = /^ssh:([^=]*)$/.exec(argument)?.[1];
+  if (hosts !== undefined) return sshPlacement(hosts);
   const [, cloud = '', region = '', machineType = '', count = '', market = ''] =
     /^([^:]*):([^:]*)(?::([^=]*)=([^@]*)(?:@(.*))?)?$/.exec(argument) ?? [];
   return { cloud, region, machineType, count, market: market === 'spot' || market === 'spot+' ? market : '' };
 }
 
 /** Incomplete rows are ignored. */
-const isComplete = ({ region, machineType }: PlacementRow): boolean => region.trim() !== '' && machineType.trim() !== '';
+const isComplete = ({ region, machineType, hosts }: PlacementRow): boolean => (hosts ?? region).trim() !== '' && machineType.trim() !== '';
 
 const parsePositiveAmount = (text: string): number | null => {
   const value = Number(text);
