@@ -2,21 +2,29 @@
 // immediately; app/run/drive-run.ts defines their meaning for a run. A node that `run` started leaves when its standard input
 // closes, however `run` exited.
 
+import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { err } from '../adapters/terminal.ts';
 import { isHangupIgnored } from '../base/programs/hangup.ts';
 import type { Departure } from '../core/events.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
+import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import type { ComposedNode } from './compose/compose-node.ts';
 import { finish } from './finish.ts';
 import { showSummary } from './run-report.ts';
 
 const SIGNAL_NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** `timeout` signals the process and then its group, and a wrapper such as npm forwards the signal again. These count as one. */
-const DUPLICATE_SIGTERM_MS = 1000;
+/**
+ * `timeout` signals the process and then its group, and a wrapper such as npm forwards the signal again. Signals within
+ * this time count as one. For SIGINT, it is shorter than the time between two presses of Ctrl-C.
+ */
+const DUPLICATE_MS = { SIGINT: 100, SIGTERM: 1000 } as const;
 
 /** A busy process runs its timers before it reads pending signals, so the event loop gets one more turn. */
-const afterDuplicates = (action: () => void): void => void setTimeout(setImmediate, DUPLICATE_SIGTERM_MS, action).unref();
+function afterDuplicates(name: keyof typeof DUPLICATE_MS, action: () => void): void {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  clock.after(DUPLICATE_MS[name], () => void clock.turn().then(action));
+}
 
 /**
  * A terminal that closes sends SIGHUP twice, from the shell and from the kernel. SIGHUP therefore counts only as the first
@@ -27,11 +35,8 @@ export function onSignals(onSignal: (name: (typeof SIGNAL_NAMES)[number]) => voi
   for (const name of SIGNAL_NAMES) {
     process.on(name, () => {
       if (ignored.has(name)) return;
-      ignored.add('SIGHUP');
-      if (name === 'SIGTERM') {
-        ignored.add(name);
-        afterDuplicates(() => ignored.delete(name));
-      }
+      ignored.add('SIGHUP').add(name);
+      if (name !== 'SIGHUP') afterDuplicates(name, () => ignored.delete(name));
       onSignal(name);
     });
   }
@@ -40,8 +45,12 @@ export function onSignals(onSignal: (name: (typeof SIGNAL_NAMES)[number]) => voi
 /** Like `onSignals`, but a repeated SIGINT or SIGTERM finds no listener, and terminates the process. */
 export function onFirstSignals(onSignal: () => void): void {
   const ignore = (): void => {};
-  process.on('SIGTERM', ignore).once('SIGTERM', () => afterDuplicates(() => process.off('SIGTERM', ignore)));
-  process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
+  for (const name of ['SIGINT', 'SIGTERM'] as const) {
+    process.on(name, ignore).once(name, () => {
+      afterDuplicates(name, () => process.off(name, ignore));
+      onSignal();
+    });
+  }
   if (!isHangupIgnored) process.on('SIGHUP', onSignal);
 }
 

@@ -7,6 +7,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renam
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { zstdDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { ArtifactManifest } from '../../../node/results/artifacts/manifest.ts';
@@ -277,7 +278,9 @@ describe('a run with an artifact store', { timeout: SWARM_TIMEOUT_MS * 2 }, () =
     expect(command.err()).toContain('this node is still uploading');
     command.child.kill('SIGINT');
     await until('the first Ctrl-C is handled', () => command.err().includes('again to skip the rest'));
-    command.child.kill('SIGINT');
+    // A signal that closely follows another counts as its duplicate. The loop repeats only if the process had stalled.
+    await sleep(300);
+    while (command.child.kill('SIGINT')) await Promise.race([command.ended, sleep(5000)]);
     expectPassed(await command.ended, command.out(), command.err());
     await proxy.close();
     const summary = summaryOf(command);

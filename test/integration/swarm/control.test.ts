@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
@@ -15,6 +16,8 @@ import {
   seedFolder,
 } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+
+const PAUSE_BETWEEN_INTERRUPTS_MS = 150;
 
 let harness: SwarmHarness;
 beforeAll(async () => {
@@ -65,10 +68,13 @@ describe('an operator', () => {
 
   it('interrupts three times: all processes exit', { timeout: SWARM_TIMEOUT_MS }, async () => {
     const { ran: command } = await startRunningSwarm('impatient');
-    for (let count = 0; count < 3; count++) {
-      command.child.kill('SIGINT');
-      await until('the signal is acknowledged', () => command.err().includes(count === 0 ? 'draining' : 'stopping now'));
+    for (const acknowledgment of ['draining', 'stopping now']) {
+      // A signal that closely follows another counts as its duplicate, so it is repeated.
+      await until('the signal is acknowledged', () => command.err().includes(acknowledgment) || !command.child.kill('SIGINT'));
     }
+    await sleep(PAUSE_BETWEEN_INTERRUPTS_MS);
+    command.child.kill('SIGINT');
+    expect(command.err()).toMatch(/draining.*stopping now/s);
     expect(await command.ended).toBe(105);
     expect(harness.processes()).toEqual([]);
   });

@@ -91,14 +91,14 @@ it('exits with 114 without a report if a host has not confirmed healing, whateve
   expect(process.exitCode).toBe(114);
 });
 
-it('counts the two SIGTERMs of `timeout` as one, and a later one as the second', async () => {
+it.each(['SIGTERM', 'SIGINT'] as const)('counts the double %s of `timeout` as one, and a later one as the second', async (name) => {
   const { interrupts } = startRun({});
   await vi.advanceTimersByTimeAsync(0);
-  signal('SIGTERM');
-  signal('SIGTERM');
+  signal(name);
+  signal(name);
   expect(interrupts).toEqual(['1']);
   await vi.advanceTimersByTimeAsync(2000);
-  signal('SIGTERM');
+  signal(name);
   expect(interrupts).toEqual(['1', '2']);
 });
 
