@@ -5,9 +5,11 @@ import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { type Fleet, type FleetOptions, launchFleet } from '../../../bootstrap/fleet.ts';
 import { type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf } from '../../../bootstrap/fleet-record.ts';
+import { isHostList } from '../../../bootstrap/host-list.ts';
 import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
@@ -151,7 +153,8 @@ async function watchShortfall(
 }
 
 function printStarting({ record, instances, open }: Fleet): void {
-  const status = open === undefined ? `${instances.length} instances are starting` : 'continuing while launch requests are still pending';
+  const starting = instances.length === 1 ? '1 instance is starting' : `${instances.length} instances are starting`;
+  const status = open === undefined ? starting : 'continuing while launch requests are still pending';
   err(`${status}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
 }
 
@@ -163,7 +166,10 @@ function launchRunInstances(
 ): Promise<Result<Fleet>> {
   const { flags, requests, minNodes } = context;
   const wanted = instanceCountOf(requests.slice(0, parts.length));
-  err(`launching ${wanted} instances: ${parts.map(({ cloud, request }) => `${cloud} ${request.region} ${request.count}`).join(', ')}`);
+  const places = parts.map(({ cloud, request: { region, count } }) =>
+    isHostList(region) ? `${cloud} ${region.slice(1)}` : `${cloud} ${region} ${count}`,
+  );
+  err(`launching ${plural(wanted, 'instance')}: ${places.join(', ')}`);
   if (flags.host !== undefined && server !== null) err(portsLine(flags.host.urlHost, flags.meshPort, server.port, context.rawFlags));
   return launchInstances(fleet, {
     parts,
@@ -253,7 +259,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.
       teardownProblems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
-      if (teardownProblems.length === 0) err(`all ${instanceCount === undefined ? '' : `${instanceCount} `}instances have terminated`);
+      if (teardownProblems.length === 0) err(`all ${(instanceCount ?? 1) === 1 ? '' : `${instanceCount} `}instances have terminated`);
     },
   };
   const drive = context.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, context.openConsole));
