@@ -38,6 +38,7 @@ export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
   'coordinator-lost': 'quorumLost',
   'quorum-lost': 'quorumLost',
   'setup-failed': 'setupFailed',
+  'target-unresolved': 'badConfiguration',
   unplaceable: 'capacityNeverReached',
   'capacity-never-reached': 'capacityNeverReached',
   'wall-limit': 'budgetReached',
@@ -111,8 +112,7 @@ function commonEndCondition(state: NodeState, leader: LeaderState): { reason: En
   }
   const lossProblem = nodeLossProblem(state, manifest.onNodeLoss);
   if (lossProblem !== null) return { reason: 'node-lost', message: lossProblem };
-  const message = strandedWorkProblem(state);
-  return message === null ? null : { reason: state.chain.phase === 'claiming' ? 'setup-failed' : 'node-lost', message };
+  return strandedWorkProblem(state);
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */

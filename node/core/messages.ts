@@ -123,6 +123,7 @@ export type EndReason =
   | 'coordinator-lost'
   | 'quorum-lost'
   | 'setup-failed'
+  | 'target-unresolved'
   | 'unplaceable'
   | 'capacity-never-reached'
   | 'wall-limit'

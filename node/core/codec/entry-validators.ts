@@ -77,7 +77,11 @@ const workShape = eitherOf(
   oneOf('all'),
   listShape(integerOf(HOOK_WORK, TROUBLE_LIMITS.groupsMax - 1), TROUBLE_LIMITS.groupsMax - HOOK_WORK),
 );
-const troubleShape = fields<Trouble>({ work: workShape, message: textOf(TROUBLE_LIMITS.messageLengthMax) });
+const troubleShape = fields<Trouble>({
+  work: workShape,
+  message: textOf(TROUBLE_LIMITS.messageLengthMax),
+  isUnresolvedTarget: optionalShape(flagShape),
+});
 const exclusionShape = fields<Exclusion>({ seq: countShape, work: workShape, hasStartedSetup: flagShape });
 
 /** A record, so that a reason added to messages.ts does not compile until it is listed here. */
@@ -90,6 +94,7 @@ const END_REASONS: Readonly<Record<EndReason, true>> = {
   'coordinator-lost': true,
   'quorum-lost': true,
   'setup-failed': true,
+  'target-unresolved': true,
   unplaceable: true,
   'capacity-never-reached': true,
   'wall-limit': true,

@@ -6,7 +6,7 @@ import { append } from '../append.ts';
 import { canRun } from '../assign.ts';
 import { isLargeSwarm } from '../config.ts';
 import type { Effects } from '../events.ts';
-import type { RosterMember } from '../messages.ts';
+import type { EndReason, RosterMember } from '../messages.ts';
 import { sinceT0Ms } from '../owned-shards.ts';
 import type { LeaderState, NodeState } from '../state.ts';
 import { nodeName } from '../view.ts';
@@ -44,20 +44,28 @@ export function confirmExclusions(state: NodeState, effects: Effects, leader: Le
   append(state, effects, 'roster', { term, previous: chain.tip, manifest: null, add, movableFromMs });
 }
 
-function explain(state: NodeState, members: readonly RosterMember[], part: number): string | null {
+interface StrandedWork {
+  readonly reason: EndReason;
+  readonly message: string;
+}
+
+function explain(state: NodeState, members: readonly RosterMember[], part: number): StrandedWork | null {
   const nodes = members
     .filter((member) => isExcluded(member, part))
     .map(({ node }) => {
       const found = state.facts.troubles.get(node)?.preflight?.body.troubles ?? [];
-      return { name: nodeName(state, node), troubles: found.filter(({ work }) => includesWork(work, part)).map(({ message }) => message) };
+      return { name: nodeName(state, node), causes: found.filter(({ work }) => includesWork(work, part)) };
     });
-  const sentences = troubleSentences(nodes);
+  const sentences = troubleSentences(nodes.map(({ name, causes }) => ({ name, troubles: causes.map(({ message }) => message) })));
   if (sentences.length === 0) return null;
-  return `no usable node: ${sentences.join('; ')}`.slice(0, TROUBLE_LIMITS.messageLengthMax).toWellFormed();
+  const message = `no usable node: ${sentences.join('; ')}`.slice(0, TROUBLE_LIMITS.messageLengthMax).toWellFormed();
+  if (state.chain.phase !== 'claiming') return { reason: 'node-lost', message };
+  const isResolvedNowhere = nodes.every(({ causes }) => causes.some(({ isUnresolvedTarget }) => isUnresolvedTarget));
+  return { reason: isResolvedNowhere ? 'target-unresolved' : 'setup-failed', message };
 }
 
-/** Returns the troubles that leave remaining work without a node, or null if there are none. */
-export function strandedWorkProblem(state: NodeState): string | null {
+/** Returns why the run must end if troubles leave remaining work without a node, and otherwise null. */
+export function strandedWorkProblem(state: NodeState): StrandedWork | null {
   const { plan, assignment, chain, facts } = state;
   if (plan === null || assignment === null || facts.troubles.size === 0) return null;
   const members = troubledMembers(state);

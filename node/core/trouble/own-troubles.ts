@@ -14,9 +14,9 @@ function withinLimits(troubles: readonly Trouble[]): Trouble[] {
   const { perEntryMax, messageLengthMax } = TROUBLE_LIMITS;
   const rest = troubles.slice(perEntryMax - 1);
   const last = rest.length > 1 ? [{ work: combinedWork(rest), message: `found ${rest.length} more problems` }] : rest;
-  return [...troubles.slice(0, perEntryMax - 1), ...last].map(({ work, message }) => ({
-    work,
-    message: message.slice(0, messageLengthMax).toWellFormed(),
+  return [...troubles.slice(0, perEntryMax - 1), ...last].map((trouble) => ({
+    ...trouble,
+    message: trouble.message.slice(0, messageLengthMax).toWellFormed(),
   }));
 }
 

@@ -13,6 +13,8 @@ export interface Trouble {
   readonly work: Work;
   /** Completes a sentence that begins with the names of one or more nodes, as in "cannot load the scenario: ...". */
   readonly message: string;
+  /** If all nodes have such a trouble, the scenario is wrong rather than the machines. */
+  readonly isUnresolvedTarget?: boolean;
 }
 
 /** The coordinator's confirmation of a member's preflight. */

@@ -42,6 +42,7 @@ const endReasonSchema = schemaOf<EndReason>()(
     'contract-broken',
     'internal-fault',
     'storage-failed',
+    'target-unresolved',
   ]),
 );
 

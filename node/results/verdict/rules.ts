@@ -78,6 +78,7 @@ export const VERDICT_TABLE: readonly VerdictRule[] = [
   hookRow(HOOK_THREW, 'simulatorBrokeContract', 'threw an exception'),
   hookRow(HOOK_ABORTED, 'abortedByScenario', 'aborted the test'),
   endRow('setup-failed', 'setupFailed', 'The setup of the scenario, a group or the meetings failed.', 'the load did not start'),
+  endRow('target-unresolved', 'badConfiguration', 'No machine could resolve the name of a target.', 'the load did not start'),
   endRow(
     'unplaceable',
     'capacityNeverReached',

@@ -54,9 +54,7 @@ function troublesOfLack({ cause, groups, isInHooks, isInMeetings }: Lack, labels
 }
 
 export function preflightTroubles({ scenario, labels, missingPrograms, unresolved }: PreflightFindings): Trouble[] {
-  const lacks = [
-    ...missingPrograms.map((problem) => programLack(scenario, problem)),
-    ...[...unresolved].sort().map(([host, reason]) => hostLack(scenario, host, reason)),
-  ];
-  return lacks.flatMap((lack) => troublesOfLack(lack, labels));
+  const programTroubles = missingPrograms.flatMap((problem) => troublesOfLack(programLack(scenario, problem), labels));
+  const hostTroubles = [...unresolved].sort().flatMap(([host, reason]) => troublesOfLack(hostLack(scenario, host, reason), labels));
+  return [...programTroubles, ...hostTroubles.map((trouble) => ({ ...trouble, isUnresolvedTarget: true }))];
 }

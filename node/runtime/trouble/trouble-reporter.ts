@@ -46,7 +46,7 @@ export class TroubleReporter {
     // A host name is in lower case, even if it contains a secret.
     for (const value of run.scenario.secrets.values) for (const form of [value, value.toLowerCase()]) this.#redactor.add(form);
     const found = pool === null ? [] : await this.#check(run, pool);
-    const troubles = found.map(({ work, message }) => ({ work, message: this.#redactor.name(message) }));
+    const troubles = found.map((trouble) => ({ ...trouble, message: this.#redactor.name(trouble.message) }));
     this.#init.emit({ type: 'preflight-finished', troubles });
   }
 

@@ -170,6 +170,21 @@ describe('a run ends', () => {
     });
   });
 
+  it.each([
+    ['target-unresolved', ['n0', 'n1', 'n2']],
+    ['setup-failed', ['n0']],
+  ])('with %s when no node is usable, and %j cannot resolve a target', (reason, unresolvedOn) => {
+    const story = createStory(3, STORY_PLAN, ['prepare', 'provision']);
+    submit(story);
+    story.until(2000);
+    for (const node of ['n0', 'n1', 'n2']) {
+      const trouble = { work: 'all', message: 'cannot run the scenario', isUnresolvedTarget: unresolvedOn.includes(node) } as const;
+      story.dispatch(node, { type: 'preflight-finished', troubles: [trouble] });
+    }
+    story.until(4000);
+    expect(endingOf(story)).toMatchObject({ reason });
+  });
+
   it('when its time limit has passed', () => {
     const story = started({ wallMsMax: 9000 });
     expect(endOf(story)).toMatchObject({ reason: 'wall-limit' });

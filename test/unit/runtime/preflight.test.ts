@@ -46,7 +46,7 @@ it.each([
   ['cdn.test', 'all'],
 ])('declines the work that needs %s', async (host, work) => {
   const { troubles } = await preflight('us', [host]);
-  expect(troubles).toEqual([{ work, message: expect.stringContaining('.test does not resolve: no such host') }]);
+  expect(troubles).toEqual([{ work, message: expect.stringContaining('.test does not resolve: no such host'), isUnresolvedTarget: true }]);
   expect(troubles[0]?.message).not.toMatch(/hunter/i);
 });
 

@@ -159,6 +159,7 @@ const ends: readonly [EndReason, ExitName][] = [
   ['coordinator-lost', 'quorumLost'],
   ['quorum-lost', 'quorumLost'],
   ['setup-failed', 'setupFailed'],
+  ['target-unresolved', 'badConfiguration'],
   ['unplaceable', 'capacityNeverReached'],
   ['capacity-never-reached', 'capacityNeverReached'],
   ['wall-limit', 'budgetReached'],
