@@ -46,6 +46,32 @@ describe('a node with a defect', () => {
     expect([reason, troubles]).toEqual(['completed', ['n01 cannot load the scenario: hashes differ']]);
   });
 
+  it('is excluded together with others in a large swarm', () => {
+    const nodes = Array.from({ length: 12 }, (_, index) => ({
+      ...base.nodes[0]!,
+      index,
+      id: `n${index}`,
+      ...(index > 1 && { defect: { work: 'all', lacksPlan: false, checkMs: 300 * index, when: 'always' } as const }),
+    }));
+    const decidedMs: number[] = [];
+    // The size in the ticket makes a swarm large, and few nodes keep the test short.
+    const event: Sabotage['event'] = (event, { state }) => {
+      if (state!.chain.phase === 'claiming') Object.assign(state!.config, { expectNodes: 100 });
+      return event;
+    };
+    const { failure } = runSeed(base.seed, {
+      spec: faultFreeSpec({ nodes, expectNodes: nodes.length }),
+      sabotage: { event },
+      watch: ({ eventQueue }) => ({
+        afterStep(_node, _event, { persist }) {
+          if (persist.some(({ kind, body }) => kind === 'roster' && body.manifest === null)) decidedMs.push(eventQueue.nowMs);
+        },
+      }),
+    });
+    expect(failure?.message).toBeUndefined();
+    expect(decidedMs.length).toBeOneOf([2, 3]);
+  });
+
   it('gives up the setup and one group, and runs the other', () => {
     const { reason, groupsByNode } = observe(withDefect(everyNode.slice(0, -1), { work: [0, HOOK_WORK] }));
     expect(reason).toBe('completed');
