@@ -5,6 +5,9 @@ import type { Claim } from '../../../node/core/messages.ts';
 import type { SimNode, SimWorld } from '../world.ts';
 import { type Checker, failGuarantee } from './checker.ts';
 
+const failClaimCount = (shard: number, times: number): void =>
+  failGuarantee('P3', `shard ${shard} was claimed ${times} times in a run without faults`);
+
 export function checkOneOwner(world: SimWorld): Checker {
   const running = new Map<number, { node: SimNode; claim: Claim }>();
   /** The key `node shard.epoch` of every claim written, and the number of claims per shard. */
@@ -20,11 +23,11 @@ export function checkOneOwner(world: SimWorld): Checker {
           exchanges += 1;
         if (entry.kind !== 'claim') continue;
         for (const claim of entry.body.claims) {
-          const isRepeated = claimed.has(keyOf(node, claim)) || (timesClaimed.has(claim.shard) && node.state?.chain.phase !== 'claiming');
-          if (world.spec.isFaultFree && isRepeated)
-            failGuarantee('P3', `${node.id} claims shard ${claim.shard} again in a run without faults`);
+          const times = (timesClaimed.get(claim.shard) ?? 0) + 1;
+          const isExchange = times <= 1 + exchanges && node.state?.chain.phase === 'claiming' && !claimed.has(keyOf(node, claim));
+          if (world.spec.isFaultFree && times > 1 && !isExchange) failClaimCount(claim.shard, times);
           claimed.add(keyOf(node, claim));
-          timesClaimed.set(claim.shard, (timesClaimed.get(claim.shard) ?? 0) + 1);
+          timesClaimed.set(claim.shard, times);
         }
       }
     },
@@ -45,10 +48,7 @@ export function checkOneOwner(world: SimWorld): Checker {
     },
     atEnd() {
       if (!world.spec.isFaultFree) return;
-      for (const shard of world.spec.plan.shards) {
-        const times = timesClaimed.get(shard.id) ?? 0;
-        if (times < 1 || times > 1 + exchanges) failGuarantee('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
-      }
+      for (const { id } of world.spec.plan.shards) if (!timesClaimed.has(id)) failClaimCount(id, 0);
     },
   };
 }
