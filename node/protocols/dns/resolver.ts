@@ -44,6 +44,8 @@ interface Entry {
   /** The lookup in flight. A lookup that spans a whole refresh interval is reported as failed, because the run may end first. */
   flight: { readonly startedMs: number; isReported: boolean } | null;
   isPrefetched: boolean;
+  /** Set while a prefetched name has neither resolved nor been used. It may belong to a group that only other nodes run. */
+  isSpeculative: boolean;
   idleRefreshes: number;
   /** Set while callers wait for the lookup. */
   wait: { readonly callbacks: ((result: LookupResult) => void)[]; readonly timer: TimerEntry } | null;
@@ -70,6 +72,7 @@ export class Resolver {
     if (isIP(host) !== 0) return callback([host]);
     const entry = this.#entryOf(host);
     entry.idleRefreshes = 0;
+    entry.isSpeculative = false;
     const isExpired = entry.result instanceof LookupError && this.nowMs() - entry.resultAtMs >= NEGATIVE_CACHE_MS;
     if (entry.result !== null && !isExpired) return callback(entry.result);
     if (entry.wait === null) {
@@ -97,7 +100,9 @@ export class Resolver {
     const { clock } = this.#init;
     const timeout = Promise.withResolvers<void>();
     const timer = clock.at(clock.nowMs() + waitMsMax, timeout.resolve);
-    await Promise.race([Promise.allSettled(names.map((name) => this.addressesOf(name))), timeout.promise]);
+    const lookups = names.map((name) => this.addressesOf(name));
+    for (const name of names) this.#entryOf(name).isSpeculative = true;
+    await Promise.race([Promise.allSettled(lookups), timeout.promise]);
     clock.cancel(timer);
   }
 
@@ -138,6 +143,7 @@ export class Resolver {
       resultAtMs: -Infinity,
       flight: null,
       isPrefetched: false,
+      isSpeculative: false,
       idleRefreshes: 0,
       wait: null,
       waitStartMs: -Infinity,
@@ -172,8 +178,10 @@ export class Resolver {
     this.#init.lookup(entry.name).then(finish, finish);
   }
 
-  #report({ flight }: Entry, error: LookupError | null): void {
-    if (flight === null || flight.isReported) return;
+  #report(entry: Entry, error: LookupError | null): void {
+    const { flight } = entry;
+    if (error === null) entry.isSpeculative = false;
+    if (flight === null || flight.isReported || entry.isSpeculative) return;
     flight.isReported = true;
     this.observer?.onLookup(this.nowMs() - flight.startedMs, error);
   }

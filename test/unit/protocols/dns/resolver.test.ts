@@ -88,6 +88,18 @@ it.each([
   expect(server.queries).toBe(queries);
 });
 
+it('reports the failed lookups of a prefetched name only once the load uses it', async () => {
+  const { clock, resolver, resolve } = createFixture('ENOTFOUND');
+  const codes: unknown[] = [];
+  resolver.observer = { onLookup: (_durationMs, error) => codes.push(error?.code), onFailover: () => {} };
+  void resolver.prefetch(['shop'], 1000);
+  await clock.advance(2.5 * REFRESH_MS);
+  expect(codes).toEqual([]);
+  resolve();
+  await clock.advance(100);
+  expect(codes).toEqual(['ENOTFOUND']);
+});
+
 it('rotates over the preferred family, unless a client already has an address', () => {
   const { connect, firstChoices } = createFixture([B, A, '::1', C]);
   const [before, kept, after] = [firstChoices(2), connect(A).address, firstChoices(4)];
