@@ -14,7 +14,8 @@ import type { LoadedRun } from '../load-run.ts';
 const REPORTED_MS = 2000;
 
 export interface LostLoadInit {
-  readonly state: NodeState;
+  /** The statistics thread has only a part of the node's state. */
+  readonly state: Pick<NodeState, 'facts' | 'chain' | 'assignmentState'>;
   readonly run: Pick<LoadedRun, 'scenario' | 'plan'>;
   readonly aggregate: Pick<Aggregate, 'nodes' | 'claimsJudged'>;
   readonly scales: readonly ScaleCommand[];
@@ -34,7 +35,7 @@ export function lostLoadOf(
     const shard = run.plan.shards[Number.parseInt(key, 10)];
     if (shard?.groupIndex !== group.index || state.facts.completions.has(`${key}/${holder}`)) continue;
     const node = lostNodes.find((lost) => lost.node === holder);
-    const lastKey = claimKey(shard.id, state.assignment?.epochs[shard.id] ?? 0);
+    const lastKey = claimKey(shard.id, state.assignmentState?.assignment?.epochs[shard.id] ?? 0);
     if (node === undefined || (key !== lastKey && !state.assignmentState?.departures.has(key))) continue;
     const lastWindowMs = (aggregate.nodes.get(holder)?.newestStartMs ?? Number.NEGATIVE_INFINITY) - t0SwarmMs;
     const isResumed = key !== lastKey && reportedClaims.has(lastKey);
