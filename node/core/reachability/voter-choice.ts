@@ -73,7 +73,7 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
   return candidates;
 }
 
-/** A committee never shrinks. An even size tolerates no more failures than the next smaller odd size. */
+/** Vacant seats are kept. An even size tolerates no more failures than the next smaller odd size. */
 const seatsFor = (count: number, currentSize: number): number => Math.max(currentSize, count % 2 === 0 ? count - 1 : count);
 
 function committeeSizeFor(allCandidates: readonly Candidate[], currentSize: number): number {

@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../../core/messages.ts';
 import { concentratedKeys, type ExposedCount } from '../../stats/concentration.ts';
+import { FAILING_ROWS_MAX, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import type { TroubledNode } from '../../stats/trouble-sentences.ts';
 
@@ -11,6 +12,8 @@ interface Tally {
   sum: number;
   fromMs: number;
   toMs: number;
+  /** For errors of endpoints that keep one data row: how many of those endpoints had them. */
+  failingRows?: number;
 }
 
 interface GroupErrors {
@@ -26,6 +29,8 @@ const CAUSES_MAX = 64;
 const GROUPS_MAX = 256;
 /** The windows of different nodes are not aligned, so an outage of the target can appear this much later in some. */
 const ONSET_MS = 2000;
+/** A node reports the death of a worker itself, and rows run out on whichever node has the shard. */
+const IGNORED_CAUSES: ReadonlySet<string> = new Set(['worker-died', 'data-exhausted']);
 
 function addTo(tallies: Map<NodeId, Tally>, node: NodeId, { startMs, durationMs }: Window, amount: number): void {
   const tally = tallies.get(node) ?? { sum: 0, fromMs: startMs, toMs: startMs };
@@ -48,12 +53,29 @@ export function addNodeErrors(groups: NodeErrors, node: NodeId, window: Window, 
     if (tallies !== undefined) addTo(tallies, node, window, endpointMs);
   }
   for (const { group, cause, count } of window.errors) {
-    // The node reports the death of a worker itself.
-    const byCause = cause !== 'worker-died' && isGroupCounted(group) ? groupOf(groups, group)?.byCause : undefined;
+    const byCause = !IGNORED_CAUSES.has(cause) && isGroupCounted(group) ? groupOf(groups, group)?.byCause : undefined;
     if (byCause?.has(cause) === false && byCause.size < CAUSES_MAX) byCause.set(cause, new Map());
     const tallies = byCause?.get(cause);
     if (tallies !== undefined) addTo(tallies, node, window, count);
   }
+  if (window.errors.length > 0) addFailingRows(groups, node, window);
+}
+
+/** Only windows that have the error count, so that the result does not depend on their order. */
+function addFailingRows(groups: NodeErrors, node: NodeId, { series, errors }: Window): void {
+  for (const { metric, tags, data } of series) {
+    if (metric !== METRIC.failingRows || data.kind !== 'gauge') continue;
+    const error = errors.find(({ group, cause }) => group === tags.group && cause === tags.cause);
+    const tally = error && groups.get(error.group)?.byCause.get(error.cause)?.get(node);
+    if (tally !== undefined) tally.failingRows = Math.max(tally.failingRows ?? 0, data.last);
+  }
+}
+
+/** A bad data row fails again and again on its node, whereas a problem of the node affects most of its endpoints. */
+function isExplainedByRows(errors: Tally | undefined, load: Tally | undefined): boolean {
+  if (errors?.failingRows === undefined || load === undefined || errors.failingRows >= FAILING_ROWS_MAX) return false;
+  const meanEndpoints = load.sum / (load.toMs - load.fromMs);
+  return errors.failingRows <= Math.max(1, meanEndpoints / 2);
 }
 
 /** A node without errors counts only if its windows reach well past the first error, because later ones may be in transit. */
@@ -75,7 +97,9 @@ function errorTroubles(groups: NodeErrors): Map<NodeId, string[]> {
   const troubles = new Map<NodeId, string[]>();
   for (const [group, { endpointMs, byCause }] of groups) {
     for (const [cause, errors] of byCause) {
-      const nodes = concentratedKeys(exposedCounts(errors, endpointMs));
+      const nodes = concentratedKeys(exposedCounts(errors, endpointMs)).filter(
+        (node) => !isExplainedByRows(errors.get(node), endpointMs.get(node)),
+      );
       const message = `had ${nodes.length === errors.size ? 'all' : 'most'} of the '${cause}' errors of group ${group}, which other nodes also ran`;
       for (const node of nodes) troubles.set(node, [...(troubles.get(node) ?? []), message].sort());
     }

@@ -129,6 +129,7 @@ const groupSummarySchema = named(
         repeatedMax: count('Upper bound on the work that ran more than once.'),
         skippedMax: count('Upper bound on the work that never ran.'),
         interruptedMax: count('Upper bound on the other work that was cut off. A session starts again, and an iteration does not.'),
+        rowsDiscardedMax: count('Upper bound on the unique rows that a crash left unused, other than those of skipped work.'),
         sessionsNotResumed: count('Upper bound on the unfinished sessions of lost shards that no node took over.'),
       })
       .optional()

@@ -27,6 +27,11 @@ export const TAINT_CAUSES = {
     detection: 'Load is missing after a worker process exited.',
     advice: "the worker's output is in workers.log in the folder of its node",
   },
+  handover: {
+    reason: 'a node handed over its load',
+    detection: 'Load is missing after a load node left gracefully.',
+    advice: 'keep the nodes until the run ends, or shorten `gracefulStop`: a node hands over only once all its endpoints have stopped',
+  },
   throttled: {
     reason: "the container's CPU limit throttled the generator",
     detection: '`nr_throttled` in `cpu.stat` of an enclosing cgroup (v1 or v2) rose in more than 25% of the periods.',

@@ -13,7 +13,7 @@ export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<Gro
     const found = selectMetric(aggregate, METRIC.restartWork, { group: facts.group, ...tags });
     return found?.kind === 'counter' ? found.sum : 0;
   };
-  const sessionsNotResumed = Math.min(facts.lostLoad?.sessionsNotResumed ?? 0, incompleteSessions(aggregate, facts));
+  const sessionsNotResumed = Math.min(facts.lostLoad?.sessionsNotResumed ?? 0, incompleteSessions(aggregate, facts, true));
   if (sum({}) + sessionsNotResumed === 0) return {};
   return {
     restartWork: {
@@ -21,6 +21,7 @@ export function restartWorkOf(aggregate: Aggregate, facts: GroupFacts): Pick<Gro
       repeatedMax: sum({ outcome: 'repeated' }),
       skippedMax: sum({ outcome: 'skipped' }),
       interruptedMax: sum({ outcome: 'interrupted' }),
+      rowsDiscardedMax: sum({ outcome: 'discarded' }),
       sessionsNotResumed,
     },
   };
@@ -33,6 +34,7 @@ function groupText({ group, restartWork: work }: GroupSummary): string[] {
     ...part(work.repeatedMax, work.unit, 'repeated'),
     ...part(work.skippedMax, work.unit, 'skipped'),
     ...part(work.interruptedMax, work.unit, 'cut off'),
+    ...part(work.rowsDiscardedMax, 'unique row', 'left unused'),
     ...part(work.sessionsNotResumed, 'session', 'not resumed'),
   ];
   return [`${group} had ${parts.join(', ')}`];

@@ -23,6 +23,8 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.finished,
   METRIC.failed,
   METRIC.completed,
+  METRIC.partial,
+  METRIC.failingRows,
   METRIC.restartWork,
   METRIC.delivered,
   METRIC.streams,

@@ -354,6 +354,24 @@ function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'wa
   return { warmUp: { durationMs: facts.warmUpMs, after } };
 }
 
+function departureFacts(
+  aggregate: Aggregate,
+  facts: SummaryFacts,
+): Pick<VerdictFacts, 'onNodeLoss' | 'nodesLoad' | 'nodesLost' | 'nodesLostUnderLoad' | 'hasNodeLeft' | 'hasNodeDied'> {
+  const losses = plannedLossesOf(facts);
+  const lostLoadNodes = facts.nodes.filter(
+    ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
+  );
+  return {
+    onNodeLoss: facts.onNodeLoss,
+    nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
+    nodesLost: lostLoadNodes.length,
+    nodesLostUnderLoad: lostLoadNodes.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
+    hasNodeLeft: facts.nodes.some(({ role, state }) => role === 'load' && state === 'left'),
+    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoadNodes, facts.endSwarmMs),
+  };
+}
+
 const teardownFacts = ({ teardownFailures, teardownProblem, meetingsLeft }: SummaryFacts) => ({
   teardownFailures,
   teardownProblem,
@@ -410,9 +428,6 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
   const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
   const outages = outagesOf(aggregate, facts);
   const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-  const lostLoadNodes = facts.nodes.filter(
-    ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
-  );
   const webrtc = webrtcSummary(aggregate, facts.groups);
   const requests = summarizeRequests(aggregate, facts.types, durationMs);
   const delivery = deliverySummary(aggregate, facts.groups);
@@ -436,11 +451,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ),
     ...(delivery.length === 0 ? {} : { delivery, requests, wrongResponses: wrongResponseTexts(aggregate) }),
     lostTransports: lostTransportTexts(aggregate),
-    onNodeLoss: facts.onNodeLoss,
-    nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
-    nodesLost: lostLoadNodes.length,
-    nodesLostUnderLoad: lostLoadNodes.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
-    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoadNodes, facts.endSwarmMs),
+    ...departureFacts(aggregate, facts),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
     taintCause: mostFrequentTaintCause(integrity.taintedReasons),

@@ -83,6 +83,8 @@ export interface VerdictFacts {
   readonly nodesLostUnderLoad: number;
   /** A node died under load, even if it was restarted or declared lost only after the load had ended. */
   readonly hasNodeDied?: boolean;
+  /** A load node left gracefully before the run ended. */
+  readonly hasNodeLeft?: boolean;
   readonly windows: number;
   readonly taintedShare: number;
   /** The most frequent cause of the tainted windows, if the nodes measured one. */

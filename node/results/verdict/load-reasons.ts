@@ -10,8 +10,10 @@ import { describeGroups } from './rule.ts';
 
 export const causeSuffix = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
 
-export const shortfallCause = ({ nodesLostUnderLoad, hasNodeDied, taintCause }: VerdictFacts): TaintCause | undefined =>
-  nodesLostUnderLoad > 0 || hasNodeDied === true ? 'node-lost' : taintCause;
+export function shortfallCause({ nodesLostUnderLoad, hasNodeDied, hasNodeLeft, taintCause }: VerdictFacts): TaintCause | undefined {
+  if (nodesLostUnderLoad > 0 || hasNodeDied === true) return 'node-lost';
+  return hasNodeLeft === true && taintCause !== 'worker-died' ? 'handover' : taintCause;
+}
 
 const toleratedFraction = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
 

@@ -8,7 +8,7 @@ import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric, type WindowGap } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
-import { LOST_PART } from '../schemas/lost-parts.ts';
+import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
 
 export interface MissingLoad {
   /** Missing fraction of the group's planned endpoint time, from 0 to 1. */
@@ -34,10 +34,20 @@ interface LoadPoint {
   readonly missing: number;
 }
 
-/** Returns how many sessions can be missing. One that has done its work is not, even if its node dies before its planned end. */
-export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined): number {
-  const completed = facts && selectMetric(aggregate, METRIC.completed, { group: facts.group });
-  return facts !== undefined && completed?.kind === 'counter' ? Math.max(0, facts.sessionsDue - completed.sum) : Number.POSITIVE_INFINITY;
+/**
+ * Returns how many sessions can be missing. One that has done its work is not, even if its node dies before its planned end.
+ * Nor has a departure of a node or worker affected any other session that ran from its start to its end, though a stall may have.
+ */
+export function incompleteSessions(aggregate: Aggregate, facts: GroupFacts | undefined, hasDeparture: boolean): number {
+  if (facts === undefined) return Number.POSITIVE_INFINITY;
+  const countOf = (metric: string): number => {
+    const found = selectMetric(aggregate, metric, { group: facts.group });
+    return found?.kind === 'counter' ? found.sum : 0;
+  };
+  const completed = countOf(METRIC.completed);
+  if (completed === 0) return Number.POSITIVE_INFINITY;
+  const uninterrupted = hasDeparture ? countOf(METRIC.finished) + countOf(METRIC.failed) - countOf(METRIC.partial) : 0;
+  return Math.max(0, facts.sessionsDue - Math.max(completed, uninterrupted));
 }
 
 /** The levels cannot show a gap that lies mostly in the first or last seconds of the run, but the loss of a node does. */
@@ -57,7 +67,8 @@ export function missingLoad(
     endSwarmMs,
     plannedCurve,
     groups: groupFacts,
-  }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'> & Partial<Pick<SummaryFacts, 'groups'>>,
+    nodes = [],
+  }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'> & Partial<Pick<SummaryFacts, 'groups' | 'nodes'>>,
   excludedSpans: readonly TimeSpan[] = [],
 ): ReadonlyMap<string, MissingLoad> {
   const { timeline } = aggregate;
@@ -66,9 +77,11 @@ export function missingLoad(
   if (t0SwarmMs === null || endSwarmMs === null || curveMs <= 0) return found;
   const pointMs = 1000 * timeline.stepS;
   const lengthMs = endSwarmMs - t0SwarmMs;
+  const hasDeparture =
+    nodes.some(({ role, state }) => role === 'load' && state !== 'finished') || hasLostPart([...aggregate.taintedReasons.keys()]);
   for (const { name, active } of groups) {
     const facts = groupFacts?.find(({ group }) => group === name);
-    const missingMax = incompleteSessions(aggregate, facts);
+    const missingMax = incompleteSessions(aggregate, facts, hasDeparture);
     const plannedMinAround = (fromMs: number, toMs: number): number => {
       if (fromMs < UNCERTAINTY_MS || toMs + UNCERTAINTY_MS > lengthMs) return 0;
       const nearby = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);

@@ -99,6 +99,8 @@ class ClaimRunner implements ClaimLoad {
   #ownedStops = 0;
   /** Sessions waiting for their turn to restart. */
   readonly #restarting = new Set<number>();
+  /** Postponed sessions, whose end is no longer that of the plan. */
+  readonly #late = new Set<number>();
   #timer: TimerEntry | null = null;
   #isStopping = false;
   #hasEnded = false;
@@ -182,6 +184,7 @@ class ClaimRunner implements ClaimLoad {
     const atMs = this.#replannedMs - t0Ms;
     const plannedByKey = new Map(sessions.map((session) => [keyOf(session), session]));
     for (const [key, running] of this.#active) {
+      if (this.#late.has(key)) continue;
       const session = plannedByKey.get(key);
       if (session === undefined || session.stopMs <= atMs) running.leave('leave', gracefulStopMs);
       else running.leaveAt(t0Ms + session.stopMs);
@@ -250,6 +253,7 @@ class ClaimRunner implements ClaimLoad {
     const { timers, takeRestart, postponed } = this.#init;
     const atMs = takeRestart();
     const session = postponed.has(planned) ? { ...planned, stopMs: atMs - t0Ms + planned.stopMs - planned.startMs } : planned;
+    if (session !== planned) this.#late.add(keyOf(session));
     this.#restarting.add(keyOf(session));
     timers.at(atMs, () => {
       this.#restarting.delete(keyOf(session));

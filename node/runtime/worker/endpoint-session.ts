@@ -67,8 +67,11 @@ export interface SessionScope {
   readonly onCapture?: ((name: string, value: string) => void) | undefined;
 }
 
-/** `completed` and `gave-up`: it ended by itself. `left`: its planned time was up. `stopped`: its claim was stopped. */
-export type SessionEnd = 'completed' | 'gave-up' | 'left' | 'stopped';
+/**
+ * `completed` and `gave-up`: it ended by itself. `left`: its planned time was up. `drained`: the run ended gracefully.
+ * `stopped`: its claim was handed over, or stopped at once.
+ */
+export type SessionEnd = 'completed' | 'gave-up' | 'left' | 'drained' | 'stopped';
 
 /** Called once per session, when its endpoint has finished or been abandoned. */
 export type OnSessionEnd = (planned: PlannedSession, end: SessionEnd) => void;
@@ -202,6 +205,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     return (cause, example, fields) => {
       this.#hasFailed = true;
       this.#scope.group.sessions.hit(this.planned.meetingIndex);
+      this.#scope.group.failingRows?.add(cause, this.planned.endpointIndex);
       this.#scope.group.reportTargetError(cause, example, fields);
     };
   }
@@ -414,11 +418,12 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     if (this.#handover?.timer) timers.cancel(this.#handover.timer);
     const end = this.#kindOfEnd(hasFailed);
     // An iteration that a stop cut off stays in flight, so that the shard's next owner reports it.
-    if (end !== 'stopped') this.#iterations?.end();
+    if (end !== 'stopped' && end !== 'drained') this.#iterations?.end();
     this.#onEnd(this.planned, end);
   }
 
   #kindOfEnd(hasFailed: boolean): SessionEnd {
+    if (this.leaving === 'drain' && this.#handover === null) return 'drained';
     if (this.leaving !== null) return this.leaving === 'leave' ? 'left' : 'stopped';
     return hasFailed || this.#abandoned?.length ? 'gave-up' : 'completed';
   }

@@ -18,6 +18,7 @@ import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { type GroupClient, prepareWithClients } from './client-factories.ts';
+import { FailingRows } from './failing-rows.ts';
 import { GroupIterations } from './iterations.ts';
 import { WorkCounters } from './progress/work-counters.ts';
 import { createSessionCounters, type SessionCounters } from './session-counters.ts';
@@ -59,6 +60,8 @@ export interface WorkerGroup {
   readonly sessions: SessionCounters;
   readonly iterations: GroupIterations;
   readonly workCounters: WorkCounters;
+  /** Null unless each endpoint keeps one data row. */
+  readonly failingRows: FailingRows | null;
   /** Whether a handover waits for sessions even before one has been seen to end by itself. */
   readonly mayEndItself: boolean;
   /** True if each session takes a new data row, because its type has no iterations of its own. */
@@ -143,6 +146,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
     workCounters: new WorkCounters(recorder, work.iterates),
+    failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     reportTargetError: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),

@@ -13,6 +13,8 @@ export const METRIC = {
   delivered: 'ep_delivered',
   streams: 'ep_streams',
   completed: 'ep_completed',
+  partial: 'ep_partial',
+  failingRows: 'ep_failing_rows',
   restartWork: 'ep_restart_work',
   checks: 'checks',
   dataSent: 'data_sent',
@@ -36,6 +38,9 @@ export const METRIC = {
   /** Derived from ErrorCount, with tags group, side and cause. */
   errors: 'errors',
 } as const;
+
+/** A worker stops counting `ep_failing_rows` here, because it must remember each endpoint. */
+export const FAILING_ROWS_MAX = 20;
 
 /** Identifies the gauges in which workers report the load levels within a second (see results/aggregate/peaks.ts). */
 export const isLoadLevel = (series: Series): series is Series & { readonly data: { readonly kind: 'gauge' } } =>
@@ -100,12 +105,25 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     help: 'endpoint sessions that did all their work before their planned end, without a restart',
   },
   {
+    name: METRIC.partial,
+    kind: 'counter',
+    unit: 'count',
+    help: 'ended sessions that were handed over, stopped at once, or resumed after a restart',
+  },
+  {
+    name: METRIC.failingRows,
+    kind: 'gauge',
+    unit: 'count',
+    help: `endpoints that keep one data row and have had an error, up to ${FAILING_ROWS_MAX} for each worker and cause`,
+    tags: ['cause'],
+  },
+  {
     name: METRIC.restartWork,
     kind: 'counter',
     unit: 'count',
-    help: 'upper bound on the iterations or sessions that were repeated, skipped or interrupted because a shard restarted',
+    help: 'upper bound on the work that restarts of shards repeated, skipped or interrupted, and on the unique rows that they discarded',
     tags: ['outcome', 'unit'],
-    tagValues: { outcome: ['repeated', 'skipped', 'interrupted'], unit: ['iteration', 'session'] },
+    tagValues: { outcome: ['repeated', 'skipped', 'interrupted', 'discarded'], unit: ['iteration', 'session', 'row'] },
   },
   { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },

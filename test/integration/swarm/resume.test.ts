@@ -17,7 +17,7 @@ const UNIQUE_ROWS = { data: 'rows' };
 const steady = (endpoints: number) => ({ endpoints, shape: [{ step: '100%', for: '10m' }] });
 const twoSteps = [{ url: '/a${data.row}' }, { url: '/b${data.row}' }];
 
-async function setUp(behavior: (url: string) => object, group: object, heldPath = '') {
+async function setUp(behavior: (url: string) => object, group: object, heldPath = '', shardEndpoints = 100) {
   const paths: string[] = [];
   let held: ServerResponse | undefined;
   const server = createServer(({ url = '' }, response) => {
@@ -35,7 +35,7 @@ async function setUp(behavior: (url: string) => object, group: object, heldPath 
   const target = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const scenario = JSON.stringify({
     name: 'resume',
-    shards: { endpoints: 100 },
+    shards: { endpoints: shardEndpoints },
     ...('data' in group && { data: { rows: { file: 'rows.csv', per: 'iteration', unique: true } } }),
     groups: { users: { type: 'http', load: steady(1), behavior: behavior(`http://${target}`), ...group } },
   });
@@ -68,7 +68,7 @@ async function setUp(behavior: (url: string) => object, group: object, heldPath 
 const journey = (options: object) => (baseUrl: string) => ({ baseUrl, ...options });
 const reportOf = ({ metric }: WorkerHarness): Record<string, number> =>
   Object.fromEntries(
-    ['repeated', 'skipped', 'interrupted']
+    ['repeated', 'skipped', 'interrupted', 'discarded']
       .map((outcome) => [outcome, counterOf(metric('ep_restart_work', { outcome }))])
       .filter(([, count]) => count !== 0),
   );
@@ -125,6 +125,28 @@ it('arrivals that were due during a handover start late', async () => {
   const lab = await setUp(journey({ repeat: 1, requests: [{ url: '/${data.row}' }] }), group);
   expect(await lab.resume(NOT_STARTED)).toEqual({});
   expect(lab.paths.sort()).toEqual(['0', '1', '2', '3']);
+});
+
+it('a scale command does not end an arrival that started late', async () => {
+  const group = { load: { rate: 1, shape: [{ step: '100%', for: '1s' }] }, stay: '20s' };
+  const lab = await setUp(journey({ repeat: 2, requests: [{ url: '/${endpoint.iteration}' }] }), group, '0');
+  const worker = await lab.start(NOT_STARTED, 60_000);
+  await until('the request is held', () => lab.paths.length > 0);
+  worker.host.handle({ type: 'scale', scale: { group: 'users', atMs: 60_000, factor: 2 } });
+  lab.respond();
+  await worker.waitForMessage('stopped');
+  expect(lab.paths).toEqual(['0', '1']);
+  expect(counterOf(worker.metric('ep_partial'))).toBe(1);
+});
+
+it('endless iterations continue after a crash with the unique rows of another shard', async () => {
+  const lab = await setUp(journey({ think: '5m', requests: [{ url: '/${data.row}' }] }), { ...UNIQUE_ROWS, load: steady(2) }, '', 1);
+  const worker = await lab.start();
+  await until('the first shard runs', () => lab.paths.length === 1);
+  worker.load(worker.shards[1]!, { fromMs: 1000 });
+  await until('the crashed shard runs', () => lab.paths.length === 2);
+  worker.host.handle({ type: 'flush' });
+  expect([lab.paths, reportOf(worker), worker.errors()]).toEqual([['0', '2'], { interrupted: 1, discarded: 2 }, []]);
 });
 
 it('a think time limits the iterations that a crash may have repeated', async () => {

@@ -14,9 +14,9 @@ export interface ClaimProgress extends Pick<ClaimInit, 'sessions' | 'postponed' 
 export function resumeClaim(init: ResumeInit, { workCounters: counters, reportGeneratorError }: WorkerGroup): ClaimProgress {
   const { shard } = init;
   const { progress, fromMs, group } = shard;
-  const { deviation, postponed, discardedRows } = resumeShard(init);
-  if (discardedRows > 0) {
-    const rows = `${plural(discardedRows, 'unique row')} of ${group.options.data?.file}`;
+  const { deviation, postponed, skippedRows } = resumeShard(init);
+  if (skippedRows > 0) {
+    const rows = `${plural(skippedRows, 'unique row')} of ${group.options.data?.file}`;
     reportGeneratorError('data-exhausted', `a shard was restarted after a crash and skips ${rows}, which it may have used before`);
   }
   counters.countDeviation(deviation);
@@ -29,7 +29,8 @@ export function resumeClaim(init: ResumeInit, { workCounters: counters, reportGe
     sessions: init.sessions.filter((session) => session.stopMs > fromMs || postponed.has(session)),
     hasEnded: (session) => progress.hasEnded(session),
     onSessionEnd(session, end) {
-      if (end === 'stopped' || (end === 'gave-up' && retriesAfterRestart)) return;
+      if (end === 'stopped' || session.startMs < fromMs) counters.countPartial();
+      if (end === 'stopped' || end === 'drained' || (end === 'gave-up' && retriesAfterRestart)) return;
       progress.endSession(session);
       if (end === 'completed' && session.startMs >= fromMs) counters.countCompleted();
     },

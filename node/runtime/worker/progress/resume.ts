@@ -1,6 +1,7 @@
 // Prepares a shard to continue from a checkpoint, and bounds the work that is repeated or skipped as a result (P4). After a
 // final checkpoint, only work whose planned time has passed can be lost. After any other, the previous owner may have gone
-// further: that work is done again, unless it takes unique rows, which are skipped instead.
+// further: that work is done again, but never with a unique row that may have been used. Work that has fixed rows is
+// skipped with them, and other work continues with the rows of the worker's other shards.
 
 import type { Checkpoint } from '../../../plan/checkpoint.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
@@ -19,8 +20,8 @@ export interface Resumption {
   readonly deviation: WorkDeviation;
   /** Arrivals that were due during a handover. They start late, with their whole stay. */
   readonly postponed: ReadonlySet<PlannedSession>;
-  /** Unique rows that are given up. They count as skipped work. */
-  readonly discardedRows: number;
+  /** Unique rows that are given up together with their work. */
+  readonly skippedRows: number;
 }
 
 /** The two owners measure time on different clocks, and timers can fire early. */
@@ -52,11 +53,17 @@ function hasSingleSessions({ shard, isScaled }: ResumeInit): boolean {
   return load.unit === 'rate' || (stay === null && !risesAgain);
 }
 
+/** Returns whether each session has all the unique rows that it needs, and therefore never borrows any. */
+function hasOwnRows(init: ResumeInit): boolean {
+  const { work, options, endpointCount } = init.shard.group;
+  return work.perSession !== undefined && work.perSession * endpointCount <= (options.dataRowCount ?? 0) && hasSingleSessions(init);
+}
+
 /** Gives up every unique row that the previous owner may have used, and returns their number. */
 function skipUniqueRows(init: ResumeInit, open: readonly PlannedSession[], rowCount: number): number {
   const { shard, sessions } = init;
   const { total, perSession } = shard.group.work;
-  const usesOwnRows = perSession !== undefined && perSession * shard.group.endpointCount <= rowCount && hasSingleSessions(init);
+  const usesOwnRows = perSession !== undefined && hasOwnRows(init);
   // Shared iterations are borrowed only from endpoints that have started, but other rows from any endpoint.
   const lenders = total === undefined ? sessions : sessions.filter(({ startMs }) => startMs < shard.fromMs);
   const limit = usesOwnRows ? perSession * shard.group.endpointCount : (total ?? rowCount);
@@ -64,7 +71,7 @@ function skipUniqueRows(init: ResumeInit, open: readonly PlannedSession[], rowCo
   return sumOver(usesOwnRows ? open : lenders, ({ endpointIndex }) => shard.discardNumbers(endpointIndex, limit));
 }
 
-/** `open` has the sessions that were due to start and had not ended at the checkpoint. Returns the discarded rows. */
+/** `open` has the sessions that were due to start and had not ended at the checkpoint. Returns the skipped rows. */
 function recover(init: ResumeInit, open: readonly PlannedSession[], deviation: WorkDeviation): number {
   const { shard } = init;
   const { group, progress, fromMs } = shard;
@@ -74,7 +81,9 @@ function recover(init: ResumeInit, open: readonly PlannedSession[], deviation: W
   const begunMax = iterationsSince(init);
   for (const session of open) if (group.work.total !== undefined) shard.startSession(session);
   const discardedRows = dataRowCount === undefined ? 0 : skipUniqueRows(init, open, dataRowCount);
-  if (dataRowCount !== undefined) {
+  const hasFixedRows = dataRowCount !== undefined && (group.work.total !== undefined || hasOwnRows(init));
+  if (!hasFixedRows) deviation.discarded += discardedRows;
+  if (hasFixedRows) {
     deviation.skipped += discardedRows;
   } else if (group.work.total !== undefined) {
     // Any endpoint of the group may have been on the same worker, and drawn from this shard.
@@ -88,7 +97,7 @@ function recover(init: ResumeInit, open: readonly PlannedSession[], deviation: W
   }
   progress.isRenumbered = true;
   for (const session of expired) progress.endSession(session);
-  return discardedRows;
+  return hasFixedRows ? discardedRows : 0;
 }
 
 /** Ends a session whose planned time has passed, and returns the work that it skips. */
@@ -125,7 +134,7 @@ export function resumeShard(init: ResumeInit): Resumption {
   for (const session of due) if (progress.iterationsOf(session) === group.work.perSession) progress.endSession(session);
   const open = due.filter((session) => !progress.hasEnded(session));
   if (due.length === 0 || (checkpoint.isFinal && carried !== null))
-    return { deviation, postponed: takeOver(init, open, deviation), discardedRows: 0 };
-  const discardedRows = recover(carried === null ? { ...init, checkpoint: { ...checkpoint, atMs: 0 } } : init, open, deviation);
-  return { deviation, postponed: new Set(), discardedRows };
+    return { deviation, postponed: takeOver(init, open, deviation), skippedRows: 0 };
+  const skippedRows = recover(carried === null ? { ...init, checkpoint: { ...checkpoint, atMs: 0 } } : init, open, deviation);
+  return { deviation, postponed: new Set(), skippedRows };
 }

@@ -13,12 +13,14 @@ export interface WorkDeviation {
   repeated: number;
   skipped: number;
   interrupted: number;
+  /** Unique rows that were given up, although the work can continue with others. */
+  discarded: number;
 }
 
-export const noDeviation = (): WorkDeviation => ({ repeated: 0, skipped: 0, interrupted: 0 });
+export const noDeviation = (): WorkDeviation => ({ repeated: 0, skipped: 0, interrupted: 0, discarded: 0 });
 
 /** The deviation and `isRenumbered`, as 64-bit floats. */
-const HEADER_BYTES = 32;
+const HEADER_BYTES = 40;
 const BYTES_PER_ENDPOINT = 12;
 /** Limits what another node's checkpoint can make a worker allocate. */
 const ENDPOINTS_MAX = 8_000_000;
@@ -103,8 +105,8 @@ export class ShardProgress {
   }
 
   /** `deviation` is what the next owner must report in addition to its own findings. */
-  encode({ repeated, skipped, interrupted }: WorkDeviation): Uint8Array {
-    const header = Float64Array.of(repeated, skipped, interrupted + this.inFlight, Number(this.isRenumbered));
+  encode({ repeated, skipped, interrupted, discarded }: WorkDeviation): Uint8Array {
+    const header = Float64Array.of(repeated, skipped, interrupted + this.inFlight, discarded, Number(this.isRenumbered));
     const parts = [header, ...[this.#stages, this.#iterations, this.#numbers].map((column) => column.subarray(0, this.#length))];
     const bytes = Buffer.concat(parts.map(({ buffer, byteLength }) => new Uint8Array(buffer, 0, byteLength)));
     return new Uint8Array(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
@@ -116,15 +118,15 @@ export class ShardProgress {
     const buffer = inflated(data);
     const length = (buffer.byteLength - HEADER_BYTES) / BYTES_PER_ENDPOINT;
     if (length < 0 || !Number.isInteger(length)) return null;
-    const [repeated = 0, skipped = 0, interrupted = 0, isRenumbered] = new Float64Array(buffer.slice(0, HEADER_BYTES));
-    if (![repeated, skipped, interrupted].every((count) => Number.isSafeInteger(count) && count >= 0)) return null;
+    const [repeated = 0, skipped = 0, interrupted = 0, discarded = 0, isRenumbered] = new Float64Array(buffer.slice(0, HEADER_BYTES));
+    if (![repeated, skipped, interrupted, discarded].every((count) => Number.isSafeInteger(count) && count >= 0)) return null;
     const columns = new Uint32Array(buffer, HEADER_BYTES);
     this.#stages = columns.slice(0, length);
     this.#iterations = columns.slice(length, 2 * length);
     this.#numbers = columns.slice(2 * length);
     this.#length = length;
     this.isRenumbered = isRenumbered === 1;
-    return { repeated, skipped, interrupted };
+    return { repeated, skipped, interrupted, discarded };
   }
 
   #positionOf(endpointIndex: number): number {

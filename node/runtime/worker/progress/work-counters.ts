@@ -24,8 +24,12 @@ export class WorkCounters {
     this.#completed.add(1);
   }
 
+  countPartial(): void {
+    this.#recorder.counter(METRIC.partial).add(1);
+  }
+
   countDeviation(deviation: WorkDeviation): void {
     for (const [outcome, count] of Object.entries(deviation))
-      if (count > 0) this.#recorder.counter(METRIC.restartWork, { outcome, unit: this.#unit }).add(count);
+      if (count > 0) this.#recorder.counter(METRIC.restartWork, { outcome, unit: outcome === 'discarded' ? 'row' : this.#unit }).add(count);
   }
 }

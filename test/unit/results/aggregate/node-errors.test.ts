@@ -4,7 +4,9 @@ import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { withErrorTroubles } from '../../../../node/results/aggregate/node-errors.ts';
+import { FailingRows } from '../../../../node/runtime/worker/failing-rows.ts';
 import { concentratedKeys } from '../../../../node/stats/concentration.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
 import { troubleSentences } from '../../../../node/stats/trouble-sentences.ts';
 
 const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -12,6 +14,9 @@ const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, 
 interface NodeRun {
   readonly group?: string;
   readonly owned?: number;
+  readonly cause?: string;
+  /** The number of endpoints that have the errors, if each keeps a data row. */
+  readonly rows?: number;
   readonly fromS?: number;
   readonly toS?: number;
   readonly errorsAt?: (second: number) => number;
@@ -19,17 +24,20 @@ interface NodeRun {
 
 function sentencesOf(runs: readonly NodeRun[]): string[] {
   const aggregate = createAggregate({ isWinner: () => true });
-  const nodes = runs.map(({ group = 'users', owned = 10, fromS = 0, toS = 20, errorsAt }, index) => {
+  const nodes = runs.map(({ group = 'users', owned = 10, cause = 'refused', rows = 0, fromS = 0, toS = 20, errorsAt }, index) => {
     const node = `n${index}`;
+    const statistics = createStatistics();
+    const failingRows = new FailingRows(statistics.tagged({ group }));
     for (let second = fromS; second < toS; second++) {
       const count = errorsAt?.(second) ?? 0;
-      const errors = count === 0 ? [] : [{ side: 'target' as const, group, cause: 'refused', count, example: '' }];
+      const errors = count === 0 ? [] : [{ side: 'target' as const, group, cause, count, example: '' }];
+      for (let endpointIndex = 0; endpointIndex < rows; endpointIndex++) failingRows.add(cause, endpointIndex);
       const load = [{ group, owned, active: owned, started: 0, finished: 0, failed: 0, claims: [] }];
       addWindowToAggregate(aggregate, node, {
         number: second + 1,
         startMs: second * 1000,
         durationMs: 1000,
-        series: [],
+        series: statistics.snapshot().series,
         errors,
         load,
         health,
@@ -44,6 +52,8 @@ const failing = { errorsAt: () => 20 };
 
 it.each<[string, NodeRun[]]>([
   ['n1 had all', [{}, failing]],
+  ['n1 had all', [{}, { ...failing, rows: 10 }]],
+  ['n1 had all', [{ owned: 500 }, { ...failing, owned: 500, rows: 100 }]],
   ['n0, n2 had all', [failing, {}, failing, {}]],
   ['n0 had most', [failing, { errorsAt: (second) => second % 2 }, {}]],
 ])('reports that %s of the errors', (start, runs) => {
@@ -54,6 +64,8 @@ it.each<[string, NodeRun[]]>([
   ['every node has them', [failing, failing, failing]],
   ['only one node runs the group', [failing, { group: 'others' }]],
   ['one node has nearly all endpoints', [{ ...failing, owned: 5000 }, { owned: 1 }]],
+  ['a few data rows have them all', [{ ...failing, rows: 2 }, {}, {}]],
+  ['its shards have run out of rows', [{ ...failing, cause: 'data-exhausted' }, {}, {}]],
   ['there are few', [{ errorsAt: (second) => (second === 5 ? 4 : 0) }, {}, {}]],
   ['the other node joined after them', [{ errorsAt: (second) => (second < 5 ? 100 : 0) }, { fromS: 6 }]],
   ['the windows of the other node are in transit', [{ errorsAt: (second) => (second === 19 ? 500 : 0) }, {}]],

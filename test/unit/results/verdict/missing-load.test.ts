@@ -67,6 +67,7 @@ it('is a fraction of the evaluated time, which excludes the edges of a short gro
 it.each([
   ['declared lost only after the load had ended', 'lost', SECONDS, 'node-lost'],
   ['restarted before it was declared lost', 'finished', 25, 'node-lost'],
+  ['asked to leave', 'left', SECONDS, 'handover'],
   ['alive throughout', 'finished', 18, 'other-programs'],
 ] as const)('has the right cause when its node was %s', (_what, state, returnAtS, cause) => {
   const aggregate = createAggregate({ isWinner: () => true });
@@ -88,6 +89,30 @@ it.each([
     missing: [],
   });
   expect(summarize(aggregate, facts).verdict.reasons.find(({ code }) => code === 'load-missing')).toMatchObject({ cause });
+});
+
+it.each([
+  { completed: 5, resumed: 0, endpoints: undefined },
+  { completed: 3, resumed: 2, endpoints: 2 },
+])('omits the $completed endpoints that had done their work when their worker died, if others never finish', (sessions) => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const add = (second: number, load: object, metric = 'iterations', sum = 0): void => {
+    const tainted = second === 10 ? ['worker died'] : [];
+    const series = [{ metric, tags: { group: 'viewers' }, data: { kind: 'counter', sum } } as const];
+    const window = makeWindow({ number: second + 1, startMs: T0_MS + second * 1000, load: [load], tainted });
+    addWindowToAggregate(aggregate, 'n0', { ...window, series });
+  };
+  add(0, { owned: 10, started: 10, finished: sessions.completed }, 'ep_completed', sessions.completed);
+  for (let second = 1; second < SECONDS; second++) add(second, { owned: second < 10 ? 10 : 5 });
+  add(SECONDS, { owned: 0, finished: 5 + sessions.resumed }, 'ep_partial', sessions.resumed);
+  const active = Array.from({ length: SECONDS + 1 }, () => 10);
+  const missing = missingLoad(aggregate, {
+    t0SwarmMs: T0_MS,
+    endSwarmMs: T0_MS + 1000 * SECONDS,
+    groups: [{ group: 'viewers', type: 'http', sessionsDue: 10, activePeakPlanned: 10 }],
+    plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
+  });
+  expect(missing.get('viewers')?.endpoints).toBe(sessions.endpoints);
 });
 
 it.each([
