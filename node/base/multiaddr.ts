@@ -11,3 +11,9 @@ export function hostPortOf(address: string): string {
   if (host === undefined) return address;
   return protocol === 'ip6' ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+/** Splits an address of the form /ip4/HOST/tcp/PORT or /ip6/HOST/tcp/PORT. An empty one gives no host and port 0. */
+export function tcpPartsOf(address: string): { readonly host: string; readonly port: number } {
+  const [, , host = '', , port = 0] = address.split('/');
+  return { host, port: Number(port) };
+}

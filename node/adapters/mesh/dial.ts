@@ -70,12 +70,6 @@ export function peerOf(address: string): NodeId | null {
 /** Returns the part of a relayed address that leads to the relay. */
 export const relayAddressOf = (address: string): string => address.split('/p2p-circuit')[0] ?? '';
 
-/** Splits an address of the form /ip4/HOST/tcp/PORT or /ip6/HOST/tcp/PORT. */
-export function tcpPartsOf(address: string): { readonly host: string; readonly port: number } {
-  const [, , host = '', , port] = address.split('/');
-  return { host, port: Number(port) };
-}
-
 /** Omits loopback addresses unless there are no others, because a remote peer would dial itself. */
 export function dialableAddresses(addresses: readonly string[]): string[] {
   const remote = addresses.filter((address) => !isLoopbackAddress(address));

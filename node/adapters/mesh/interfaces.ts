@@ -3,7 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { dialableAddresses, tcpPartsOf } from './dial.ts';
+import { tcpPartsOf } from '../../base/multiaddr.ts';
+import { dialableAddresses } from './dial.ts';
 
 export interface InterfaceTable {
   readonly byName: Readonly<Record<string, readonly { readonly address: string; readonly family: string }[] | undefined>>;

@@ -1,7 +1,8 @@
 // Opens the default listeners of a node, and explains why a listener could not be opened.
 
 import type { Problem } from '../../base/errors.ts';
-import { addressProblem, tcpPartsOf } from './dial.ts';
+import { tcpPartsOf } from '../../base/multiaddr.ts';
+import { addressProblem } from './dial.ts';
 import type { Transports } from './transports.ts';
 import type { MeshListen } from './types.ts';
 

@@ -4,9 +4,9 @@
 
 import type { Connection } from '@libp2p/interface';
 import { isPrivateIp } from '@libp2p/utils';
-import { isLoopbackAddress } from '../../base/multiaddr.ts';
+import { isLoopbackAddress, tcpPartsOf } from '../../base/multiaddr.ts';
 import { sleep, socketOf } from './connections.ts';
-import { dialableAddresses, tcpPartsOf } from './dial.ts';
+import { dialableAddresses } from './dial.ts';
 import { type Observation, requestDialBack, showsPeerAddress } from './dial-back.ts';
 import type { Libp2pHost } from './host.ts';
 import { rankAddresses, readInterfaces } from './interfaces.ts';

@@ -11,6 +11,7 @@ import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
 import { JOIN_SCRIPT_NAME } from '../../../bootstrap/bundle/server.ts';
 import { err, out } from '../../adapters/terminal.ts';
 import { ok, type Result } from '../../base/errors.ts';
+import { tcpPartsOf } from '../../base/multiaddr.ts';
 import { builtProgram } from '../built-program.ts';
 import { programVersion } from '../program-version.ts';
 import { parseHost } from './host.ts';
@@ -28,11 +29,6 @@ export interface ProgramOffer {
   readonly version: string;
   /** `addresses` are the seed's multiaddrs, with the preferred one first. */
   printCommand(ticket: string, addresses: readonly string[]): void;
-}
-
-function hostAndPortOf(multiaddr = ''): { readonly host: string; readonly port: number } {
-  const [, , host = '', , port = 0] = multiaddr.split('/');
-  return { host, port: Number(port) };
 }
 
 /** Serves the program until this process exits. Fails as `packProgram` and `serveProgram` do. */
@@ -58,7 +54,7 @@ export async function offerProgram(
   // A restarted seed serves the same URL, so that the line of its first start still works.
   const token = createHmac('sha256', swarmKey).update('quilt join command').digest('hex').slice(0, 16);
   // Without --listen, the host is empty, which stands for all addresses of both IP families.
-  const mesh = hostAndPortOf(listen);
+  const mesh = tcpPartsOf(listen ?? '');
   const served = await serveProgram(
     { bundle: bundle.value, host: mesh.host, token, machines: expectNodes, joinScript: script },
     { meshPort: mesh.port, bundlePort, isRemote: true },
@@ -68,7 +64,7 @@ export async function offerProgram(
   return ok({
     version: programVersion(built.value),
     printCommand(ticket, addresses) {
-      const seed = hostAndPortOf(addresses[0]);
+      const seed = tcpPartsOf(addresses[0] ?? '');
       const urlHost = parseHost(seed.host)?.urlHost ?? seed.host;
       err(
         `run the next line on each ${platform} machine; TCP ports ${port} (download) and ${seed.port} (swarm) must be open at ${urlHost}`,
