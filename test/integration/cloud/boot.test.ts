@@ -123,7 +123,7 @@ groups:
     const code = await ended;
     expectPassed(code, text.out, `${text.err}\n${logs()}`);
     expect(text.err).toContain('all 2 instances have terminated');
-    for (const machine of harness.machines) expect(machine.read(BOOT_LOG)).toContain('exit code 0: powering off');
+    for (const machine of harness.machines) expect(machine.read(BOOT_LOG)).toContain(`exit code ${code}: powering off`);
     expect(ec2.account.leftovers()).toEqual([]);
   });
 

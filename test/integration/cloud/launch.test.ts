@@ -165,7 +165,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
     const logs = names.map((name) => readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8'));
-    for (const log of logs) expect(log).toContain('exit code 0: powering off');
+    for (const log of logs) expect(log).toContain(`exit code ${code}: powering off`);
     // The bundle was distributed in blocks, and some blocks came from a peer instead of the seed.
     const spread = logs.map((log) =>
       (/spread: all (\d+) blocks in .* s, (\d+) of them from the seed/.exec(log) ?? []).slice(1).map(Number),
@@ -282,7 +282,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       const output = readFileSync(join(folder, 'machines', instanceName, 'machine', 'boot.log'), 'utf8');
       expect(output).toContain('artifacts remain on this machine');
       expect(output).toContain('AWS_ACCESS_KEY_ID');
-      expect(output).toContain('exit code 0: powering off');
+      expect(output).toContain(`exit code ${code}: powering off`);
     }
     // The instances receive the bucket URL but not the secret.
     const filesContaining = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
