@@ -65,7 +65,9 @@ async function queryProviders({ fleet, record: { runId, places }, committee }: R
     const listed = lists[index];
     return listed?.ok ? { place: location, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
   });
+  const memberIds = new Set(committee.map(({ id }) => id));
   return {
+    isLoadGone: responded.length === places.length && responded.every(({ alive }) => alive.isSubsetOf(memberIds)),
     isOnline: responded.some(({ place: location }) => committee.some((member) => isInRegion(location, member))),
     areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
     membersGone: committee.filter((member) =>
@@ -79,6 +81,7 @@ async function waitForRunEnd(watch: RunEndWatch): Promise<string | null> {
   const { fleet, record, committee, isConnected, hasSurvivingReport, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
   let silentPolls = 0;
+  let pollsWithoutLoad = 0;
   // A majority that outlived the voter's report may have finished the run, and left a better report in the store.
   let wasMajorityAlive = false;
   for (;;) {
@@ -89,12 +92,15 @@ async function waitForRunEnd(watch: RunEndWatch): Promise<string | null> {
       continue;
     }
     if (fleet.wallNowMs() >= record.expiresWallMs) return ENDED_OUT_OF_CONTACT;
-    const { isOnline, areAllGone, membersGone } = await queryProviders(watch);
+    const { isOnline, isLoadGone, areAllGone, membersGone } = await queryProviders(watch);
     if (isCancelled()) return null;
     const isMajorityGone = committee.length - membersGone < majorityOf(committee.length);
     if (isMajorityGone && hasSurvivingReport() && !wasMajorityAlive) return COMMITTEE_LOST;
     wasMajorityAlive ||= isOnline && hasSurvivingReport();
     if (areAllGone) return 'all instances terminated before a report reached this machine';
+    // Voters that hang are still listed, but the load instances have then terminated for lack of a coordinator.
+    pollsWithoutLoad = isLoadGone && hasSurvivingReport() ? pollsWithoutLoad + 1 : 0;
+    if (pollsWithoutLoad >= SILENT_POLLS.majorityGone) return 'all load instances have terminated, and most voters are unreachable';
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
     if (silentPolls >= SILENT_POLLS.majorityGone && isMajorityGone)
       return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;

@@ -25,10 +25,10 @@ const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of
 
 function createObserver(overrides: Partial<ObserveInit> = {}) {
   const clock = createManualRuntimeClock();
-  const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS, report: null as object | null };
+  const world = { isOnline: true, state: 'running', phase: 'running', load: ['load'], members: MEMBERS, report: null as object | null };
   const list: Cloud['list'] = async () =>
     world.isOnline
-      ? ok([{ id: 'load', state: world.state } as Instance, ...world.members.map((id) => ({ id, state: world.state }) as Instance)])
+      ? ok([...world.load, ...world.members].map((id) => ({ id, state: world.state }) as Instance))
       : fail({ code: 'QUILT_CLOUD_BROKE', message: 'no route' });
   const node = { status: () => ({ phase: world.phase, sinceT0Ms: 1 }), report: () => (world.phase === 'sealed' ? {} : world.report) };
   const observer = observeRun({
@@ -124,6 +124,15 @@ describe('a disconnected observer', () => {
     Object.assign(world, { report: SURVIVING_REPORT, members: ['c0'] });
     await clock.advance(15_000);
     expect(givenUp).toEqual([{ exit: 'quorumLost', message: 'a majority of the committee was lost' }]);
+  });
+
+  it('gives up on a majority that hangs, 2 minutes after the last load instance has terminated', async () => {
+    const { clock, world, givenUp } = createObserver();
+    Object.assign(world, { report: SURVIVING_REPORT, load: [] });
+    await clock.advance(105_000);
+    expect(givenUp).toEqual([]);
+    await clock.advance(15_000);
+    expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('all load instances have terminated') }]);
   });
 
   it('stops waiting at Ctrl-C', async () => {
