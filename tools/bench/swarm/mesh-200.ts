@@ -6,7 +6,7 @@
 
 import { availableParallelism, loadavg } from 'node:os';
 import type { MeshCounters } from '../../../node/adapters/mesh.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { runSwarm, type SwarmRun } from './mesh-200/swarm.ts';
 
 export const about =
@@ -42,6 +42,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const squaredMs = smallest.convergedMs * (largest.nodes / smallest.nodes) ** 2;
   print(
     `baseline: the time of ${smallest.nodes} nodes times (${largest.nodes}/${smallest.nodes})^2 = ${seconds(squaredMs)} s, as for all-to-all communication`,
+  );
+  const half = runs.at(-2)!;
+  publish(
+    `Time from the last join of ${largest.nodes} real nodes until every node holds the whole log, with all claims`,
+    amount(largest.convergedMs / 1000, 's'),
+    `${half.nodes} nodes: ${amount(half.convergedMs / 1000, 's')}`,
   );
   const goal = (GOAL_S * largest.nodes) / SIZES.at(-1)!;
   if (quick) print(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${goal} s instead of ${GOAL_S}`);

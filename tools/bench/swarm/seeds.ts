@@ -1,6 +1,6 @@
 // Benchmark `seeds`: the number of whole-cluster simulator seeds (tools/sim) that violate an invariant or produce a
 // report that does not match what ran. Each seed is a swarm with its own node losses, paused machines and impaired
-// links.
+// links. `--trials` sets the number of seeds.
 
 import { availableParallelism } from 'node:os';
 import { out } from '../../../node/adapters/terminal.ts';
@@ -13,8 +13,8 @@ export const minutesMax = 180;
 
 const SEEDS = { quick: 300, full: 100_000 } as const;
 
-export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const count = quick ? SEEDS.quick : SEEDS.full;
+export async function bench({ quick, trials }: BenchOptions): Promise<BenchResult> {
+  const count = trials ?? (quick ? SEEDS.quick : SEEDS.full);
   const { seeds, failures } = await runSeeds({
     from: 1,
     count,
