@@ -67,7 +67,7 @@ async function queryProviders({ fleet, record: { runId, places }, committee }: R
   });
   const memberIds = new Set(committee.map(({ id }) => id));
   return {
-    isLoadGone: responded.length === places.length && responded.every(({ alive }) => alive.isSubsetOf(memberIds)),
+    isLoadGone: responded.length === places.length && responded.every(({ alive }) => [...alive].every((id) => memberIds.has(id))),
     isOnline: responded.some(({ place: location }) => committee.some((member) => isInRegion(location, member))),
     areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
     membersGone: committee.filter((member) =>
