@@ -4,6 +4,7 @@
 // on them.
 
 import type { ExitName } from '../base/errors.ts';
+import { nodeList } from '../stats/trouble-sentences.ts';
 import { append } from './append.ts';
 import { isCommitteeChanging, isHandingOver, reviewCommittee } from './committee.ts';
 import { isLoadComplete } from './completion.ts';
@@ -21,6 +22,7 @@ import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
 import { confirmExclusions, strandedWorkProblem } from './trouble/exclusions.ts';
 import { nodeLossProblem } from './trouble/node-loss.ts';
+import { nodeName } from './view.ts';
 import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
 
 /** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
@@ -150,6 +152,12 @@ function startRun(state: NodeState, effects: Effects, leader: LeaderState, leadM
   decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
 }
 
+/** A node whose workers hang at startup never finishes its preflight, and therefore reports no trouble itself. */
+function checkingSuffix(state: NodeState, { checking }: LeaderState): string {
+  const names = usableLoadNodes(state).flatMap((node) => (checking.has(node) ? nodeName(state, node) : []));
+  return names.length === 0 ? '' : `: ${nodeList(names)} did not finish loading the scenario and starting workers`;
+}
+
 function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const endCondition = commonEndCondition(state, leader);
   if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
@@ -169,7 +177,7 @@ function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
-    const blockerSuffix = state.startBlocker === null ? '' : `: ${state.startBlocker}`;
+    const blockerSuffix = state.startBlocker === null ? checkingSuffix(state, leader) : `: ${state.startBlocker}`;
     const limit = `within ${Math.round(manifest.setupMsMax / 1000)} s`;
     const message = isSetUp(state)
       ? `the nodes were not ready ${limit}${blockerSuffix}`

@@ -131,6 +131,17 @@ describe('a run ends', () => {
     expect(story.lines.filter((line) => line.includes('may need 9.00 cores at its peak, and 2.00 are available'))).toHaveLength(1);
   });
 
+  it('when setup times out, with the name of a node whose workers never start', () => {
+    const story = createStory(3, STORY_PLAN, ['load-plan']);
+    submit(story, { setupMsMax: 5000 });
+    story.until(1000);
+    for (const node of story.nodes.keys()) {
+      story.dispatch(node, { type: 'plan-loaded', plan: STORY_PLAN });
+      if (node !== 'n1') story.dispatch(node, { type: 'preflight-finished', troubles: [] });
+    }
+    expect(endOf(story).message).toBe('the nodes were not ready within 5 s: n1 did not finish loading the scenario and starting workers');
+  });
+
   it.each(['prepare', 'provision'] as const)('when setup times out: no response to %s', (what) => {
     const story = createStory(3, STORY_PLAN, [what]);
     submit(story, { setupMsMax: 5000 });
