@@ -73,3 +73,14 @@ export async function offerProgram(
     },
   });
 }
+
+/** Serves the program and prints its line. A failure is only a warning, because the run does not depend on it. */
+export async function offerDuringRun(
+  init: ProgramOfferInit,
+  swarmKey: Uint8Array,
+  seed: { readonly ticket: string; readonly addresses: readonly string[] },
+): Promise<void> {
+  const offer = await offerProgram(init, swarmKey).catch(({ message }: Error) => fail({ code: 'QUILT_BUNDLE_OUT', message }));
+  if (offer.ok) return offer.value.printCommand(seed.ticket, seed.addresses);
+  for (const problem of offer.problems) err(`warning: the join command is unavailable: ${renderProblem(problem)}`);
+}

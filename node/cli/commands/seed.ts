@@ -14,7 +14,7 @@ import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/f
 import { type GateFlags, gateOptions, type RunGate } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { BUNDLE_PORT } from '../../app/launch/ports.ts';
-import { offerProgram } from '../../app/launch/program-offer.ts';
+import { offerDuringRun, offerProgram } from '../../app/launch/program-offer.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -85,10 +85,14 @@ async function startInFolder(folder: string, start: SeedStart): Promise<void> {
   const remembered = await inspectSeedFolder(folder, planned?.plan.hash);
   if (!remembered.ok) return finishWithProblems(remembered.problems);
   if (remembered.value === null) return createSwarm(start);
-  const offer = flags.joinCommand ? await offerProgram(flags, remembered.value.ticket.swarmKey) : ok(null);
-  if (!offer.ok) return finishWithProblems(offer.problems);
-  const onListening = offer.value?.printCommand;
+  const { swarmKey } = remembered.value.ticket;
+  let offering: Promise<void> | undefined;
+  // Packing the program can take longer than the nodes wait for their coordinator, so the seed rejoins first.
+  const onListening = (ticket: string, addresses: readonly string[]): void => {
+    if (flags.joinCommand) offering = offerDuringRun(flags, swarmKey, { ticket, addresses });
+  };
   const exit = await rejoinRun({ remembered: remembered.value, prepared: planned, folder, flags, node, onListening }, openNodeConsole);
+  await offering;
   return exit.ok ? finish(await gate(exit.value, join(folder, 'report'))) : finishWithProblems(exit.problems);
 }
 

@@ -50,12 +50,12 @@ async function startSeparateProcesses(
   policy: 'terminate' | 'reelect',
   name = policy as string,
   holdS = 25,
-): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[]; startSeed: () => StartedCommand }> {
+): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[]; startSeed: (...extraFlags: string[]) => StartedCommand }> {
   const scenario = harness.scenario(`coordinator-${policy}`, { holdS });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
   const data = join(harness.folder, `${name}-seed`);
-  const startSeed = (): StartedCommand =>
-    harness.start('seed', '--expect-nodes', '2', '--data', data, '--out', `junit=${data}.xml`, ...flags);
+  const startSeed = (...extraFlags: string[]): StartedCommand =>
+    harness.start('seed', '--expect-nodes', '2', '--data', data, '--out', `junit=${data}.xml`, ...flags, ...extraFlags);
   const seed = startSeed();
   await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
   const folders = [1, 2].map((index) => join(harness.folder, `${name}-${index}`));
@@ -244,12 +244,14 @@ describe('stopping a seed', () => {
     const data = join(harness.folder, 'restarted-seed');
     process.kill(seed.pid, 'SIGKILL');
     await seed.ended;
-    const restarted = startSeed();
+    // This port is in use, which must not keep the seed from its run.
+    const restarted = startSeed('--bundle-port', new URL(harness.target.url).port);
     await harness.untilStatus(data, 'the seed has rejoined', ({ term, silentMs }) => term > 1 && silentMs === undefined);
     await harness.run('stop', folders[0]!, '--key', join(data, 'operator.key'));
     for (const ran of [restarted, ...joined]) expect(await ran.ended).toBe(105);
     const { run, requests } = summaryIn(folders[0]!);
     expect(summaryIn(data)).toMatchObject({ run, requests, load: { total: { started: 12 } } });
+    expect(restarted.err()).toMatch(/rejoining swarm.*the join command is unavailable/s);
     const repeated = startSeed();
     expect([await repeated.ended, repeated.err()]).toEqual([104, expect.stringContaining('is over; for its report')]);
   });
