@@ -8,7 +8,6 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   constants,
-  copyFileSync,
   cpSync,
   createWriteStream,
   existsSync,
@@ -21,6 +20,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { copyFile, cp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -81,11 +81,11 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
   const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
   try {
     // Instances receive user code already compiled, so they need not download the compiler.
-    cpSync(distFolder, join(staging, 'dist'), { recursive: true, filter: (path) => !/\/node_modules\/@?esbuild$/.test(path) });
-    addMediaAddons(distFolder, join(staging, 'dist'));
+    await cp(distFolder, join(staging, 'dist'), { recursive: true, filter: (path) => !/\/node_modules\/@?esbuild$/.test(path) });
+    await addMediaAddons(distFolder, join(staging, 'dist'));
     writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));
-    copyFileSync(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
+    await copyFile(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
     addRuntimeNotices(runtimePath, staging);
     for (const extra of extras) {
       const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
@@ -93,7 +93,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
     }
     return await writeArchive(staging, outPath);
   } finally {
-    rmSync(staging, { recursive: true, force: true });
+    await rm(staging, { recursive: true, force: true });
   }
 }
 
@@ -152,13 +152,13 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
  * Adds this platform's native addons, without which media costs twice the CPU and WebRTC fails. `npm run build` puts
  * them into dist/, but npm installs them next to the package, where a copy of dist/ would miss them.
  */
-function addMediaAddons(distFolder: string, stagedDistFolder: string): void {
+async function addMediaAddons(distFolder: string, stagedDistFolder: string): Promise<void> {
   const platformArch = `${process.platform}-${process.arch}`;
   for (const name of [`@koromix/koffi-${platformArch}`, `@node-datachannel/${platformArch}-gnu`]) {
     const to = join(stagedDistFolder, 'node_modules', name);
     const searchPaths = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
     const from = searchPaths.map((searchPath) => join(searchPath, name)).find((path) => existsSync(path));
-    if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
+    if (from !== undefined && !existsSync(to)) await cp(from, to, { recursive: true, dereference: true });
   }
 }
 

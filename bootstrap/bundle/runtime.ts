@@ -62,6 +62,8 @@ function pinnedRuntimePath(): string | null {
 
 /** Node's diagnostic report names the glibc version only if the process uses glibc. */
 function isMusl(): boolean {
+  // Otherwise the report blocks this process while it looks up the name of each socket's address.
+  Object.assign(process.report, { excludeNetwork: true });
   const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
   return process.platform === 'linux' && header.glibcVersionRuntime === undefined;
 }

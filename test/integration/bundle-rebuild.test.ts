@@ -15,7 +15,7 @@ it('the program bundle contains the console page and is identical after a rebuil
   writeFileSync(pathOf('runtime'), '#!/bin/sh\n', { mode: 0o755 });
   const bundles = [];
   for (const name of ['first', 'second']) {
-    const built = builtProgram(pathOf(name));
+    const built = await builtProgram(pathOf(name));
     if (!built.ok) throw new Error(JSON.stringify(built.problems));
     expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
     // A node started from the bundle needs this file to launch instances itself.

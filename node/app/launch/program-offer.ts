@@ -10,8 +10,9 @@ import { packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
 import { JOIN_SCRIPT_NAME } from '../../../bootstrap/bundle/server.ts';
 import { err, out } from '../../adapters/terminal.ts';
-import { ok, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
+import { renderProblem } from '../../base/yaml/problems.ts';
 import { builtProgram } from '../built-program.ts';
 import { programVersion } from '../program-version.ts';
 import { parseHost } from './host.ts';
@@ -40,7 +41,7 @@ export async function offerProgram(
   if (!runtime.ok) return runtime;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-program-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  const built = builtProgram(folder);
+  const built = await builtProgram(folder);
   if (!built.ok) return built;
   const bundle = await packProgram({
     distFolder: built.value,

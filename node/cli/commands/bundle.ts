@@ -49,7 +49,7 @@ async function bundle(flags: Flags): Promise<void> {
       [runtime.value, entryPaths().node, ...folders],
     );
     if (pathProblems.length > 0) return finishWithProblems(pathProblems);
-    const built = builtProgram(tempFolder);
+    const built = await builtProgram(tempFolder);
     const packed = built.ok
       ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
       : built;

@@ -219,7 +219,7 @@ function warnUnsentHeaders(): void {
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
 async function packAndLaunch(launchContext: LaunchContext, isInterrupted: () => boolean): Promise<void> {
   const outPath = join(launchContext.runFolder, 'program.tar.gz');
-  const built = builtProgram(launchContext.runFolder);
+  const built = await builtProgram(launchContext.runFolder);
   const packed = built.ok
     ? await packProgram({ distFolder: built.value, runtimePath: launchContext.runtimePath, extras: launchContext.extras.parts, outPath })
     : built;
