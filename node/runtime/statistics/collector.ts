@@ -41,7 +41,7 @@ import { type LoadedRun, runMetricsOf } from '../load-run.ts';
 import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { isClaimWinner } from './claim-winner.ts';
-import { createPlannedAt, dashboardFacts, summaryFacts } from './run-facts.ts';
+import { createPlannedAt, dashboardFacts, type RunFactsInit, summaryFacts } from './run-facts.ts';
 import { storeSummary } from './store-summary.ts';
 
 export interface AbortRequest {
@@ -134,10 +134,7 @@ export interface EvaluationInput {
   readonly sealedExit?: ExitName;
 }
 
-export interface EvaluationRequest extends EvaluationInput {
-  readonly notes: readonly EventNote[];
-  /** When this node learned of each lost node, which limits the gap attributed to that node. */
-  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+export interface EvaluationRequest extends EvaluationInput, Pick<RunFactsInit, 'notes' | 'lostAtMs' | 'silentVoters'> {
   /** Description of the meetings that were not torn down. */
   readonly meetingsLeft?: string | undefined;
   readonly teardownProblem?: string | null;
@@ -398,7 +395,7 @@ export class Collector {
   }
 
   async #write(request: EvaluationRequest): Promise<RunEvaluation> {
-    const { reason, message, missing, soleReporter, sealedExit, notes, lostAtMs, meetingsLeft, teardownProblem } = request;
+    const { reason, message, missing, soleReporter, sealedExit, notes, lostAtMs, silentVoters, meetingsLeft, teardownProblem } = request;
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
@@ -410,7 +407,7 @@ export class Collector {
     const endFacts = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: runFileList(runFolder.path) };
     const gaps = soleReporter === undefined ? missing : this.#missingWindowsOfOthers();
     const facts = {
-      ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs }),
+      ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs, silentVoters }),
       ...(soleReporter !== undefined && { soleReporter }),
       ...(meetingsLeft && { meetingsLeft }),
       ...(teardownProblem && { teardownProblem }),

@@ -50,6 +50,8 @@ export interface RunFactsInit {
   readonly notes: readonly EventNote[];
   /** When this node learned of each lost node. Local time, because swarm time may be unknown at that point. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  /** The result of `silentVotersOf`, which needs state that the statistics thread lacks. */
+  readonly silentVoters?: readonly NodeId[] | undefined;
   readonly files: readonly FileSummary[];
 }
 
@@ -111,15 +113,27 @@ function groupFacts(
 /** A live node delivers a window every second until it is done. */
 const SILENT_MS_MAX = 5000;
 
+type NodeFactsInit = Pick<RunFactsInit, 'state' | 'aggregate' | 'lostAtMs' | 'silentVoters'>;
+
+/** Returns the voters that do not acknowledge this coordinator's heartbeats. A seed has no windows, so this is its only sign of life. */
+export function silentVotersOf({ chain, config, leader, nowMs }: NodeState): NodeId[] {
+  if (leader === null || leader.resigned || chain.phase === 'sealed') return [];
+  return [...chain.voters].filter((node) => {
+    const ackedMs = leader.ackedMs.get(node);
+    const isSilent = ackedMs === undefined ? nowMs - leader.sinceMs > config.timing.heartbeatMs : nowMs - ackedMs > SILENT_MS_MAX;
+    return isSilent && node !== config.self;
+  });
+}
+
 /** A run can end before a dead node is declared down, or without a coordinator that could declare it. */
-function hasVanished({ state, aggregate }: Pick<RunFactsInit, 'state' | 'aggregate'>, node: NodeId): boolean {
+function hasVanished({ state, aggregate, silentVoters = [] }: NodeFactsInit, node: NodeId): boolean {
   if (node === state.config.self || state.facts.done.has(node)) return false;
   if (node === state.coordinator?.node) return state.chain.phase !== 'sealed' && state.nowMs - state.orphanSinceMs > SILENT_MS_MAX;
   const totals = aggregate.nodes.get(node);
-  return totals !== undefined && swarmNow(state) - totals.newestStartMs > SILENT_MS_MAX;
+  return totals === undefined ? silentVoters.includes(node) : swarmNow(state) - totals.newestStartMs > SILENT_MS_MAX;
 }
 
-export function nodeFacts(init: Pick<RunFactsInit, 'state' | 'aggregate' | 'lostAtMs'>): NodeFacts[] {
+export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
   const { state, lostAtMs } = init;
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {

@@ -30,7 +30,7 @@ import type { SearchPlan } from './capacity-search.ts';
 import { type EvaluationInput, type LiveViews, type RunReport, runFileList, type TimelineResponse } from './collector.ts';
 import { OutputFiles } from './output-files.ts';
 import type { FromReplica } from './replica-runner.ts';
-import { dashboardFacts } from './run-facts.ts';
+import { dashboardFacts, silentVotersOf } from './run-facts.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 import { logSnapshotOf } from './statistics-messages.ts';
@@ -292,6 +292,7 @@ export class NodeStatistics {
       ...input,
       notes: [...notes.notes],
       lostAtMs,
+      silentVoters: silentVotersOf(this.#init.state),
       ...this.#init.leftovers?.describe(),
     };
     const pendingReport = link.call('evaluateRun', request).then(({ report, saved }) => {

@@ -7,7 +7,7 @@ import { createNode } from '../../../node/core/node.ts';
 import { swarmNow } from '../../../node/core/state.ts';
 import { coordinatorSilentMs } from '../../../node/core/view.ts';
 import { createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { loadEndMs, nodeFacts } from '../../../node/runtime/statistics/run-facts.ts';
+import { loadEndMs, nodeFacts, silentVotersOf } from '../../../node/runtime/statistics/run-facts.ts';
 import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from '../../support/swarm/story.ts';
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
@@ -88,6 +88,22 @@ describe('the committee', () => {
     while (!story.nodes.get('seed')!.facts.hellos.has('n2')) story.until(story.nowMs() + 1);
     cutOff(story, 'n2', story.nowMs(), 1500);
     expect(votersAfter(story, 12_000).sort()).toEqual(['n1', 'n2', 'seed']);
+  });
+
+  it('lists a silent seed as lost before it is declared down', () => {
+    const story = swarmOf(plainNodes(4));
+    story.until(5000);
+    story.kill('seed');
+    story.until(12_000);
+    const state = [...story.nodes.values()].find(({ leader }) => leader !== null && leader.term > 1)!;
+    const listed = nodeFacts({
+      state,
+      silentVoters: silentVotersOf(state),
+      aggregate: createAggregate({ isWinner: () => true }),
+      lostAtMs: new Map(),
+    });
+    expect(state.chain.down.size).toBe(0);
+    expect(listed.filter((each) => each.state === 'lost').map(({ node }) => node)).toEqual(['seed']);
   });
 
   it('takes over from an observer before the roster is fixed, so the observer may be away past the end of the run', () => {
