@@ -1,9 +1,9 @@
 // Benchmark `handover`: whether unique rows are sent exactly once while nodes leave gracefully, alone or in pairs, and others
-// join. The figure is the number of rows that the target's own log has twice or not at all, and the baseline is all rows.
+// join. The figure is the number of rows that the target's own log has twice or not at all.
 
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { runDepartures } from './handover/departures.ts';
 
@@ -19,5 +19,6 @@ export async function bench({ quick, seed = 1, trials: departures = quick ? 4 : 
   if (run.seed.exitCode() !== 0) out(run.seed.text().trimEnd().split('\n').slice(-VERDICT_LINES).join('\n'));
   const total = run.groups.reduce((sum, { rows }) => sum + rows, 0);
   const wrong = run.groups.reduce((sum, { repeated, missing }) => sum + repeated + missing, 0);
-  return { figure: wrong, unit: 'rows', baseline: total, reach: 0, better: 'lower' };
+  publish(`Unique rows that are repeated or missing after ${departures} graceful departures`, `${wrong} of ${amount(total)}`);
+  return { figure: wrong, unit: 'rows', baseline: null, reach: 0, better: 'lower' };
 }
