@@ -137,8 +137,8 @@ export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
   const { state, lostAtMs } = init;
   const { chain, facts, config, coordinator, clock } = state;
   return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
-    // An earlier loss, from which the node returned, does not limit its last gap.
-    const lostMs = !chain.down.has(node) && hasVanished(init, node) ? undefined : lostAtMs.get(node);
+    // A node that is not yet declared down may have run its load until now, whether or not it was lost before.
+    const lostMs = !chain.down.has(node) && hasVanished(init, node) ? state.nowMs : lostAtMs.get(node);
     const troubles = troublesOf(facts, node);
     // An observer may disconnect at any time, as when the operator's computer sleeps.
     const isAbsentObserver = node === config.founder && chain.roster.get(node)?.voter === false && chain.down.has(node);
