@@ -18,12 +18,15 @@ const HANDSHAKE_ROUND_TRIPS = 8;
 
 /**
  * Returns the round-trip time of the last status reports, which is exact because the response names its request. The
- * shorter of two is used, and only while it is recent, so that a single pause does not slow down the recovery from it.
+ * shorter of two that do not overlap is used, and only while it is recent, so that a pause does not slow down the
+ * recovery from it.
  */
 function statusRoundTripMs({ clock, nowMs }: NodeState): number {
   const last = clock.samples.at(-1);
   if (last === undefined || nowMs - last.receivedMs > REQUEST_RETRY_MS + 2 * last.rttMs) return 0;
-  return Math.min(last.rttMs, clock.samples.at(-2)?.rttMs ?? last.rttMs);
+  const lastSentMs = last.receivedMs - last.rttMs;
+  const previous = clock.samples.findLast(({ receivedMs }) => receivedMs <= lastSentMs);
+  return Math.min(last.rttMs, previous?.rttMs ?? 0);
 }
 
 const responseMsOf = (state: NodeState): number => Math.max(state.sync.responseMs, statusRoundTripMs(state));

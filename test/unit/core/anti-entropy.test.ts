@@ -111,16 +111,17 @@ describe('an overloaded node', () => {
   const have = { type: 'have', have: { unknown: 3 }, digest: 1, full: false } as const;
 
   it.each([
-    { roundTripsMs: [5000, 5000], repeats: 0 },
-    { roundTripsMs: [10, 5000], repeats: 1 },
-    { roundTripsMs: [5000, 10], repeats: 1 },
-  ])('repeats a request $repeats times in 9 s after status round trips of $roundTripsMs ms', ({ roundTripsMs, repeats }) => {
+    { history: 'two slow round trips', sentMs: [0, 5000], receivedMs: [5000, 10_000], repeats: 0 },
+    { history: 'a pause with one report in flight', sentMs: [0], receivedMs: [10_000], repeats: 1 },
+    { history: 'a pause with two reports in flight', sentMs: [0, 10], receivedMs: [10_000, 10_000], repeats: 1 },
+    { history: 'a recovery', sentMs: [0, 9990], receivedMs: [5000, 10_000], repeats: 1 },
+  ])('repeats a request $repeats times in 9 s after $history', ({ sentMs, receivedMs, repeats }) => {
     const { subject, nodes } = nodeB(2);
     const [first = '', second = ''] = nodes;
-    subject.at(5000);
-    for (const roundTripMs of roundTripsMs) addClockSample(subject.state.clock, 1, 5000 - roundTripMs, 5000, 0);
+    subject.at(10_000);
+    for (const [index, atMs] of sentMs.entries()) addClockSample(subject.state.clock, 1, atMs, receivedMs[index]!, 0);
     subject.receive(first, have);
-    subject.at(14_000);
+    subject.at(19_000);
     expect(sentTo(subject.receive(second, have), second, 'want')).toHaveLength(repeats);
   });
 
