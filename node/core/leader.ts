@@ -74,6 +74,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     nominees: [],
     committeeStepMs: nowMs,
     checking: new Set(),
+    readyFor: new Map(),
     admittedMs: Number.NEGATIVE_INFINITY,
     nextReviewMs: nowMs,
     resigned: false,
@@ -173,6 +174,8 @@ export function onStatusReport(
   if (leader === null || statusReport.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
   if (statusReport.isChecking === true) leader.checking.add(from);
   else leader.checking.delete(from);
+  if (statusReport.readyFor === undefined) leader.readyFor.delete(from);
+  else leader.readyFor.set(from, statusReport.readyFor);
   const ackedAtMs = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
   if (ackedAtMs > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, ackedAtMs);
   if (!isActingLeader(state)) return;

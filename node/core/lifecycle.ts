@@ -118,7 +118,7 @@ function commonEndCondition(state: NodeState, leader: LeaderState): { reason: En
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
-function readinessObstacle(state: NodeState): { reason: EndReason; message: string } | 'waiting' | null {
+function readinessObstacle(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | 'waiting' | null {
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
   if (plan === null || assignment === null) return 'waiting';
@@ -135,7 +135,8 @@ function readinessObstacle(state: NodeState): { reason: EndReason; message: stri
   const key = refKey(tip);
   for (const node of usableLoadNodes(state)) {
     const problem = state.facts.ready.get(node)?.get(key);
-    if (problem === undefined) waiting = true;
+    const reported = node === state.config.self ? state.owner.reportedReadyFor : (leader.readyFor.get(node) ?? null);
+    if (problem === undefined) waiting ||= reported === null || refKey(reported) !== key;
     else if (problem !== null) return problem;
   }
   return waiting ? 'waiting' : null;
@@ -161,7 +162,7 @@ function checkingSuffix(state: NodeState, { checking }: LeaderState): string {
 function advanceClaiming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const endCondition = commonEndCondition(state, leader);
   if (endCondition !== null) return endRun(state, effects, leader, endCondition.reason, endCondition.message);
-  const obstacle = readinessObstacle(state);
+  const obstacle = readinessObstacle(state, leader);
   const { manifest } = state.chain;
   if (obstacle === null) {
     // The lead is measured while the committee is still being chosen, so that the two waits do not add up.

@@ -349,6 +349,8 @@ export type Message =
       readonly sentMs: number;
       /** Set while a load node's preflight is in progress, during which it is not admitted as a joiner. */
       readonly isChecking?: boolean;
+      /** The decision whose shards the sender has prepared. A large swarm sends this instead of a `ready` entry. */
+      readonly readyFor?: DecisionRef;
     }
   /** Response to a status report. Renews the owner's lease from the time when the report was SENT, and carries swarm time. */
   | {

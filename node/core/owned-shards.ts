@@ -18,6 +18,7 @@ export const createOwnerState = (windowLast: number): OwnerState => ({
   reconciledFor: null,
   isChecked: false,
   readyFor: '',
+  reportedReadyFor: null,
   problem: null,
   startedT0SwarmMs: null,
   confirmedT0SwarmMs: null,

@@ -6,7 +6,7 @@
 import type { MeetingFacts, Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
 import { announceCompletion } from './completion.ts';
-import { CORE_LIMITS } from './config.ts';
+import { CORE_LIMITS, isLargeSwarm } from './config.ts';
 import { drain, leaveSwarm, stopLoad, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
@@ -17,6 +17,7 @@ import { sendCheckpoints } from './progress/checkpoints.ts';
 import { takeCheckpoint } from './progress/resume.ts';
 import { isSetUp, provisionedMeetings, setupTick } from './provisioning.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
+import { reportStatusSoon } from './status-report.ts';
 import { mayTakeWork, reportIncident } from './trouble/own-troubles.ts';
 
 /** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */
@@ -75,8 +76,13 @@ function provision(state: NodeState, effects: Effects, plan: Plan): void {
   }
 }
 
-function writeReady(state: NodeState, effects: Effects, decision: DecisionRef, problem: string | null): void {
+function declareReady(state: NodeState, effects: Effects, decision: DecisionRef, problem: string | null): void {
   state.owner.readyFor = refKey(decision);
+  // Only the coordinator needs to know, but every node would have to receive and verify an entry.
+  if (problem === null && isLargeSwarm(state.config)) {
+    state.owner.reportedReadyFor = decision;
+    return reportStatusSoon(state);
+  }
   append(state, effects, 'ready', { decision, problem: problem === null ? null : { reason: 'setup-failed', message: problem } });
 }
 
@@ -85,13 +91,13 @@ function announceReady(state: NodeState, effects: Effects): void {
   if (!chain.roster.has(state.config.self) || chain.phase !== 'claiming' || !mayTakeWork(state)) return;
   const tip = lastOwnershipDecision(state);
   if (tip === null || owner.readyFor === refKey(tip)) return;
-  if (owner.problem !== null) return writeReady(state, effects, tip, owner.problem);
+  if (owner.problem !== null) return declareReady(state, effects, tip, owner.problem);
   // Without a lease this node could not start at T0.
   if (plan === null || state.assignment === null || owner.isLeaseExpired || !isSetUp(state)) return;
   for (const shard of owner.owned.values()) {
     if (shard.stage === 'claimed' || unprovisionedMeetings(state, plan, shard.claim).length > 0) return;
   }
-  writeReady(state, effects, tip, null);
+  declareReady(state, effects, tip, null);
 }
 
 function mayStart(state: NodeState): boolean {

@@ -166,6 +166,8 @@ export interface LeaderState {
   committeeStepMs: number;
   /** The nodes whose preflight was in progress at their last status report. */
   readonly checking: Set<NodeId>;
+  /** The decision for which each node is ready, according to its last status report. */
+  readonly readyFor: Map<NodeId, DecisionRef>;
   /** When joiners were last admitted. */
   admittedMs: number;
   /** When lifecycle.ts next reviews the swarm. */
@@ -219,6 +221,8 @@ export interface OwnerState {
   isChecked: boolean;
   /** The decision for which `ready` was written. */
   readyFor: string;
+  /** The decision that this node's status reports declare it ready for, until the load starts. */
+  reportedReadyFor: DecisionRef | null;
   problem: string | null;
   /** The T0 under which load was started. */
   startedT0SwarmMs: number | null;

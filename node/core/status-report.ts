@@ -49,7 +49,9 @@ function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: 
   const heartbeat = election.heartbeatTerm === term ? election.lastHeartbeat : 0;
   election.ackedHeartbeat = heartbeat;
   const isChecking = state.config.role === 'load' && !owner.isChecked;
-  effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs, ...(isChecking && { isChecking }) } });
+  const readyFor = state.chain.phase === 'claiming' ? owner.reportedReadyFor : null;
+  const preparation = { ...(isChecking && { isChecking }), ...(readyFor !== null && { readyFor }) };
+  effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs, ...preparation } });
 }
 
 function extendGrant(state: NodeState, effects: Effects, untilMs: number): void {

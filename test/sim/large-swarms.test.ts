@@ -50,3 +50,17 @@ it.each([1, 2, 3])('nodes that the seed refers to others do not wait an idle per
   expect(waitedMs.size).toBe(spec.nodes.length);
   expect(Math.max(...waitedMs.values())).toBeLessThan(DEFAULT_TIMING.syncIdleMs);
 });
+
+it('a large swarm starts only when every node is ready, without a log entry for each', () => {
+  const spec = swarmSpec({ ...SMALL, loadNodes: 52, durationMs: 1000 });
+  const readyNodes = new Set();
+  let atStart: unknown;
+  const watch: SeedOptions['watch'] = () => ({
+    afterStep({ id, state }) {
+      if (state?.owner.readyFor) readyNodes.add(id);
+      if (state?.chain.phase === 'running') atStart ??= { readyNodes: readyNodes.size, readyEntries: state.facts.ready.size };
+    },
+  });
+  expect(simulateOnce(spec, { watch }, 0).failure).toBeNull();
+  expect(atStart).toEqual({ readyNodes: 52, readyEntries: 0 });
+});

@@ -77,6 +77,7 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
     heartbeat: countShape,
     sentMs: numberShape,
     isChecking: optionalShape(flagShape),
+    readyFor: optionalShape(decisionShape),
   }),
   'status-ack': message('status-ack', {
     term: countShape,
