@@ -39,6 +39,10 @@ export function nodeName(state: NodeState, node: NodeId): string {
   return name ?? (hello?.role === 'scout' ? host : undefined) ?? node.slice(-ID_TAIL_LENGTH);
 }
 
+/** An observer may disconnect at any time, as when the operator's computer sleeps, so its absence is not a loss. */
+export const isObserverNode = ({ config, chain }: NodeState, node: NodeId): boolean =>
+  node === config.founder && chain.roster.get(node)?.voter === false;
+
 /** Returns whether the live voters have a majority without these nodes. */
 export function areDispensable({ chain }: NodeState, nodes: readonly NodeId[]): boolean {
   return hasQuorum(chain.committee, (voter) => !nodes.includes(voter) && !chain.down.has(voter));

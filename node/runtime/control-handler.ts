@@ -7,7 +7,7 @@ import type { Result } from '../base/errors.ts';
 import type { Injection } from '../core/fault-injection.ts';
 import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
 import { type NodeState, operatorCommandsOf } from '../core/state.ts';
-import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
+import { coordinatorSilentMs, isActing, isObserverNode, type NodeView, nodeName, nodesOf } from '../core/view.ts';
 import { faultStateOf } from '../faults/scheduler/fault-state.ts';
 import { injectionsOf } from '../faults/scheduler/injections.ts';
 import type { FaultableGroup } from '../plan/client-fault.ts';
@@ -150,7 +150,7 @@ export function buildNodeStatus({
         role: node.role,
         load: node.role === 'load',
         voter: node.voter,
-        state: node.left ? 'left' : node.down ? 'lost' : node.inRoster ? 'live' : 'candidate',
+        state: membershipOf(state, node),
         shards: node.shards,
         cores: node.capabilities.cores,
         labels: node.capabilities.labels,
@@ -172,6 +172,12 @@ export function buildNodeStatus({
     counters,
     waitingFor,
   };
+}
+
+function membershipOf(state: NodeState, { node, left, down, inRoster }: NodeView): StatusNode['state'] {
+  if (left) return 'left';
+  if (down) return isObserverNode(state, node) ? 'left' : 'lost';
+  return inRoster ? 'live' : 'candidate';
 }
 
 /** How long a moved shard stays highlighted. */

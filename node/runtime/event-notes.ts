@@ -2,6 +2,8 @@
 
 import type { NodeReportEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { isObserverNode, nodeName } from '../core/view.ts';
 import type { Note, SpanMark } from '../results/aggregate/notes.ts';
 import { scaleCommandText } from '../results/summary/scale-command-text.ts';
 import { plural } from '../stats/units.ts';
@@ -144,4 +146,41 @@ export function noteOf(report: NodeReportEvent, nameOf: (node: NodeId) => string
     case 'problem':
       return { kind: 'trouble', level: 'error', text: report.message };
   }
+}
+
+/** The events that a node derives from log entries without a time. */
+const UNDATED_EVENTS: ReadonlySet<NodeReportEvent['event']> = new Set([
+  'coordinator',
+  'committee',
+  'joined',
+  'down',
+  'left',
+  'moved',
+  'moved-more',
+  'taken-over',
+  'trouble',
+]);
+
+/** A restarted node gets its first lease once it has every decision that it missed. */
+const isCatchingUp = ({ config, chain, owner, bootedMs }: NodeState): boolean =>
+  config.incarnation > 1 && chain.phase !== 'forming' && owner.grantUntilMs <= bootedMs;
+
+/** Returns the swarm time that the log records for an event, if any. */
+function loggedTimeOf({ chain }: NodeState, report: NodeReportEvent): number | undefined {
+  if (report.event === 'scaled' && chain.t0SwarmMs !== null) return chain.t0SwarmMs + report.fromMs;
+  if (report.event !== 'phase') return undefined;
+  const entry = chain.decisions.findLast((decision) => decision.kind === 'phase' && decision.body.phase === report.phase);
+  return entry?.kind === 'phase' ? entry.body.atSwarmMs : undefined;
+}
+
+/** Like `noteOf`, with what the node's state adds: when the event occurred, and whether an absence matters to the run. */
+export function noteInContext(state: NodeState, report: NodeReportEvent): Note {
+  const nameOf = (node: NodeId): string => nodeName(state, node);
+  if (report.event === 'down' && isObserverNode(state, report.node))
+    return { kind: 'leave', level: 'info', text: `${nameOf(report.node)} is offline; the run does not depend on it` };
+  const note = noteOf(report, nameOf, state.config.self);
+  if (report.event === 'back' && isObserverNode(state, report.node)) return { kind: 'join', level: 'info', text: note.text };
+  if (UNDATED_EVENTS.has(report.event) && isCatchingUp(state)) return { ...note, text: `${note.text} (learned after a restart)` };
+  const occurredSwarmMs = loggedTimeOf(state, report);
+  return occurredSwarmMs === undefined ? note : { ...note, occurredSwarmMs };
 }

@@ -13,7 +13,6 @@ import type { Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import { setupProgress } from '../core/provisioning.ts';
 import type { NodeState } from '../core/state.ts';
-import { nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
 import type { Note } from '../results/aggregate/notes.ts';
@@ -23,7 +22,7 @@ import { blobsFolderOf, createBlobStore } from './blobs.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest, requestOverMesh } from './control.ts';
 import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
 import type { RuntimeLogFields } from './dependencies.ts';
-import { noteOf } from './event-notes.ts';
+import { noteInContext } from './event-notes.ts';
 import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
 import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
 import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
@@ -113,7 +112,7 @@ class RunningNode {
     this.#cipher = createValueCipher(init.swarmKey);
     this.#reportServer = new ReportServer(clock);
     this.#directory = new MemberDirectory(init, this.#state);
-    this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
+    this.#notes = createNoteList(this.#state, () => clock.nowMs());
     this.#troubles = new TroubleReporter({ ...init, state: this.#state, emit: (event) => this.#push(event) });
     const perform = createPerformer({
       mesh,
@@ -416,8 +415,7 @@ class RunningNode {
   }
 
   #onReport(report: NodeReportEvent): void {
-    const nameOf = (node: NodeId): string => nodeName(this.#state, node);
-    this.#note(noteOf(report, nameOf, this.#init.config.self), report);
+    this.#note(noteInContext(this.#state, report), report);
     for (const listener of this.#reportListeners) listener(report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
     if (report.event === 'phase' && report.phase === 'sealed') this.#reportCopier.onSealed();

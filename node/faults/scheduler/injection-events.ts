@@ -23,46 +23,44 @@ const PROBLEM_STATES = [
 
 /** Returns all events of an injection so far, each under a key that is used to emit it only once. */
 export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map<string, Note> {
-  const { id, name, round, hosts, skipped, settled, relapses = [], forMs } = injection;
+  const { id, name, round, hosts, skipped, settled, relapses = [], forMs, dueSwarmMs } = injection;
   const notes = new Map<string, Note>();
-  const emit = (key: string, level: Note['level'], text: string, spans: SpanMark[] = []): void => {
-    notes.set(`${id} ${key}`, { kind: 'fault', level, text: `fault ${name}${round === null ? '' : ` (round ${round})`} ${text}`, spans });
+  const subject = `fault ${name}${round === null ? '' : ` (round ${round})`}`;
+  const emit = (key: string, level: Note['level'], text: string, atMs: number | null): void => {
+    const isEdge = (key === 'begin' || key === 'end') && atMs !== null;
+    const spans: SpanMark[] = isEdge ? [{ kind: 'fault', key: id, is: key, agoMs: Math.round(nowSwarmMs - atMs) }] : [];
+    notes.set(`${id} ${key}`, { kind: 'fault', level, text: `${subject} ${text}`, spans, ...(atMs !== null && { occurredSwarmMs: atMs }) });
   };
-  const annotation = (is: SpanMark['is'], atMs: number): SpanMark[] => [
-    { kind: 'fault', key: id, is, agoMs: Math.round(nowSwarmMs - atMs) },
-  ];
-  if (skipped !== null) emit('skipped', 'warning', `is not applied: ${skipped.cause === 'unsteady' ? 'not steady, ' : ''}${skipped.why}`);
+  if (skipped !== null)
+    emit('skipped', 'warning', `is not applied: ${skipped.cause === 'unsteady' ? 'not steady, ' : ''}${skipped.why}`, dueSwarmMs);
   if (wasApplied(injection)) {
     const startMs = Math.min(...hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
     const hostNames = formatHostNames(hosts.filter(({ state }) => state !== 'refused'));
-    emit(
-      'begin',
-      'warning',
-      `begins on ${hostNames}${forMs > 0 ? `, for ${formatElapsed(forMs)}` : ''}: ${injection.text}`,
-      annotation('begin', startMs),
-    );
+    emit('begin', 'warning', `begins on ${hostNames}${forMs > 0 ? `, for ${formatElapsed(forMs)}` : ''}: ${injection.text}`, startMs);
   }
+  const endMs = injectionEndMs(injection);
   for (const [state, level, text] of PROBLEM_STATES) {
     const matchingHosts = hosts.filter((host) => host.state === state);
     if (matchingHosts[0] !== undefined)
-      emit(state, level, `${text} ${formatHostNames(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`);
+      emit(
+        state,
+        level,
+        `${text} ${formatHostNames(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`,
+        state === 'refused' ? dueSwarmMs : endMs,
+      );
   }
-  const endMs = injectionEndMs(injection);
   if (endMs !== null && wasApplied(injection) && !hosts.some(mayBeBroken)) {
     const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
     const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
     const endText = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatElapsed(endMs - nowSwarmMs)} at the latest` : 'over';
     const text = `is ${isHealed ? 'healed' : endText}${why === undefined ? '' : `: ${why}`}`;
     const miss = missOf(injection);
-    emit(
-      'end',
-      miss === undefined ? 'info' : 'warning',
-      miss === undefined ? text : `was not applied: ${miss.why}`,
-      annotation('end', endMs),
-    );
+    emit('end', miss === undefined ? 'info' : 'warning', miss === undefined ? text : `was not applied: ${miss.why}`, endMs);
   }
-  if (settled?.isSteady === false) emit('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`);
-  if (relapses[0] !== undefined) emit('relapse', 'warning', `is over, and the target has left its steady state since: ${relapses[0].why}`);
+  if (settled?.isSteady === false)
+    emit('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`, settled.atSwarmMs);
+  if (relapses[0] !== undefined)
+    emit('relapse', 'warning', `is over, and the target has left its steady state since: ${relapses[0].why}`, relapses[0].atSwarmMs);
   return notes;
 }
 

@@ -15,6 +15,8 @@ export interface Note {
   readonly level: 'info' | 'warning' | 'error';
   readonly text: string;
   readonly kind: NoteKind;
+  /** The time that the log records for the event and its span marks. A node may read the entry much later. */
+  readonly occurredSwarmMs?: number;
   /** Empty or absent for an instantaneous event. */
   readonly spans?: readonly SpanMark[];
 }

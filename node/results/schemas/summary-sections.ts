@@ -39,7 +39,9 @@ export const nodeSummarySchema = named(
     name: text('Display name: a label or the last characters of the ID.'),
     role: z.enum(['load', 'witness']).describe('witness: the node generates no load.'),
     isScout: z.literal(true).optional().describe('Set for a scout. Its role is witness, although it does not vote.'),
-    state: z.enum(['finished', 'lost', 'left']).describe('Final state.'),
+    state: z
+      .enum(['finished', 'lost', 'left', 'running'])
+      .describe('State at the end of the report. running occurs only in a partial report.'),
     isCoordinator: flag('Whether the node was the coordinator at the end.'),
     isVoter: z.literal(true).optional().describe('Set if the node was in the committee at the end. Absent in runs of earlier releases.'),
     labels: labels('Labels given with --label.'),

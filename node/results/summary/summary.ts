@@ -133,11 +133,14 @@ function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curv
   return { stepMs, planned, active };
 }
 
-function nodeSummary(aggregate: Aggregate, facts: NodeFacts): NodeSummary {
+function nodeSummary(aggregate: Aggregate, facts: NodeFacts, isPartial = false): NodeSummary {
   const totals = aggregate.nodes.get(facts.node);
-  const { windowLast: _windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...publicFacts } = facts;
+  const { windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...publicFacts } = facts;
+  // A node announces its last window when it finishes.
+  const isRunning = isPartial && facts.state === 'finished' && windowLast === 0;
   return {
     ...publicFacts,
+    state: isRunning ? 'running' : facts.state,
     windows: totals?.windows ?? 0,
     windowsTainted: totals?.taintedWindows ?? 0,
     started: totals?.started ?? null,
@@ -476,7 +479,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     load,
     categories: categoriesOf(aggregate, facts.types, durationMs),
     errors,
-    nodes: nodesOf(aggregate, facts).map((node) => nodeSummary(aggregate, node)),
+    nodes: nodesOf(aggregate, facts).map((node) => nodeSummary(aggregate, node, facts.isPartial)),
     places: locationsSummary(aggregate.places, facts.nodes, facts.types, durationMs),
     events: eventsOf(aggregate, facts, thresholds),
     integrity,

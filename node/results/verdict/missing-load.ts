@@ -9,6 +9,7 @@ import { selectMetric, type WindowGap } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
 import { hasLostPart, LOST_PART } from '../schemas/lost-parts.ts';
+import type { NodeSummary } from '../schemas/summary-types.ts';
 
 export interface MissingLoad {
   /** Missing fraction of the group's planned endpoint time, from 0 to 1. */
@@ -108,8 +109,8 @@ export function missingLoad(
 }
 
 /** A node that dies loses its load, but a surviving node may have run the load whose windows are missing. */
-export function hasGapsOnSurvivors(gaps: readonly WindowGap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
-  const survivors = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
+export function hasGapsOnSurvivors(gaps: readonly WindowGap[], nodes: readonly Pick<NodeSummary, 'node' | 'state'>[]): boolean {
+  const survivors = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' || state === 'running' ? node : [])));
   return gaps.some(({ node, isPart }) => !isPart && survivors.has(node));
 }
 

@@ -8,7 +8,7 @@ import { provisionedMeetings } from '../../core/provisioning.ts';
 import { redundancyWarning } from '../../core/reachability/warning.ts';
 import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
 import { troublesOf } from '../../core/trouble/trouble-facts.ts';
-import { areDispensable, nodeName } from '../../core/view.ts';
+import { areDispensable, isObserverNode, nodeName } from '../../core/view.ts';
 import { faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
 import { injectionsOf } from '../../faults/scheduler/injections.ts';
@@ -140,8 +140,7 @@ export function nodeFacts(init: NodeFactsInit): NodeFacts[] {
     // A node that is not yet declared down may have run its load until now, whether or not it was lost before.
     const lostMs = !chain.down.has(node) && hasVanished(init, node) ? state.nowMs : lostAtMs.get(node);
     const troubles = troublesOf(facts, node);
-    // An observer may disconnect at any time, as when the operator's computer sleeps.
-    const isAbsentObserver = node === config.founder && chain.roster.get(node)?.voter === false && chain.down.has(node);
+    const isAbsentObserver = isObserverNode(state, node) && chain.down.has(node);
     const hasDeparted =
       isAbsentObserver || facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
     return {
@@ -212,7 +211,10 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const seen = shardsSeen(aggregate);
   const injections = injectionsOf(state, true);
   const { breach } = faultStateOf(state);
-  const nodes = nodeFacts(init);
+  const isPartial = leavesRunBehind(init);
+  const nodes = nodeFacts(init).map(
+    (each): NodeFacts => (isPartial && each.node === state.config.self ? { ...each, state: 'left' } : each),
+  );
   const { claims } = state.facts;
   const losses = plannedLossesOf({ injections }).map(({ node, fromMs, toMs }) => {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
@@ -237,7 +239,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedDurationMs: plan.durationMs,
     end: init.end,
     endMessage: init.endMessage,
-    ...(leavesRunBehind(init) && { isPartial: true }),
+    ...(isPartial && { isPartial }),
     ...(init.end === 'unplaceable' && { endCause: 'constraints' as const }),
     ...(breach !== null && { stopCondition: breach }),
     onNodeLoss: manifest.onNodeLoss,

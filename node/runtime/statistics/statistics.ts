@@ -290,7 +290,7 @@ export class NodeStatistics {
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
     const request = {
       ...input,
-      notes: [...notes.notes],
+      notes: notes.notes,
       lostAtMs,
       silentVoters: silentVotersOf(this.#init.state),
       ...this.#init.leftovers?.describe(),

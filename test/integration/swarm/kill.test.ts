@@ -219,6 +219,7 @@ describe('stopping a seed', () => {
     const data = join(harness.folder, 'handed-over-seed');
     expect(seed.out()).toContain('PARTIAL');
     expect(summaryIn(data).verdict).toMatchObject({ isPartial: true, reasons: [{ code: 'partial-left' }] });
+    for (const { role, state } of summaryIn(data).nodes) expect(state).toBe(role === 'load' ? 'running' : 'left');
     expect(readFileSync(`${data}.xml`, 'utf8')).toContain('this report is partial');
     expect((await harness.run('baseline', 'save', 'main', join(data, 'report'), '--force')).err()).toContain('is partial');
 

@@ -49,7 +49,7 @@ export function generatorSection(view: ReportContext): HtmlContent {
     grid(charts),
     nodeSource !== undefined && collapsible('By node', sourceCharts(view, nodeSource, NODE_CHARTS_MAX)),
     titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),
-    titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance), view.summary.verdict), 12)),
+    titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
   ];
 }
 

@@ -50,19 +50,6 @@ const problemCell = (count: number, tone: CellTone, text = formatCount(count), s
 const taintedCell = ({ windowsTainted: tainted, windows }: NodeSummary | LocationSummary): TableCell =>
   problemCell(tainted, 'warn', `${formatCount(tainted)} of ${formatCount(windows)}`, plural(tainted, 'window'));
 
-const STATE_COLUMN: ColumnDefinition<NodeSummary> = {
-  title: 'state',
-  kind: 'text',
-  only: 'document',
-  cell: (node) => ({ text: node.state, tone: toneOf(node) }),
-};
-
-/** A partial report ends before the run does, so the nodes that stayed to its end have not finished. */
-const PARTIAL_STATE_COLUMN: ColumnDefinition<NodeSummary> = {
-  ...STATE_COLUMN,
-  cell: (node) => ({ text: node.state === 'finished' ? 'still running' : node.state, tone: toneOf(node) }),
-};
-
 const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
   {
     title: 'node',
@@ -73,7 +60,12 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
     cell: (node) => ({ text: node.name, tone: toneOf(node, 'name') }),
   },
   { title: 'role', short: '', kind: 'text', cell: roleCell },
-  STATE_COLUMN,
+  {
+    title: 'state',
+    kind: 'text',
+    only: 'document',
+    cell: (node) => ({ text: node.state === 'running' ? 'still running' : node.state, tone: toneOf(node) }),
+  },
   { title: 'started', cell: ({ started, role }) => (started === null || role === 'witness' ? MISSING : formatCount(started)) },
   { title: 'cores avg/max', optional: 1, cell: ifMeasured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
   { title: 'cores', kind: 'text', isNote: true, only: 'document', cell: ({ windows, cores }) => (windows === 0 ? '' : `of ${cores}`) },
@@ -90,10 +82,9 @@ const TROUBLE_COLUMN: ColumnDefinition<NodeSummary> = {
   cell: ({ troubles = [] }) => problemCell(troubles.length, 'bad', troubles.join('; '), formatCount(troubles.length)),
 };
 
-export function nodeTable(nodes: readonly NodeSummary[], { isPartial }: Pick<Summary['verdict'], 'isPartial'> = {}): TableSection {
-  const columns = NODE_COLUMNS.map((column) => (isPartial && column === STATE_COLUMN ? PARTIAL_STATE_COLUMN : column));
+export function nodeTable(nodes: readonly NodeSummary[]): TableSection {
   const hasTroubles = nodes.some(({ troubles }) => troubles !== undefined);
-  return { title: 'Nodes', ...buildTable(nodes, hasTroubles ? [...columns, TROUBLE_COLUMN] : columns) };
+  return { title: 'Nodes', ...buildTable(nodes, hasTroubles ? [...NODE_COLUMNS, TROUBLE_COLUMN] : NODE_COLUMNS) };
 }
 
 /** Shows a latency as its median and 95th percentile, a score as its mean, and a rate as a percentage. */

@@ -174,7 +174,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
       statisticsPath,
       renderSummary: () => '',
       state: { ...simulated.state, config, chain, clock: swarmClock },
-      notes: createNoteList(() => 0),
+      notes: createNoteList(simulated.state, () => 0),
       lostAtMs,
       uploadMsMax: 0,
       outputFiles,

@@ -130,7 +130,7 @@ export function ReportView({
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
       {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}
-      <TableCard section={nodeTable(nodes.toSorted(byImportance), summary.verdict)} id="run-nodes" title="Nodes of the run" />
+      <TableCard section={nodeTable(nodes.toSorted(byImportance))} id="run-nodes" title="Nodes of the run" />
       <TableCard section={locationTable(summary)} id="run-places" title="Locations of the run" />
       <TableCard section={eventTable(events)} id="run-events" title="Run events" />
       <Card title="Files" id="run-files">
