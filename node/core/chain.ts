@@ -43,6 +43,8 @@ export interface ChainView extends ChainPosition {
   readonly voters: ReadonlySet<NodeId>;
   /** Current and former committee members. */
   readonly votersEver: ReadonlySet<NodeId>;
+  /** The size of the largest committee so far. */
+  readonly seatsMax: number;
   readonly down: ReadonlySet<NodeId>;
   /** For each node that is down: how long it had been silent, or RELEASED_SHARDS if it left voluntarily. */
   readonly silentMs: ReadonlyMap<NodeId, number>;
@@ -72,6 +74,7 @@ export const emptyChain = (founder: NodeId): ChainView => ({
   committeeDecision: null,
   voters: new Set([founder]),
   votersEver: new Set([founder]),
+  seatsMax: 1,
   down: new Set(),
   silentMs: new Map(),
   phase: 'forming',
@@ -140,6 +143,7 @@ function buildChainView(facts: LogFacts, founder: NodeId, term: number, decision
         derived.committee = entry.body;
         derived.committeeDecision = { term: entry.body.term, length: index + 1, decision: refOf(entry) };
         for (const voter of entry.body.voters) votersEver.add(voter);
+        derived.seatsMax = Math.max(derived.seatsMax, entry.body.voters.length);
         break;
       case 'phase':
         derived.phase = entry.body.phase;

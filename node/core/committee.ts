@@ -48,7 +48,7 @@ function completeChange(state: NodeState, effects: Effects, leader: LeaderState)
 
 /**
  * Returns the voters that stay if they are no majority without those that are leaving, and otherwise null. A committee
- * shrinks only then, because nodes that join later can fill vacant seats but not add any.
+ * shrinks only then, and regains its seats when there are candidates for them (voter-choice.ts).
  */
 function remainingMinority(state: NodeState): NodeId[] | null {
   const { committee, phase, roster } = state.chain;

@@ -29,7 +29,7 @@ interface Candidate {
   readonly isVoter: boolean;
   /**
    * Whether the node joined before the run began. Any holder of the swarm key can create identities, so later nodes
-   * only fill vacancies.
+   * only fill vacancies, and seats that the committee gave up when it shrank.
    */
   readonly isOriginal: boolean;
   readonly isDedicated: boolean;
@@ -76,14 +76,19 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
 /** Vacant seats are kept. An even size tolerates no more failures than the next smaller odd size. */
 const seatsFor = (count: number, currentSize: number): number => Math.max(currentSize, count % 2 === 0 ? count - 1 : count);
 
-function committeeSizeFor(allCandidates: readonly Candidate[], currentSize: number): number {
-  const candidates = allCandidates.filter(({ isOriginal }) => isOriginal);
-  const dedicated = candidates.filter(({ isDedicated }) => isDedicated);
-  const preferred = dedicated.length >= DEDICATED_VOTERS_MIN ? dedicated : candidates;
-  const size = seatsFor(Math.min(CORE_LIMITS.votersMax, preferred.length), currentSize);
+function bestSize(candidates: readonly Candidate[], currentSize: number, sizeMax: number): number {
+  const size = seatsFor(Math.min(sizeMax, candidates.length), currentSize);
   // Three voters on three machines survive the loss of any machine, whereas five with three on one machine do not.
   const smallerSize = seatsFor(size - 2, currentSize);
-  return smallerSize < size && !canSpread(preferred, size) && canSpread(preferred, smallerSize) ? smallerSize : size;
+  return smallerSize < size && !canSpread(candidates, size) && canSpread(candidates, smallerSize) ? smallerSize : size;
+}
+
+function committeeSizeFor({ chain }: NodeState, candidates: readonly Candidate[]): number {
+  const originals = candidates.filter(({ isOriginal }) => isOriginal);
+  const dedicated = originals.filter(({ isDedicated }) => isDedicated);
+  const preferred = dedicated.length >= DEDICATED_VOTERS_MIN ? dedicated : originals;
+  const restoredSize = bestSize(candidates, chain.committee.voters.length, chain.seatsMax);
+  return bestSize(preferred, restoredSize, CORE_LIMITS.votersMax);
 }
 
 /** `conflicts` counts the chosen nodes that the candidate is separated from, and `failures` all such nodes. */
@@ -146,7 +151,8 @@ function fillSeats(state: NodeState, survey: Survey, shortlist: readonly Candida
     const conflicts = countSeparated(candidate.node, nodesOf(chosen));
     // A new seat raises the majority. For a vacant one, a node that reaches only some voters is better than none.
     const isNewSeat = chosen.length >= voters.length;
-    if (isNewSeat && (conflicts > 0 || !candidate.isOriginal)) return null;
+    if (isNewSeat && conflicts > 0) return null;
+    if (chosen.length >= state.chain.seatsMax && !candidate.isOriginal) return null;
     return rankOf(candidate, chosen, conflicts, failuresOf(candidate));
   });
   const seats = seatsFor(picked.length, voters.length);
@@ -159,7 +165,7 @@ function fillSeats(state: NodeState, survey: Survey, shortlist: readonly Candida
 /** Advances the survey of the best candidates, and returns them. */
 function surveyShortlist(state: NodeState, effects: Effects, leader: LeaderState, candidates: readonly Candidate[]): Candidate[] {
   const survey = surveyOf(state, leader);
-  const size = committeeSizeFor(candidates, state.chain.committee.voters.length);
+  const size = committeeSizeFor(state, candidates);
   let shortlist = pick(candidates, size, rankOf);
   const newcomers = shortlist.filter(({ isVoter }) => !isVoter);
   survey.isExtended ||= newcomers.some(({ isRelayed }) => isRelayed) || hasFailures(survey, nodesOf(newcomers));
@@ -183,7 +189,7 @@ export function chooseVoters(state: NodeState, effects: Effects, leader: LeaderS
   // the swarm.
   const candidatesMin = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
   if (!state.config.voter && isForming && candidates.length < candidatesMin) return voters;
-  const size = committeeSizeFor(candidates, voters.length);
+  const size = committeeSizeFor(state, candidates);
   // Nearly every review ends here, because an available voter keeps its seat.
   if (size === voters.length && candidates.filter(({ isVoter }) => isVoter).length === size) {
     survey.candidateAwaitedMs = Number.POSITIVE_INFINITY;

@@ -160,6 +160,25 @@ describe('the committee', () => {
     expect(votersAfter(story, 9000)).toEqual(before);
   });
 
+  it.each([
+    [3, ['n0', 'n1'], [1, 1, 3, 3, 3, 3]],
+    [5, ['n0', 'n1', 'n2'], [2, 3, 3, 5, 5, 5]],
+  ])('of %i grows back to that size after it shrank, and then survives the loss of the coordinator', (size, leaving, expectedSizes) => {
+    const story = swarmOf({ ...plainNodes(size - 1), spot: { voter: false } }, {}, { onCoordinatorLoss: 'reelect' });
+    expect(votersAfter(story, 5000)).toHaveLength(size);
+    for (const node of leaving) story.dispatch(node, { type: 'signal', mode: 'leave' });
+    const sizes = [votersAfter(story, 20_000).length];
+    for (let index = 1; index < expectedSizes.length; index++) {
+      story.join(`x${index}`);
+      sizes.push(votersAfter(story, 20_000 + index * 5000).length);
+    }
+    expect(sizes).toEqual(expectedSizes);
+    story.kill('seed');
+    const survivorCount = story.alive.size;
+    story.until(130_000);
+    expect(linesWith(story, 'exits pass')).toHaveLength(survivorCount);
+  });
+
   it('survives when a majority is asked to leave concurrently', () => {
     const story = swarmOf({ ...plainNodes(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
     expect(votersAfter(story)).toEqual(['seed', 'w0', 'w1']);
