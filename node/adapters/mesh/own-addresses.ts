@@ -1,6 +1,7 @@
 // Decides which addresses this node announces: the one that a dial-back verified, then those of its interfaces, which
 // serve peers in its own network, and relays if the dial-back failed. The first peer that the node dials is its
 // observer. A peer with a public address replaces a private one, because only it sees the node from outside its NAT.
+// While the observer is gone, the other peers that the node has dialed take turns in repeating a failed dial-back.
 
 import type { Connection } from '@libp2p/interface';
 import { isPrivateIp } from '@libp2p/utils';
@@ -35,6 +36,12 @@ export class OwnAddresses {
   readonly #context: OwnAddressesInit;
   readonly #settled = Promise.withResolvers<void>();
   #observer: Connection | null = null;
+  /** The connection of the latest dial-back, whose outcome alone counts. */
+  #asked: Connection | null = null;
+  /** Whether the observer saw an address that no interface has. */
+  #isBehindNat = false;
+  /** Connections that do not cross this node's NAT, and so prove nothing about its public port. */
+  readonly #internal = new WeakSet<Connection>();
   #awaited: Observation | null = null;
   #tokens: string[] = [];
   #verifiedAddress: string | null = null;
@@ -74,6 +81,15 @@ export class OwnAddresses {
     if (this.#retry.elapsedSweeps < this.#retry.pauseSweeps) return;
     this.#retry = { pauseSweeps: Math.min(2 * this.#retry.pauseSweeps, RETRY_SWEEPS.max), elapsedSweeps: 0 };
     if (observer.status === 'open') void this.#verify(observer);
+    else this.#askSubstitute();
+  }
+
+  #askSubstitute(): void {
+    const dialed = this.#context.host.getConnections().filter(({ direction, status }) => direction === 'outbound' && status === 'open');
+    const substitutes = dialed.filter((connection) => showsPeerAddress(connection) && !this.#internal.has(connection));
+    const previousIndex = this.#asked === null ? -1 : substitutes.indexOf(this.#asked);
+    const substitute = substitutes[previousIndex + 1] ?? substitutes[0];
+    if (substitute !== undefined) void this.#verify(substitute);
   }
 
   #isAutomatic(): boolean {
@@ -109,25 +125,33 @@ export class OwnAddresses {
     const observer = this.#observer;
     const isBetterObserver =
       observer === null || observer.remotePeer.equals(connection.remotePeer) || (isPublic(connection) && !isPublic(observer));
-    if (isBetterObserver && showsPeerAddress(connection) && this.#isAutomatic()) void this.#verify(connection);
-    else if (observer === null) this.#settle();
+    if (isBetterObserver && showsPeerAddress(connection) && this.#isAutomatic()) {
+      this.#observer = connection;
+      void this.#verify(connection);
+    } else if (observer === null) this.#settle();
   }
 
-  async #verify(observer: Connection): Promise<void> {
+  async #verify(connection: Connection): Promise<void> {
     const { limits, dialBackProtocol } = this.#context;
-    this.#observer = observer;
-    const family = socketOf(observer)?.remoteFamily === 'IPv6' ? '/ip6/' : '/ip4/';
+    this.#asked = connection;
+    const family = socketOf(connection)?.remoteFamily === 'IPv6' ? '/ip6/' : '/ip4/';
     const listenAddress = this.#readInterfaceAddresses().find((address) => address.startsWith(family));
     if (listenAddress === undefined) return this.#conclude(null);
-    const stream = await observer.newStream(dialBackProtocol, { signal: AbortSignal.timeout(limits.dialMsMax) }).catch(() => null);
+    const stream = await connection.newStream(dialBackProtocol, { signal: AbortSignal.timeout(limits.dialMsMax) }).catch(() => null);
     const observation = stream && (await requestDialBack(stream, tcpPartsOf(listenAddress).port, limits.dialMsMax));
-    if (observer !== this.#observer) return;
+    if (connection !== this.#asked) return;
     if (observation === null) return this.#settle();
+    const isTranslated = !this.#interfaceAddresses.includes(observation.address);
+    if (connection === this.#observer) this.#isBehindNat = isTranslated;
+    else if (this.#isBehindNat && !isTranslated) {
+      this.#internal.add(connection);
+      return this.#askSubstitute();
+    }
     if (this.#tokens.includes(observation.token)) return this.#conclude(observation.address);
     // A token that arrives after this wait still counts.
     this.#awaited = observation;
     await sleep(limits.responseMsMax);
-    if (observer === this.#observer && !this.#tokens.includes(observation.token)) this.#conclude(null);
+    if (connection === this.#asked && !this.#tokens.includes(observation.token)) this.#conclude(null);
   }
 
   #conclude(verifiedAddress: string | null): void {

@@ -15,6 +15,7 @@ const SCRIPT = fileURLToPath(new URL('../../support/swarm/mesh-process.ts', impo
 
 interface LabNode extends MeshState {
   send(command: MeshCommand): void;
+  kill(): void;
 }
 
 async function startNode(host: LabHost | undefined, seed?: LabNode): Promise<LabNode> {
@@ -22,8 +23,9 @@ async function startNode(host: LabHost | undefined, seed?: LabNode): Promise<Lab
   const child = spawn(program, [...args, process.execPath, SCRIPT, ...(seed?.addresses ?? [])], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
-  onTestFinished(() => void child.kill('SIGKILL'));
-  const node = { send: (command: MeshCommand): void => void child.send(command) } as LabNode;
+  const kill = (): void => void child.kill('SIGKILL');
+  onTestFinished(kill);
+  const node = { kill, send: (command: MeshCommand): void => void child.send(command) } as LabNode;
   child.on('message', (state) => Object.assign(node, state));
   await until('the node has an address', () => node.addresses?.length > 0, 60_000);
   return node;
@@ -82,4 +84,23 @@ it.skipIf(lab.isMissing)(lab.title('connects IPv6-only hosts with many container
   network.router.run(['nft', 'flush chain inet lab forward']);
   await expect.poll(() => announcedBy(node)).not.toContain('relay');
   expect(announcedBy(node)[0]).toBe('[fd78:2::2]:4001');
+});
+
+it.skipIf(lab.isMissing)(lab.title('notices a port that is opened behind NAT after the seed is gone'), async () => {
+  const network = await openLayout('mixed', 5);
+  onTestFinished(network.close);
+  const hosts = network.loadHosts;
+  const seed = await startNode(network.seed);
+  const [node, neighbor, outsider] = await Promise.all([startNode(hosts[0], seed), startNode(hosts[4], seed), startNode(hosts[1], seed)]);
+  await expect.poll(() => announcedBy(node)).toEqual(['10.78.3.2:4001', 'relay']);
+  await expect.poll(() => announcedBy(outsider)).toContain('198.51.100.4:4001');
+  // The neighbor is asked first, and its dial-back to the private address must not end the search.
+  await deliver(node, neighbor, 'inside the NAT');
+  await deliver(node, outsider, 'across the NAT', true);
+
+  seed.kill();
+  await until('the seed is gone', () => node.links[seed.self] === 'closed');
+  network.router.run(['nft', 'add rule inet lab inbound ip daddr 198.51.100.3 dnat to 10.78.3.2']);
+  await until('the node drops its relay', () => !announcedBy(node).includes('relay'), 40_000);
+  expect(announcedBy(node)).toEqual(['198.51.100.3:4001', '10.78.3.2:4001']);
 });
