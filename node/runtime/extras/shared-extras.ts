@@ -11,7 +11,7 @@ import { PRIVATE_FILE_PREFIX } from '../../api/endpoint.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { BlobStore } from '../blobs.ts';
 import type { ExtraArchive } from '../scenario-bundle.ts';
-import { packFolder, unpackInto } from './tar-archive.ts';
+import { checkNestedLinks, packFolder, unpackInto } from './tar-archive.ts';
 
 /** Returns where the operator keeps an archive, so that later changes to the folder do not affect the run. */
 export const keptArchivePath = (extrasFolder: string, hash: string): string => join(extrasFolder, `.${hash}.tar`);
@@ -45,8 +45,13 @@ async function unpackExtra(archivePath: string, folder: string): Promise<void> {
   const partialFolder = `${folder}.part`;
   await rm(partialFolder, { recursive: true, force: true });
   mkdirSync(partialFolder, { recursive: true, mode: 0o700 });
-  await unpackInto(archivePath, partialFolder);
-  renameSync(partialFolder, folder);
+  try {
+    await unpackInto(archivePath, partialFolder);
+    checkNestedLinks(partialFolder);
+    renameSync(partialFolder, folder);
+  } finally {
+    await rm(partialFolder, { recursive: true, force: true });
+  }
 }
 
 /**

@@ -16,6 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { Header } from 'tar';
 import { afterAll, expect, it } from 'vitest';
 import { openExtras, withArchives } from '../../../node/app/options/extras.ts';
 import { fail, ok } from '../../../node/base/errors.ts';
@@ -101,4 +102,34 @@ it('a bundle cannot name a folder outside the extras', () => {
   const bundle = { scenarioFile: 's.yaml', scenarioText: '', variables: {}, tags: {}, files: [], extras: archives };
   expect(decodeBundle(encodeBundle(bundle))).toEqual(ok(bundle));
   expect(decodeBundle(encodeBundle({ ...bundle, extras: archives.map((each) => ({ ...each, name: '../x' })) })).ok).toBe(false);
+});
+
+/** Fetches an archive that has only these links. `left` lists the folder around the archive's own. */
+async function fetchLinks(targetsByPath: Record<string, string>) {
+  const blocks = Object.entries(targetsByPath).map(([path, linkpath]) => {
+    const block = Buffer.alloc(512);
+    new Header({ path, linkpath, type: 'SymbolicLink', size: 0 }).encode(block);
+    return block;
+  });
+  const archivePath = join(newFolder(), 'links.tar');
+  writeFileSync(archivePath, Buffer.concat([...blocks, Buffer.alloc(1024)]));
+  const folder = newFolder();
+  const fetched = await fetchExtras([{ name: 'links', hash: '', sizeBytes: 1 }], folder, async () => ok(archivePath));
+  return { fetched, left: readdirSync(folder).flatMap((name) => readdirSync(join(folder, name))) };
+}
+
+it.each<[Record<string, string>, string]>([
+  [{ up: '..', 'up/out': 'x' }, 'up/out is placed'],
+  [{ here: '.', 'here/out': '../x' }, 'here/out is placed'],
+  [{ here: '.', out: 'here/..' }, 'out leaves the folder'],
+  [{ out: 'here/../missing', here: '.' }, 'out leaves the folder'],
+  [{ up: '..', alias: 'up', out: 'alias/x' }, 'out leaves the folder'],
+])('a node refuses the nested links %j and leaves none behind', async (links, reason) => {
+  const message = expect.stringContaining(`the link ${reason} through another link`);
+  expect(await fetchLinks(links)).toMatchObject({ fetched: { problems: [{ message }] }, left: [] });
+});
+
+it('a node keeps nested links that stay inside, and links that name an outside path themselves', async () => {
+  const links = { current: '.', tool: 'current/run', python3: join(given, 'tools/run'), python: 'python3' };
+  expect(await fetchLinks(links)).toMatchObject({ fetched: { ok: true }, left: ['links'] });
 });
