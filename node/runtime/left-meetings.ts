@@ -43,13 +43,16 @@ export class LeftMeetings {
       .map((each) => this.#init.cipher.decrypt(each.facts));
   }
 
+  isTeardownDue(): boolean {
+    return Boolean(this.#init.run()?.scenario.meetings?.teardown) && this.#provisioned().length > 0;
+  }
+
   /** Only for a node without which the run cannot continue. */
   async tearDown(): Promise<void> {
     const { clock, cipher, state } = this.#init;
     const { signal } = this.#stopping;
     const run = this.#init.run();
-    const meetings = run?.scenario.meetings?.teardown ? this.#provisioned() : [];
-    if (run === null || meetings.length === 0 || signal.aborted) return;
+    if (run === null || !this.isTeardownDue() || signal.aborted) return;
     // Loaded lazily, because a node process otherwise sends no requests to the target.
     const [{ createMeetingRegistry }, { createAdmission }, { SetupData }] = await Promise.all([
       import('./worker/meeting-registry.ts'),
@@ -73,7 +76,7 @@ export class LeftMeetings {
     });
     signal.addEventListener('abort', () => void registry.close());
     const cancel = clock.after(TEARDOWN_MS_MAX, () => this.stop());
-    registry.teardown('seed', meetings);
+    registry.teardown('seed', this.#provisioned());
     for (const meeting of await done.promise) this.#removed.add(meeting);
     cancel();
     this.stop();
@@ -100,7 +103,7 @@ export class LeftMeetings {
   }
 
   /** Lists each meeting by its index and by the values in its teardown URL that are not secret. Empty if nothing is left. */
-  describe(): string {
+  describe(areProvisionedRemoved: boolean): string {
     const run = this.#init.run();
     const teardown = run?.scenario.meetings?.teardown;
     if (!run || !teardown) return '';
@@ -108,7 +111,7 @@ export class LeftMeetings {
     const namesInUrls = meetingCalls(teardown).flatMap(({ url }) => namesIn(url));
     const isShown = (name: string): boolean => namesInUrls.includes(`meeting.${name}`) && !secrets.meeting.includes(name);
     const incomplete = [...provisionedMeetings(this.#init.state).incomplete].map((meeting) => ({ meeting, values: {} }));
-    const labels = [...this.#provisioned(), ...incomplete]
+    const labels = [...(areProvisionedRemoved ? [] : this.#provisioned()), ...incomplete]
       .sort((one, other) => one.meeting - other.meeting)
       .map(({ meeting, values }) => {
         const shown = Object.entries(values).flatMap(([name, value]) => (isShown(name) ? `${name} ${value}` : []));

@@ -1,9 +1,12 @@
 // Cleans up the target when no load node can: all of them are gone, or a local run breaks off, as on a full disk. A seed
-// then tears down the meetings and runs the scenario's teardown itself, before it writes its report.
+// then tears down the meetings and runs the scenario's teardown itself, before it writes its report. Several seeds agree
+// on one of them (members/cleanup-lock.ts).
 
 import type { ExitName } from '../base/errors.ts';
+import type { NodeId } from '../core/messages.ts';
 import { isTeardownDue, setupProgress, teardownProblem } from '../core/provisioning.ts';
 import { LeftMeetings, type LeftMeetingsInit, TEARDOWN_MS_MAX } from './left-meetings.ts';
+import { CleanupLock, type CleanupOutcome, LOCK_MS_MAX } from './members/cleanup-lock.ts';
 import type { NodeProcessInit } from './node-contract.ts';
 import { hasFailed } from './surviving-report.ts';
 import { runLoneTeardown } from './worker-pool/lone-teardown.ts';
@@ -13,6 +16,7 @@ export class Leftovers {
   readonly #init: LeftMeetingsInit;
   readonly #node: NodeProcessInit;
   readonly #meetings: LeftMeetings;
+  readonly #lock: CleanupLock;
   readonly #stopping = new AbortController();
   #removal: Promise<void> | undefined;
   /** The outcome of this node's own teardown, if it has run one. */
@@ -22,6 +26,19 @@ export class Leftovers {
     this.#init = init;
     this.#node = node;
     this.#meetings = new LeftMeetings(init);
+    this.#lock = new CleanupLock({ self: node.config.self, clock: init.clock, mesh: node.mesh, otherSeeds: () => this.#otherSeeds() });
+  }
+
+  /** Includes seeds that have left, because they clean up after their `bye`. */
+  #otherSeeds(): NodeId[] {
+    const { config, chain, facts } = this.#init.state;
+    const others = [...facts.hellos.values()].filter(({ author }) => author !== config.self);
+    return others.flatMap(({ author, body }) => ((chain.roster.get(author) ?? body).role === 'witness' ? author : []));
+  }
+
+  /** Responds to another seed's request about the cleanup. Returns null for any other request. */
+  respond(from: NodeId, request: Uint8Array): Uint8Array | null {
+    return this.#lock.respond(from, request);
   }
 
   /** Whether this node, which is about to decide the verdict, must clean up first. */
@@ -42,6 +59,11 @@ export class Leftovers {
 
   /** Returns the longest time that `remove` can take. */
   msMax(): number {
+    const waitMsMax = this.#otherSeeds().length === 0 ? 0 : this.#cleanupMsMax() + LOCK_MS_MAX;
+    return waitMsMax + this.#cleanupMsMax();
+  }
+
+  #cleanupMsMax(): number {
     return TEARDOWN_MS_MAX + this.#teardownMsMax();
   }
 
@@ -51,8 +73,26 @@ export class Leftovers {
 
   /** Acts only once. Later calls wait for the first. */
   remove(): Promise<void> {
-    this.#removal ??= this.#meetings.tearDown().finally(() => this.#runTeardown());
+    this.#removal ??= this.#removeIfDue();
     return this.#removal;
+  }
+
+  async #removeIfDue(): Promise<void> {
+    const { signal } = this.#stopping;
+    const isDue = isTeardownDue(this.#init.state) || this.#meetings.isTeardownDue();
+    if (isDue && !signal.aborted) await this.#lock.runOnce(() => this.#cleanUp(), this.#cleanupMsMax(), signal);
+  }
+
+  async #cleanUp(): Promise<CleanupOutcome> {
+    await this.#meetings.tearDown().finally(() => this.#runTeardown());
+    return { teardownProblem: this.#teardownProblem(), areMeetingsRemoved: !this.#meetings.isTeardownDue() };
+  }
+
+  #teardownProblem(): string | null {
+    if (this.#teardown !== undefined) return this.#teardown.problem;
+    const { state } = this.#init;
+    const outcome = this.#lock.outcome();
+    return outcome !== null && isTeardownDue(state) ? outcome.teardownProblem : teardownProblem(state);
   }
 
   async #runTeardown(): Promise<void> {
@@ -81,7 +121,7 @@ export class Leftovers {
 
   /** Returns what the report says about the things that may remain on the target. */
   describe(): { readonly meetingsLeft: string; readonly teardownProblem: string | null } {
-    const problem = this.#teardown === undefined ? teardownProblem(this.#init.state) : this.#teardown.problem;
-    return { meetingsLeft: this.#meetings.describe(), teardownProblem: problem };
+    const areMeetingsRemoved = this.#lock.outcome()?.areMeetingsRemoved === true;
+    return { meetingsLeft: this.#meetings.describe(areMeetingsRemoved), teardownProblem: this.#teardownProblem() };
   }
 }

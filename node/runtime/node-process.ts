@@ -432,6 +432,8 @@ class RunningNode {
     const request = parseControlRequest(text);
     if (request?.ask === 'follow') this.#reportServer.addFollower(from);
     if (request !== undefined) return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
+    const cleanupResponse = this.#leftovers.respond(from, bytes);
+    if (cleanupResponse !== null) return cleanupResponse;
     const fileRequest = parseFileRequest(text);
     const followers = this.#state.chain.phase === 'sealed' ? this.#reportServer.followers() : [];
     if (fileRequest === null || ![...reportKeepers(this.#state), ...followers].includes(from)) throw new Error('not a control request');
