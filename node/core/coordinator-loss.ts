@@ -53,6 +53,16 @@ export function lostTerm(state: NodeState, extraMs = 0): number | null {
   return absentTerms(state).find((term) => nowMs - (supersededMs.get(term) ?? nowMs) > limitMs) ?? null;
 }
 
+/**
+ * Returns whether `node` coordinated a completed run, and may only have stalled. The drain can be shorter than the
+ * coordinator timeout, and must not end before such a node has had time to return and deliver its windows.
+ */
+export function isWithinCoordinatorTimeout({ chain, config, coordinators, nowMs, supersededMs }: NodeState, node: NodeId): boolean {
+  if (chain.endReason !== 'completed') return false;
+  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS;
+  return supersededMs.entries().some(([term, sinceMs]) => coordinators.get(term)?.node === node && nowMs - sinceMs <= limitMs);
+}
+
 export const coordinatorLossEnd = (term: number): { reason: EndReason; message: string } => ({
   reason: 'coordinator-lost',
   message: `the coordinator of term ${term} was lost`,

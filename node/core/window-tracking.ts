@@ -2,6 +2,7 @@
 // numbers and uses them to decide when the coordinator has waited long enough to evaluate the run.
 
 import { contiguousUpTo, createNumberSet, highestNumber, holesUpTo } from '../base/number-set.ts';
+import { isWithinCoordinatorTimeout } from './coordinator-loss.ts';
 import type { HeldWindows, MissingWindows } from './events.ts';
 import { departedNodes } from './leader.ts';
 import type { NodeId } from './messages.ts';
@@ -69,7 +70,8 @@ export function finalMissingWindows(state: NodeState, leader: LeaderState): Miss
     if (role === 'witness') continue;
     const gaps = missingWindowsOf(state, node, state.facts.done.get(node)?.windowLast ?? null);
     const hasDeparted = state.chain.down.has(node) || state.facts.byes.has(node);
-    if (gaps.length > 0 && !isPastDeadline && !(hasDeparted && isGathered)) return null;
+    const hasTimeLeft = !isPastDeadline || isWithinCoordinatorTimeout(state, node);
+    if (gaps.length > 0 && hasTimeLeft && !(hasDeparted && isGathered)) return null;
     missing.push(...gaps);
   }
   return [...missing, ...strandedNodes(state).flatMap((node) => missingWindowsOf(state, node, null))];

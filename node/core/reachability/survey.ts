@@ -67,6 +67,10 @@ function ask(state: NodeState, effects: Effects, peers: readonly NodeId[], node:
   else effects.send.push({ to: node, message: { type: 'probe-request', peers } });
 }
 
+/** The last node of the roster may not have acknowledged a heartbeat yet, but the choice of voters must consider what it can reach. */
+const hasJustJoined = ({ chain, config, nowMs }: NodeState, leader: LeaderState, node: NodeId, respondent: Respondent): boolean =>
+  chain.phase === 'claiming' && !leader.ackedMs.has(node) && nowMs - respondent.firstAskedMs < config.timing.leaseMs;
+
 /** Sends the requests that are due, and determines whether the results suffice for a decision. */
 export function advanceSurvey(state: NodeState, effects: Effects, leader: LeaderState, targets: readonly NodeId[]): void {
   const { chain, config, facts, nowMs } = state;
@@ -83,7 +87,7 @@ export function advanceSurvey(state: NodeState, effects: Effects, leader: Leader
   for (const [node, respondent] of survey.respondents) {
     // The founder's requests are valid before a node has the log, so the last node to join can dial while it fetches that.
     if (config.self === config.founder && respondent.askedFor !== survey.targets) ask(state, effects, survey.targets, node, respondent);
-    if (!isAnswering(state, leader, node)) continue;
+    if (!isAnswering(state, leader, node) && !hasJustJoined(state, leader, node, respondent)) continue;
     const unanswered = liveTargets.filter((target) => target !== node && !hasResult(respondent, target));
     if (respondent.askedFor !== survey.targets || isRequestDue(state, respondent, unanswered.length > 0))
       ask(state, effects, survey.targets, node, respondent);
