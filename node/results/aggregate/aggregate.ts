@@ -97,6 +97,8 @@ export interface NodeTotals {
   taintedLoadWindows: number;
   taintedWindows: number;
   newestStartMs: number;
+  /** The start of the latest window with load, which is always in swarm time. Older checkpoints lack it. */
+  newestLoadStartMs?: number;
   /** The load and health from the window with the highest number. */
   load: Map<string, LoadReading>;
   health: GeneratorHealth | null;
@@ -347,7 +349,10 @@ function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, windo
   recordIncidents(aggregate.mishaps, node, window); // released wording
   addUsage(totals, health);
   const hasLoad = window.load.some((load) => load.active > 0 || load.started > 0);
-  if (hasLoad) totals.loadWindows += 1;
+  if (hasLoad) {
+    totals.loadWindows += 1;
+    totals.newestLoadStartMs = Math.max(totals.newestLoadStartMs ?? window.startMs, window.startMs);
+  }
   if (health.tainted.length === 0) return;
   if (hasLoad) totals.taintedLoadWindows += 1;
   totals.taintedWindows += 1;
@@ -357,6 +362,10 @@ function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, windo
     aggregate.tainted.push({ node, number: window.number, startMs: window.startMs, reasons: health.tainted });
   }
 }
+
+/** Returns the start of a node's last window. A node that has just restarted uses its own clock, which can be far behind. */
+export const lastWindowStartMs = (totals: NodeTotals | undefined): number =>
+  totals === undefined ? Number.NEGATIVE_INFINITY : Math.max(totals.newestStartMs, totals.newestLoadStartMs ?? totals.newestStartMs);
 
 /**
  * The newest window is the one with the highest number, not the latest start. Until a node has contacted a coordinator,

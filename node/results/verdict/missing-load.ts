@@ -4,7 +4,7 @@
 // because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
 
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import type { Aggregate } from '../aggregate/aggregate.ts';
+import { type Aggregate, lastWindowStartMs } from '../aggregate/aggregate.ts';
 import { selectMetric, type WindowGap } from '../aggregate/aggregate-query.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
@@ -121,7 +121,7 @@ export function hasDiedUnderLoad(
   endSwarmMs: number | null,
 ): boolean {
   const endedEarly = ({ node }: Pick<NodeFacts, 'node'>): boolean =>
-    (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + UNCERTAINTY_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
+    lastWindowStartMs(nodes.get(node)) + UNCERTAINTY_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
   return (
     lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0)
   );

@@ -6,7 +6,7 @@ import type { NodeState } from '../../core/state.ts';
 import { forEachSession } from '../../plan/endpoint-sessions.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
-import type { Aggregate } from '../../results/aggregate/aggregate.ts';
+import { type Aggregate, lastWindowStartMs } from '../../results/aggregate/aggregate.ts';
 import type { GroupFacts, NodeFacts } from '../../results/aggregate/summary-facts.ts';
 import type { LoadedRun } from '../load-run.ts';
 
@@ -37,7 +37,7 @@ export function lostLoadOf(
     const node = lostNodes.find((lost) => lost.node === holder);
     const lastKey = claimKey(shard.id, state.assignmentState?.assignment?.epochs[shard.id] ?? 0);
     if (node === undefined || (key !== lastKey && !state.assignmentState?.departures.has(key))) continue;
-    const lastWindowMs = (aggregate.nodes.get(holder)?.newestStartMs ?? Number.NEGATIVE_INFINITY) - t0SwarmMs;
+    const lastWindowMs = lastWindowStartMs(aggregate.nodes.get(holder)) - t0SwarmMs;
     const isResumed = key !== lastKey && reportedClaims.has(lastKey);
     const fromMs = Math.max(0, lastWindowMs + REPORTED_MS);
     const toMs = Math.min(endSwarmMs, (key === lastKey ? null : node.lostAtSwarmMs) ?? endSwarmMs) - t0SwarmMs;
