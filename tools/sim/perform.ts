@@ -165,7 +165,10 @@ function loadPlan(
     if (!failed) respond(world, node, loadMs + (defect?.checkMs ?? 0), { type: 'preflight-finished', nowMs: 0, troubles });
     return;
   }
-  if (attemptsLeft <= 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
+  if (attemptsLeft <= 0) {
+    node.wasCutOffFromBundle = !world.spec.isHarmless;
+    return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
+  }
   world.eventQueue.after(BUNDLE_ATTEMPT_MS, () => loadPlan(world, node, start, incarnation, attemptsLeft - 1));
 }
 

@@ -63,6 +63,8 @@ export interface SimNode {
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
   hasBundle: boolean;
+  /** Whether faults made every attempt to download the bundle fail. */
+  wasCutOffFromBundle?: boolean;
   /** Closes the current window early. */
   closeWindow: () => void;
   exit: ExitName | null;
