@@ -59,6 +59,16 @@ function remainingMinority(state: NodeState): NodeId[] | null {
   return roster.values().some(({ node, role }) => role === 'load' && isPresent(state, node)) ? staying : null;
 }
 
+/**
+ * The lease depends on the new voters as soon as a change is decided, so their last heartbeat acknowledgments must stay
+ * valid until the next ones.
+ */
+function keepsLease(state: NodeState, leader: LeaderState, joint: Committee): boolean {
+  const { config, nowMs } = state;
+  const ageMsMax = leaderLeaseMs(state) - config.timing.heartbeatMs;
+  return hasQuorum(joint, (node) => node === config.self || nowMs - (leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) < ageMsMax);
+}
+
 /** The coordinator's periodic review of the committee. */
 export function reviewCommittee(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, config, nowMs } = state;
@@ -75,16 +85,14 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   if (leader.nominees.length === 0) {
     const staying = remainingMinority(state);
     if (staying === null) return reassess(state, effects, leader);
-    return decide(state, effects, leader, { voters: staying, outgoing: chain.committee.voters });
+    const shrunk = { voters: staying, outgoing: chain.committee.voters };
+    if (keepsLease(state, leader, shrunk)) decide(state, effects, leader, shrunk);
+    else survey.reviewAtMs = nowMs;
+    return;
   }
   if (!wasNominating) leader.committeeStepMs = nowMs;
-  // The lease depends on the new voters as soon as the decision is made, so their last heartbeat acknowledgment must
-  // stay valid until the next one.
-  const isFresh = (node: NodeId): boolean =>
-    node === config.self ||
-    nowMs - (leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) < leaderLeaseMs(state) - config.timing.heartbeatMs;
   const joint = { voters, outgoing: chain.committee.voters };
-  if (hasQuorum(joint, isFresh)) decide(state, effects, leader, joint);
+  if (keepsLease(state, leader, joint)) decide(state, effects, leader, joint);
   else if (!wasNominating) sendHeartbeat(state, effects, leader);
 }
 

@@ -179,6 +179,16 @@ describe('the committee', () => {
     expect(linesWith(story, 'exits pass')).toHaveLength(survivorCount);
   });
 
+  it('does not shrink to voters whose silence would cost the coordinator its lease', () => {
+    const story = swarmOf({ ...plainNodes(4), spot: { voter: false } }, {}, { onCoordinatorLoss: 'reelect' });
+    expect(votersAfter(story, 5000)).toHaveLength(5);
+    story.kill('n3');
+    story.until(8000);
+    for (const node of ['n0', 'n1', 'n2']) story.dispatch(node, { type: 'signal', mode: 'leave' });
+    story.until(11_000);
+    expect(chainOf(story, 'seed').committee.outgoing).toEqual([]);
+  });
+
   it('survives when a majority is asked to leave concurrently', () => {
     const story = swarmOf({ ...plainNodes(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
     expect(votersAfter(story)).toEqual(['seed', 'w0', 'w1']);
