@@ -30,8 +30,24 @@ export interface CloudError extends Problem {
 
 export type Market = 'on-demand' | 'spot';
 
+/** On GCE, `firewall=none` leaves the ports to the network's own rules and policies. */
+export const NO_FIREWALL = 'none';
+
+/** The optional settings of one `--on` value (request-settings.ts). */
+export interface InstancePolicy {
+  /** Existing security groups or firewall rules, which are never changed or deleted. If set, the run creates none. */
+  readonly firewalls?: readonly string[];
+  /** The IPv4 ranges that the run's own firewall admits. If absent, it admits all addresses. */
+  readonly allowFrom?: readonly string[];
+  /** Tags on AWS, labels on GCE, and metadata on OpenStack. */
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly networkTags?: readonly string[];
+  readonly hasSecureBoot?: boolean;
+  readonly arch?: 'amd64' | 'arm64';
+}
+
 /** One part of a launch: a number of instances of one type in one region. */
-export interface CloudLaunchRequest {
+export interface CloudLaunchRequest extends InstancePolicy {
   /** Tagged on every resource of the run, so that `reap` can find it. */
   readonly runId: string;
   /** Identifies the request within its run and, with `runId`, makes it idempotent. At most 20 characters from a-z, 0-9 and '-'. */

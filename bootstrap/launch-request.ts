@@ -3,12 +3,13 @@
 // `aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+` means ten instances in these two zones, the second
 // type if the first has no capacity, and spot with fallback to on-demand. The provider module validates the names.
 // Kubernetes has its own form, `k8s:CONTEXT/NAMESPACE:SIZE=COUNT`, in which only the count is required.
-// Existing machines can be listed as `ssh:HOST,HOST`.
+// Existing machines can be listed as `ssh:HOST,HOST`. Settings may follow each form (request-settings.ts).
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Market } from './cloud.ts';
 import { parseHostList, SSH } from './host-list.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from './pod-request.ts';
+import { formatRequestSettings, parseRequestSettings, type RequestSettings } from './request-settings.ts';
 
 export interface LaunchRequest {
   readonly cloud: string;
@@ -17,7 +18,12 @@ export interface LaunchRequest {
   readonly machineTypes: readonly string[];
   readonly count: number;
   readonly markets: readonly Market[];
+  readonly settings?: RequestSettings;
 }
+
+/** `isReservedByDefault` is the value of --reserve-addresses. */
+export const addressModeOf = ({ settings }: LaunchRequest, isReservedByDefault = false): NonNullable<RequestSettings['address']> =>
+  settings?.address ?? (isReservedByDefault ? 'reserved' : 'ephemeral');
 
 /** A request with the role and disk size that the launch assigned to it. */
 export type InstanceRequest = LaunchRequest & {
@@ -46,6 +52,14 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
+  const [, instancesText = text, settingsText] = /^(ssh:[^=]*),(arch=.*)$/.exec(text) ?? /^([^=]*=\d+(?:@[^,]*)?),(.*)$/.exec(text) ?? [];
+  const request = parseInstances(instancesText);
+  if (!request.ok || settingsText === undefined) return request;
+  const settings = parseRequestSettings(request.value.cloud, settingsText);
+  return 'reason' in settings ? invalid(text, settings.reason, settings.hint) : ok({ ...request.value, settings });
+}
+
+function parseInstances(text: string): Result<LaunchRequest> {
   if (/^k8s[:=]/.test(text)) return parsePodRequest(text);
   if (/^ssh:[^=]*$/.test(text)) return parseHostsRequest(text);
   const parts = REQUEST_PATTERN.exec(text);
@@ -97,8 +111,8 @@ export function parseCloudRegion(text: string): { readonly cloud: string; readon
 }
 
 /**
- * Parses all values and reports all errors together. Two requests with the same provider, region, zones, types and
- * markets are an error.
+ * Parses all values and reports all errors together. Two requests with the same provider, region, zones, types,
+ * markets and settings are an error.
  */
 export function parseLaunchRequests(texts: readonly string[]): Result<readonly LaunchRequest[]> {
   const problems: Problem[] = [];
@@ -110,8 +124,8 @@ export function parseLaunchRequests(texts: readonly string[]): Result<readonly L
       problems.push(...parsed.problems);
       continue;
     }
-    const { cloud, region, zones, machineTypes, markets } = parsed.value;
-    const key = [cloud, region, zones, machineTypes, markets].join(' ');
+    const { cloud, region, zones, machineTypes, markets, settings } = parsed.value;
+    const key = [cloud, region, zones, machineTypes, markets, formatRequestSettings(settings)].join(' ');
     if (seen.has(key)) problems.push(...invalid(text, 'the same instances are requested twice: add up the counts').problems);
     seen.add(key);
     requests.push(parsed.value);

@@ -9,7 +9,7 @@
 
 import { isIP } from 'node:net';
 import type { CloudError } from '../../cloud.ts';
-import { parseCustomTags } from '../../custom-tags.ts';
+import { parseCustomTags, TAG_RULES } from '../../custom-tags.ts';
 import type {
   Ec2Actions,
   Ec2Tag,
@@ -37,10 +37,6 @@ export interface AwsLaunchSettings extends InstanceSettings {
 }
 
 const SSH_PORT = 22;
-/** EC2 allows 50 tags, and quilt-swarm uses four. */
-const TAGS_MAX = 46;
-const TAG_NAME = /^(?!aws:)[\p{L}\p{N} _.:/=+@-]{1,128}$/iu;
-const TAG_VALUE = /^[\p{L}\p{N} _.:/=+@-]{0,256}$/u;
 const KEY_NAME = /^[\x20-\x7e]{1,255}$/;
 const PROFILE = /^(arn:aws[a-z-]*:iam::\d{12}:instance-profile\/[\x21-\x7e]{1,600}|[\w+=,.@-]{1,128})$/;
 const TEMPLATE = /^([a-zA-Z0-9().\-/_]{3,128})(?::(\d{1,9}|\$Latest|\$Default))?$/;
@@ -66,7 +62,7 @@ export function readLaunchSettings(environment: (name: string) => string | undef
   const [, name, version = '$Default'] = TEMPLATE.exec(template ?? '') ?? [];
   if (template !== undefined && name === undefined)
     return invalidVariableError('QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
-  const tags = parseCustomTags(environment('QUILT_AWS_TAGS') ?? '', { name: TAG_NAME, value: TAG_VALUE, countMax: TAGS_MAX });
+  const tags = parseCustomTags(environment('QUILT_AWS_TAGS') ?? '', TAG_RULES.aws);
   if (tags === null)
     return invalidVariableError(
       'QUILT_AWS_TAGS',

@@ -6,7 +6,7 @@
 // set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
 // approaches it (node/results/aggregate/spending.ts).
 
-import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import {
   type CostEstimate,
   type CostInput,
@@ -81,8 +81,6 @@ const END_SLACK_MS = 10 * 60_000;
 const BILLED_OUTSIDE_TIMER_MS = 120_000;
 const CURVE_SAMPLES = 241;
 
-const addressModeOf = (isReserved: boolean): 'reserved' | 'ephemeral' => (isReserved ? 'reserved' : 'ephemeral');
-
 interface MeanTraffic {
   /** Mean number of endpoints with known egress over the plan, and their mean egress. */
   readonly endpoints: number;
@@ -142,7 +140,10 @@ export function costOfLaunch(
   const lateS = (Math.max(runMs, joinWithinMs + loadMs + SHUTDOWN_MS) + BILLED_OUTSIDE_TIMER_MS) / 1000;
   const lifetimeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
-  const parts = requests.map((request) => ({ cloud: request.cloud, request: { ...request, address: addressModeOf(hasReserved) } }));
+  const parts = requests.map((request) => ({
+    cloud: request.cloud,
+    request: { ...request, address: addressModeOf(request, hasReserved) },
+  }));
   const rates = parts.map((part) => instanceRate(tables, part));
   // Load is distributed by cores. An instance of unknown size counts as one core.
   const weights = parts.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
@@ -183,7 +184,10 @@ export function costOfLaunch(
 
 /** Returns the `join` arguments that give a node the price of its instance. */
 export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
-  const rate = instanceRate(currentPrices(), { cloud: request.cloud, request: { ...request, address: addressModeOf(hasReserved) } });
+  const rate = instanceRate(currentPrices(), {
+    cloud: request.cloud,
+    request: { ...request, address: addressModeOf(request, hasReserved) },
+  });
   if (rate === null) return [];
   const flags = [
     ['--usd-per-hour', rate.usdPerHour],

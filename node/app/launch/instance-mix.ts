@@ -8,6 +8,7 @@ import { buildMixOffers, cheapestMix, type Mix, type MixArea } from '../../../bo
 import { isHostList } from '../../../bootstrap/host-list.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
+import { formatRequestSettings } from '../../../bootstrap/request-settings.ts';
 import { solveIntegerProgram } from '../../adapters/integer-program.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { RosterMember } from '../../core/messages.ts';
@@ -88,10 +89,11 @@ const requestOf = ({ offer: { cloud, region, machineType, market }, machines }: 
 /** Returns the equivalent --on flags. */
 export const formatOnFlags = (requests: readonly LaunchRequest[]): string =>
   requests
-    .map(({ cloud, region, zones, machineTypes, count, markets }) => {
-      if (isHostList(region)) return `--on ${cloud}:${region.slice(1)}`;
+    .map(({ cloud, region, zones, machineTypes, count, markets, settings }) => {
+      const suffix = formatRequestSettings(settings);
+      if (isHostList(region)) return `--on ${cloud}:${region.slice(1)}${suffix}`;
       const market = markets.length > 1 ? '@spot+' : markets[0] === 'spot' ? '@spot' : '';
-      return `--on ${cloud}:${[region, ...(zones.length > 0 ? [zones.join(',')] : [])].join('/')}:${machineTypes.join(',')}=${count}${market}`;
+      return `--on ${cloud}:${[region, ...(zones.length > 0 ? [zones.join(',')] : [])].join('/')}:${machineTypes.join(',')}=${count}${market}${suffix}`;
     })
     .join(' ');
 

@@ -14,7 +14,7 @@ import {
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
-import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import { isOneCluster } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -54,8 +54,9 @@ export function toCloudLaunchRequest(
   name: number | string,
   { runId, userData, lifeMs, flags }: LaunchRequestInit,
 ): CloudLaunchRequest {
-  const { cloud, region, zones, machineTypes, count, markets, dataGB } = request;
+  const { cloud, region, zones, machineTypes, count, markets, dataGB, settings } = request;
   return {
+    ...settings,
     runId,
     orderId: `${cloud}-${name}`,
     expiresWallMs: wallNowMs() + lifeMs,
@@ -64,9 +65,9 @@ export function toCloudLaunchRequest(
     machineTypes,
     count,
     markets,
-    image: flags.image ?? null,
+    image: settings?.image ?? flags.image ?? null,
     userData,
-    address: flags.reserveAddresses ? 'reserved' : 'ephemeral',
+    address: addressModeOf(request, flags.reserveAddresses),
     meshPort: flags.meshPort,
     wallMsMax: lifeMs,
     joinMsMax: flags.joinWithin,
