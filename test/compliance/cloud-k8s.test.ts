@@ -2,7 +2,7 @@
 // tests the objects that a launch creates, the reasons why pods do not start, and port forwarding.
 
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -166,6 +166,62 @@ describe('a launch in Kubernetes', () => {
     ['{"containers":[]}', 'containers is set by the launch'],
   ])('refuses QUILT_K8S_POD_SPEC=%s', async (text, words) => {
     const { cloud } = await withPodSpec(text);
+    expect(await cloud.validate(request)).toMatchObject([{ cause: 'invalid', message: expect.stringContaining(words) }]);
+  });
+
+  async function withTemplate(content: string | Buffer) {
+    const { cluster, components, close } = await startFakeKubernetes();
+    const folder = mkdtempSync(join(tmpdir(), 'quilt-template-'));
+    onTestFinished(close);
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const path = join(folder, 'pod.yaml');
+    writeFileSync(path, content);
+    const opened = await cloudType.create({ ...components, environment: (name) => ({ QUILT_K8S_POD_TEMPLATE: path })[name] });
+    if (!opened.ok) throw new Error('the provider did not open');
+    return { cluster, cloud: opened.value };
+  }
+
+  it.each(['utf8', 'utf16le'] as const)("applies the manual's pod template, saved as %s", async (encoding) => {
+    const manual = readFileSync(new URL('../../docs/operate/kubernetes.md', import.meta.url), 'utf8');
+    const { cluster, cloud } = await withTemplate(Buffer.from(`\ufeff${/^metadata:[^`]+/m.exec(manual)}`, encoding));
+    await cloud.launch({ ...request, dataGB: 25 }, new AbortController().signal);
+    const claim = { storageClassName: 'standard', accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '26G' } } };
+    const spec = {
+      securityContext: { runAsUser: 1000, runAsNonRoot: true },
+      containers: [{ name: 'node', volumeMounts: { length: 4 } }],
+      volumes: [{ name: 'boot' }, { ephemeral: { volumeClaimTemplate: { spec: claim } } }, { name: 'tmp' }, { name: 'certificates' }],
+    };
+    const metadata = { labels: { team: 'media', 'quilt-run': 'run1' } };
+    expect(cluster.objects.jobs).toMatchObject([{ spec: { template: { metadata, spec } } }]);
+    expect(JSON.stringify(cluster.objects.jobs)).not.toMatch(/karpenter|ephemeral-storage/);
+  });
+
+  it('requests storage for a small run too', async () => {
+    const { cluster, cloud } = await withTemplate('{ apiVersion: v1, kind: Pod }');
+    await cloud.launch(request, new AbortController().signal);
+    expect(JSON.stringify(cluster.objects.jobs)).toContain('"ephemeral-storage":"3G"');
+  });
+
+  it('reports the end of a node whose sidecar keeps the pod running', async () => {
+    const { cluster, cloud } = await withTemplate('metadata: { labels: { sidecar.istio.io/inject: "true" } }');
+    const { instances } = await cloud.launch({ ...request, count: 1 }, new AbortController().signal);
+    const containerStatuses = [{ name: 'istio-proxy' }, { name: 'node', state: { terminated: { reason: 'OOMKilled', exitCode: 137 } } }];
+    Object.assign(cluster.objects.pods[0]!, { status: { phase: 'Running', containerStatuses } });
+    const reasons = await cloud.terminationReasons!(request.region, [instances[0]!.id]);
+    expect(reasons.ok && [...reasons.value.values()]).toEqual([expect.stringContaining('OOMKilled')]);
+  });
+
+  it.each([
+    ['labels: { a: b }', 'belongs under metadata or spec'],
+    ['kind: Deployment', 'describes a Deployment'],
+    ['spec: {}\nspec: {}', 'pod.yaml:2'],
+    ['metadata: { labels: { quilt-run: null } }', 'metadata.labels.quilt-run is set by the launch'],
+    ['spec: { containers: [{ name: node, command: [sleep] }] }', 'spec.containers.node.command is set by the launch'],
+    ['spec: { containers: [{ name: proxy }] }', 'move a sidecar to initContainers'],
+    ['spec: { volumes: [{ emptyDir: {} }] }', 'each item of volumes needs a name'],
+    ['spec: { volumes: [{ name: work, hostPath: { path: /data } }] }', 'pods cannot share it'],
+  ])('refuses the pod template %s', async (text, words) => {
+    const { cloud } = await withTemplate(text);
     expect(await cloud.validate(request)).toMatchObject([{ cause: 'invalid', message: expect.stringContaining(words) }]);
   });
 

@@ -62,6 +62,7 @@ export interface Pod {
     readonly podIP?: string;
     readonly conditions?: readonly Condition[];
     readonly containerStatuses?: readonly {
+      readonly name?: string;
       readonly state?: { readonly waiting?: Explanation; readonly terminated?: Explanation & { readonly exitCode: number } };
     }[];
   };
@@ -77,11 +78,11 @@ export const REMEDIES = {
   permission: 'ask an administrator to bind the Role from quilt-swarm doctor --cloud k8s --permissions to you in this namespace',
   quota: 'launch fewer or smaller pods (for example :c1m1=N), or raise the quota that kubectl describe resourcequota shows',
   'not-found': 'create the namespace, or name another one in --on k8s:CONTEXT/NAMESPACE',
-  invalid: 'use a pod size, --image, QUILT_K8S_POD_SPEC or namespace that the cluster admits, or ask an administrator for an exception',
+  invalid: 'use a pod size, --image, QUILT_K8S_POD_TEMPLATE or namespace that the cluster admits, or ask an administrator for an exception',
   unreachable: 'check the network, and that kubectl reaches the cluster with this context',
   throttled: 'the API server is overloaded: try again later',
   capacity:
-    'launch fewer or smaller pods (for example :c1m1=N), add nodes, give an autoscaler a longer --join-within, or set tolerations in QUILT_K8S_POD_SPEC',
+    'launch fewer or smaller pods (for example :c1m1=N), add nodes, give an autoscaler a longer --join-within, or set tolerations in QUILT_K8S_POD_TEMPLATE',
   vendor: 'see kubectl get events in this namespace',
 } as const satisfies Record<CloudErrorCause, string>;
 

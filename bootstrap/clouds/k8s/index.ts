@@ -8,19 +8,33 @@ import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, pars
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
-import { GRACE_S, isMapping, type JobRequest, jobManifest, jobNameOf } from './manifests.ts';
+import { GRACE_S, type JobRequest, jobManifest, jobNameOf } from './manifests.ts';
+import { isMapping, readPodTemplate } from './pod-template.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** A Secret holds at most 1 MiB. */
 const USER_DATA_BYTES_MAX = 1_000_000;
 const DELETE_POLL_MS = 500;
 const POD_SPEC_REMEDY = 'give a JSON object with fields to add to the pod spec, such as {"nodeSelector":{"pool":"load"}}';
+const POD_TEMPLATE_REMEDY = "name a YAML file with a pod's metadata and spec, and set the size and architecture with --on";
 
-/** Adds the settings of the environment. Throws unless QUILT_K8S_POD_SPEC is a JSON object. */
-function toJobRequest(request: CloudLaunchRequest, { environment }: CloudComponents): JobRequest {
-  const podFields: unknown = JSON.parse(environment('QUILT_K8S_POD_SPEC') || '{}');
-  if (!isMapping(podFields)) throw new Error('it is not an object');
-  return { ...request, podFields, image: request.image ?? (environment('QUILT_K8S_IMAGE') || null) };
+/** Adds the settings of the environment, one at a time, so that an error names the one that is invalid. */
+function toJobRequest(request: CloudLaunchRequest, { environment }: CloudComponents): Outcome<JobRequest> {
+  let [variable, remedy] = ['QUILT_K8S_POD_SPEC', POD_SPEC_REMEDY];
+  try {
+    const podFields: unknown = JSON.parse(environment(variable) || '{}');
+    if (!isMapping(podFields)) throw new Error('it is not an object');
+    const withFields = { ...request, podFields, image: request.image ?? (environment('QUILT_K8S_IMAGE') || null) };
+    jobManifest(withFields);
+    [variable, remedy] = ['QUILT_K8S_POD_TEMPLATE', POD_TEMPLATE_REMEDY];
+    const path = environment(variable);
+    const value = { ...withFields, podTemplate: path ? readPodTemplate(path) : {} };
+    jobManifest(value);
+    return { ok: true, value };
+  } catch (error) {
+    const message = `invalid ${variable}: ${(error as Error).message}`;
+    return { ok: false, problems: [kubernetesError(request.region, 'invalid', message, remedy)] };
+  }
 }
 
 function validateRequest({ region, machineTypes, markets, address, count, userData }: CloudLaunchRequest): CloudError[] {
@@ -37,12 +51,9 @@ function validateRequest({ region, machineTypes, markets, address, count, userDa
 
 /** Finds a missing namespace, unknown fields, and quotas and policies for Jobs. Those for pods show only in the launch. */
 async function dryRun(api: NamespaceApi, request: CloudLaunchRequest, components: CloudComponents): Promise<readonly CloudError[]> {
-  let manifest: object;
-  try {
-    manifest = jobManifest(toJobRequest(request, components));
-  } catch (error) {
-    return [kubernetesError(api.region, 'invalid', `invalid QUILT_K8S_POD_SPEC: ${(error as Error).message}`, POD_SPEC_REMEDY)];
-  }
+  const job = toJobRequest(request, components);
+  if (!job.ok) return job.problems;
+  const manifest = jobManifest(job.value);
   const created = await api.call('createJob', '?dryRun=All&fieldValidation=Strict', manifest);
   return created.ok ? [] : created.problems;
 }
@@ -164,7 +175,10 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
       inNamespace(
         request.region,
         (errors) => ({ instances: [], errors }),
-        (api) => launchPods(api, toJobRequest(request, components), components, signal),
+        async (api) => {
+          const job = toJobRequest(request, components);
+          return job.ok ? launchPods(api, job.value, components, signal) : { instances: [], errors: job.problems };
+        },
       ),
     list: ({ region, runId }) =>
       query(region, async (api) => {

@@ -3,7 +3,7 @@
 
 import type { CloudComponents, CloudError, CloudErrorCause, CloudLaunchRequest, LaunchOutcome } from '../../cloud.ts';
 import { causeOfRefusal, type Job, type KubernetesEvent, kubernetesError, type NamespaceApi, REMEDIES } from './api.ts';
-import { endOf, explain, type JobIndex, listIndexes, selectorOf } from './listing.ts';
+import { endOf, explain, type JobIndex, listIndexes, nodeContainerStateOf, selectorOf } from './listing.ts';
 import { type JobRequest, jobManifest, jobNameOf, secretManifest } from './manifests.ts';
 
 /** Polls slow down as the wait grows, because each one lists all pods of the Job. */
@@ -40,7 +40,7 @@ function obstacleOf(index: JobIndex, warnings: ReadonlyMap<string | undefined, K
     const message = explain(warning);
     return { outcome: 'cannot be created', message, cause: causeOfRefusal(message), patienceMs: CREATE_PATIENCE_MS };
   }
-  const waiting = pod?.status?.containerStatuses?.[0]?.state?.waiting;
+  const waiting = nodeContainerStateOf(pod)?.waiting;
   if (waiting?.reason?.includes('Image'))
     return {
       outcome: 'cannot pull their image',

@@ -4,6 +4,7 @@
 import { type Instance, type InstanceState, TAG_KEYS } from '../../cloud.ts';
 import type { Job, NamespaceApi, Outcome, Pod } from './api.ts';
 import { TYPE_LABEL } from './manifests.ts';
+import { NODE_CONTAINER } from './pod-template.ts';
 
 export interface JobIndex {
   readonly instance: Instance;
@@ -26,6 +27,10 @@ const includesIndex = (ranges: string | undefined, index: number): boolean =>
 
 const failureOf = ({ status }: Job) => status?.conditions?.find(({ type, status }) => type === 'Failed' && status === 'True');
 
+/** A service mesh can inject containers, and their statuses are sorted by name. */
+export const nodeContainerStateOf = (pod: Pod | undefined) =>
+  pod?.status?.containerStatuses?.find(({ name = NODE_CONTAINER }) => name === NODE_CONTAINER)?.state;
+
 function stateOf(job: Job, index: number, pod: Pod | undefined): InstanceState {
   const isJobOver = job.metadata.deletionTimestamp !== undefined || failureOf(job) !== undefined;
   if (pod === undefined)
@@ -33,7 +38,7 @@ function stateOf(job: Job, index: number, pod: Pod | undefined): InstanceState {
       ? 'gone'
       : 'pending';
   const phase = pod.status?.phase;
-  if (phase === 'Succeeded' || phase === 'Failed') return 'gone';
+  if (phase === 'Succeeded' || phase === 'Failed' || nodeContainerStateOf(pod)?.terminated !== undefined) return 'gone';
   if (isJobOver || pod.metadata.deletionTimestamp !== undefined) return 'stopping';
   return phase === 'Running' ? 'running' : 'pending';
 }
@@ -85,7 +90,7 @@ export function endOf({ job, pod }: JobIndex): { readonly message: string; reado
   const { status = {} } = pod ?? {};
   const disruption =
     status.conditions?.find(({ type }) => type === 'DisruptionTarget') ?? (status.reason === undefined ? undefined : status);
-  const exit = status.containerStatuses?.[0]?.state?.terminated;
+  const exit = nodeContainerStateOf(pod)?.terminated;
   if (disruption !== undefined || exit === undefined) {
     const message = explain(disruption ?? failureOf(job) ?? {}) || 'the pod was deleted';
     return { message, hint: 'see kubectl get events, and launch again' };

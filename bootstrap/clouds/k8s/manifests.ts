@@ -4,6 +4,7 @@
 import { type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
 import { parsePodType } from '../../pod-request.ts';
 import type { Job } from './api.ts';
+import { applyPodTemplate, type Fields, fieldAt, isMapping, NODE_CONTAINER } from './pod-template.ts';
 
 /** Debian with python3, which is all that the boot script needs. */
 export const IMAGE_DEFAULT = 'docker.io/library/python:3.13-slim';
@@ -21,15 +22,15 @@ const TIME_TO_LIVE_S = 60;
 const CONTROLLERS_S = 10;
 /** The archive and the extracted program. */
 const PROGRAM_GB = 1;
-
-type Fields = Readonly<Record<string, unknown>>;
+/** The space that a request without `dataGB` may use. It is requested too, because GKE Autopilot otherwise allows only 1 GiB. */
+const DATA_GB_DEFAULT = 2;
 
 export interface JobRequest extends CloudLaunchRequest {
   /** The user's additions to the pod spec, such as `tolerations`. */
   readonly podFields: Fields;
+  /** The user's pod template, which can also replace and remove fields. */
+  readonly podTemplate?: Fields;
 }
-
-export const isMapping = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Merges mappings recursively. Throws if `added` would replace a value, because the launch depends on each of its own. */
 function addFields(own: Fields, added: Fields, path = ''): Fields {
@@ -52,16 +53,23 @@ const labelsOf = ({ runId, orderId, expiresWallMs, machineTypes: [machineType = 
   [TYPE_LABEL]: machineType,
 });
 
-function containerOf({ image, machineTypes: [machineType = ''], dataGB }: CloudLaunchRequest): object {
+const storageOf = ({ dataGB = DATA_GB_DEFAULT }: CloudLaunchRequest): string => `${dataGB + PROGRAM_GB}G`;
+
+const workVolumeOf = (template: unknown): unknown => fieldAt(template, ['spec', 'volumes', 'work']);
+
+function containerOf(request: JobRequest): object {
+  const { image } = request;
+  const [machineType = ''] = request.machineTypes;
+  const hasOwnDisk = fieldAt(workVolumeOf(request.podTemplate), ['ephemeral']) !== undefined;
   const size = parsePodType(machineType);
   const limits = { cpu: String(size?.cores), memory: `${size?.memoryGiB}Gi` };
   return {
-    name: 'node',
+    name: NODE_CONTAINER,
     image: image ?? IMAGE_DEFAULT,
     command: ['sh', `${BOOT_MOUNT}/boot.sh`],
     workingDir: WORK_MOUNT,
     env: [{ name: 'HOME', value: WORK_MOUNT }],
-    resources: { limits, requests: { ...limits, ...(dataGB === undefined ? {} : { 'ephemeral-storage': `${dataGB + PROGRAM_GB}G` }) } },
+    resources: { limits, requests: { ...limits, ...(hasOwnDisk ? {} : { 'ephemeral-storage': storageOf(request) }) } },
     securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [
@@ -72,7 +80,7 @@ function containerOf({ image, machineTypes: [machineType = ''], dataGB }: CloudL
   };
 }
 
-function podTemplateOf(request: CloudLaunchRequest): { metadata: object; spec: Fields } {
+function podTemplateOf(request: JobRequest): { metadata: object; spec: Fields } {
   const isCommittee = request.bundlePort !== undefined;
   const group = { [TAG_KEYS.run]: request.runId, 'app.kubernetes.io/component': isCommittee ? 'committee' : 'load' };
   const peersIn = (topologyKey: string): object => ({ topologyKey, labelSelector: { matchLabels: group } });
@@ -117,7 +125,39 @@ function podTemplateOf(request: CloudLaunchRequest): { metadata: object; spec: F
   };
 }
 
-/** `ageMs` is the part of the request's lifetime that has passed. Throws if `podFields` conflicts with the pod spec. */
+/** The launch finds, sizes, starts and stops its pods through these fields. */
+function fixedPathsOf(request: JobRequest): string[][] {
+  const inContainer = [
+    ['command'],
+    ['args'],
+    ['workingDir'],
+    ['resources', 'limits', 'memory'],
+    ['volumeMounts', BOOT_MOUNT],
+    ['volumeMounts', WORK_MOUNT],
+  ];
+  return [
+    ...Object.keys(labelsOf(request)).flatMap((label) => (label.startsWith('quilt') ? [['metadata', 'labels', label]] : [])),
+    ['spec', 'restartPolicy'],
+    ['spec', 'terminationGracePeriodSeconds'],
+    ['spec', 'nodeSelector', 'kubernetes.io/arch'],
+    ['spec', 'volumes', 'boot'],
+    ...inContainer.map((path) => ['spec', 'containers', NODE_CONTAINER, ...path]),
+  ];
+}
+
+/** Applies the user's template, and gives a generic ephemeral volume the size that the run needs unless it has one. */
+function withUserTemplate(own: Fields, request: JobRequest): Fields {
+  const template = applyPodTemplate(own, request.podTemplate ?? {}, fixedPathsOf(request));
+  const work = workVolumeOf(template);
+  if (fieldAt(work, ['emptyDir']) !== undefined) return template;
+  const claim = fieldAt(work, ['ephemeral', 'volumeClaimTemplate']);
+  if (!isMapping(claim)) throw new Error('the volume work must be an emptyDir or an ephemeral volume, because pods cannot share it');
+  const defaults = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: storageOf(request) } } };
+  const volumeClaimTemplate = { ...claim, spec: { ...defaults, ...(claim.spec as Fields | undefined) } };
+  return applyPodTemplate(template, { spec: { volumes: [{ name: 'work', ephemeral: { volumeClaimTemplate } }] } }, []);
+}
+
+/** `ageMs` is the part of the request's lifetime that has passed. Throws if the user's fields conflict with the pod spec. */
 export function jobManifest(request: JobRequest, ageMs = 0): object {
   const { metadata, spec } = podTemplateOf(request);
   const lifeS = request.wallMsMax / 1000;
@@ -134,7 +174,7 @@ export function jobManifest(request: JobRequest, ageMs = 0): object {
       // Early enough that the objects are gone when the run expires.
       activeDeadlineSeconds: Math.ceil(Math.max(lifeS / 2, lifeS - ageMs / 1000 - GRACE_S - TIME_TO_LIVE_S - CONTROLLERS_S)),
       ttlSecondsAfterFinished: TIME_TO_LIVE_S,
-      template: { metadata, spec: addFields(spec, request.podFields) },
+      template: withUserTemplate({ metadata, spec: addFields(spec, request.podFields) }, request),
     },
   };
 }
