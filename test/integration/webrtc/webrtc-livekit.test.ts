@@ -4,7 +4,7 @@ import { DisconnectReason, ParticipantInfo_State, VideoQuality } from '@livekit/
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { credentialsIn } from '../../../node/base/secrets.ts';
-import { livekitTraceText } from '../../../node/endpoints/webrtc/signalling/livekit/messages.ts';
+import { livekitTraceText, parseOfferParticipants } from '../../../node/endpoints/webrtc/signalling/livekit/messages.ts';
 import * as protocol from '../../../node/endpoints/webrtc/signalling/livekit/protocol.ts';
 import { createAccessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { until } from '../../support/until.ts';
@@ -118,3 +118,11 @@ it('announces a single layer as the highest quality', async () => {
   const tracks = sessionOf('camera-0').requests.flatMap((request) => (request.case === 'addTrack' ? [request.value] : []));
   expect(tracks.flatMap(({ layers }) => layers.map(({ quality }) => quality))).toEqual([VideoQuality.HIGH]);
 });
+
+it.each(['a=msid:PA_a|TR_b TR_b', 'a=msid:PA_a|camera TR_b', 'a=ssrc:1 msid:PA_a|screen-2 TR_b', 'a=msid:PA_a TR_b'])(
+  'finds the participant and the track in %s',
+  (line) => {
+    const offer = `v=0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=mid:1\r\n${line}\r\n`;
+    expect(parseOfferParticipants(offer)).toEqual([{ mid: '1', sid: 'PA_a', trackSid: 'TR_b' }]);
+  },
+);

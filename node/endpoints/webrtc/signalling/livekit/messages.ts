@@ -71,11 +71,14 @@ export function addTrackRequestsOf(
   return requests;
 }
 
-/** Maps each m-line to its participant and track. Stream IDs have the form PARTICIPANT|TRACK. */
+/**
+ * Maps each m-line to its participant and track. The stream ID has the form PARTICIPANT|TRACK, but in a room with
+ * `sync_streams` its second part is a stream name, so the track ID comes from the second field of `msid` (RFC 8830).
+ */
 export const parseOfferParticipants = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
   offer.split(/^m=/m).flatMap((section) => {
     const [mid] = sdpAttributeValues(section, 'mid');
-    const [, sid, trackSid] = /msid:(\w+)(?:\|(\w+))?/.exec(section) ?? [];
+    const [, sid, trackSid] = /msid:(\w+)(?:.* (TR_\w+))?/.exec(section) ?? [];
     return mid === undefined || sid === undefined ? [] : [{ mid, sid, trackSid }];
   });
 
