@@ -5,10 +5,10 @@
 
 import { type FamilySeries, histogramSumOf, type MetricFamily, NODE_INFO } from '../../../stats/metrics/metric-families.ts';
 import type { MetricLabel } from '../../../stats/metrics/metric-names.ts';
-import type { MetricSnapshot } from '../../../stats/metrics/metric-snapshot.ts';
+import { type MetricSnapshot, sourceLabels } from '../../../stats/metrics/metric-snapshot.ts';
 
 const CUMULATIVE = 2;
-/** OpenTelemetry requires UCUM units. */
+/** OpenTelemetry requires UCUM units. A count has none, because Prometheus appends `_ratio` to a gauge with the unit 1. */
 const UCUM_UNITS: Readonly<Record<string, string>> = { seconds: 's', bytes: 'By', bits_per_second: 'bit/s', percent: '%', usd: 'USD' };
 
 interface Attribute {
@@ -44,7 +44,7 @@ function pointOf(cell: FamilySeries, base: readonly MetricLabel[], times: object
 }
 
 function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: object): object {
-  const descriptor = { name: family.name, description: family.help, unit: UCUM_UNITS[family.unit] ?? '1' };
+  const descriptor = { name: family.name, description: family.help, unit: UCUM_UNITS[family.unit] ?? '' };
   const cells = [...family.series.values()];
   const numbers = (): object[] => cells.map((cell) => ({ ...pointOf(cell, base, times), asDouble: cell.value }));
   if (family.type === 'gauge') return { ...descriptor, gauge: { dataPoints: numbers() } };
@@ -62,18 +62,11 @@ function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: obj
 
 export function otlpMetrics(snapshot: MetricSnapshot): object {
   const times = { startTimeUnixNano: toNanosText(snapshot.startWallMs), timeUnixNano: toNanosText(snapshot.wallMs) };
-  const { source } = snapshot;
-  const base = (
-    [
-      ['node', source.name],
-      ['region', source.region],
-      ['vendor', source.vendor],
-    ] as const
-  ).filter(([, value]) => value !== '');
+  const base = sourceLabels(snapshot);
   const info = {
     name: NODE_INFO,
     description: 'this node',
-    unit: '1',
+    unit: '',
     gauge: { dataPoints: [{ attributes: attributesOf(base), ...times, asDouble: 1 }] },
   };
   const metrics = snapshot.families.filter(({ series }) => series.size > 0).map((family) => metricOf(family, base, times));

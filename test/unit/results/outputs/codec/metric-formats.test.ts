@@ -232,7 +232,8 @@ describe('OTLP', () => {
       unit: 'By',
       sum: { aggregationTemporality: 2, isMonotonic: true, dataPoints: [{ ...times, asDouble: 15 }] },
     });
-    expect(metric('quilt_rooms_open')).toMatchObject({ unit: '1', gauge: { dataPoints: [{ ...times, asDouble: 2 }] } });
+    const attributes = expect.arrayContaining([{ key: 'run', value: { stringValue: snapshotOf(WINDOWS).run } }]);
+    expect(metric('quilt_rooms_open')).toMatchObject({ unit: '', gauge: { dataPoints: [{ ...times, attributes, asDouble: 2 }] } });
     const histogram = metric('quilt_http_req_duration_seconds')?.histogram as unknown as {
       aggregationTemporality: number;
       dataPoints: { count: string; bucketCounts: string[]; explicitBounds: number[] }[];
