@@ -1,6 +1,7 @@
 // Tests `launch --on k8s` and `reap` end to end, against a real control plane and as a user with exactly the documented
 // Role. The pods run the built program on mock kubelets (tools/lab/kubernetes).
 
+import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
@@ -76,10 +77,15 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
 
   it('spreads its pods, hands over the shards of an evicted one, and passes', async () => {
     const namespace = await cluster.addNamespace('evicted');
+    const template = join(harness.folder, 'pod.yaml');
+    writeFileSync(template, 'metadata: { labels: { team: media } }\nspec: { containers: [{ name: node, env: [{ name: A, value: b }] }] }');
+    harness.environment.QUILT_K8S_POD_TEMPLATE = template;
     const launcher = launch(namespace, 'c1m1=3', 40, '--on-node-loss', 'fail');
+    delete harness.environment.QUILT_K8S_POD_TEMPLATE;
     await untilLoad(launcher);
     const pods = await loadPodsOf(namespace);
     expect(new Set(pods.map(({ spec }) => spec.nodeName)).size).toBe(3);
+    expect(pods.map(({ metadata }) => metadata.labels.team)).toEqual(['media', 'media', 'media']);
     const name = pods[0]?.metadata.name;
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
     await cluster.api.request('POST', `${namespace.pathOf('pods')}/${name}/eviction`, eviction);
