@@ -12,6 +12,7 @@ import { INSTALL_FOLDER, installPackages, linkIntoPath, type Packages } from '..
 import { ASTERISK_IMAGE, canRunAsterisk } from './lab/asterisk.ts';
 import { baseDebian, missingForBoots } from './lab/boot/base.ts';
 import { cachedDebian } from './lab/boot/debian.ts';
+import { hasZooKeeper } from './lab/dependencies.ts';
 import { hasKamailioWebSocket } from './lab/kamailio-modules.ts';
 
 type Counterpart = Packages & {
@@ -25,6 +26,8 @@ const MEDIASOUP: Counterpart = { programs: ['mediasoup-worker'], debianPackage: 
 
 const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['redis-server', 'redis-cli'], debianPackage: 'redis-server' },
+  { programs: ['rabbitmq-server', 'amqp-publish'], debianPackage: 'rabbitmq-server amqp-tools' },
+  { programs: ['ZooKeeper'], debianPackage: 'zookeeper', isInstalled: hasZooKeeper },
   { programs: ['haproxy'], debianPackage: 'haproxy' },
   { programs: ["Kamailio's WebSocket module"], debianPackage: 'kamailio-websocket-modules', isInstalled: hasKamailioWebSocket },
   { programs: ['pg_ctlcluster'], debianPackage: 'postgresql' },

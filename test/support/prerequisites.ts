@@ -10,12 +10,14 @@ import { declarePrograms, isBare } from './program-gate.ts';
 
 /** CI must have each of these. tools/install-counterparts.ts installs those that Debian does not always include. */
 export type SystemProgram =
+  | 'amqp-publish'
   | 'atop'
   | 'baresip'
   | 'busybox'
   | 'chromedriver'
   | 'chromium'
   | 'curl'
+  | 'erl'
   | 'etcd'
   | 'faketime'
   | 'ffmpeg'
@@ -25,6 +27,7 @@ export type SystemProgram =
   | 'install'
   | 'ip'
   | 'janus'
+  | 'java'
   | 'k6'
   | 'kamailio'
   | 'kube-apiserver'
@@ -44,6 +47,7 @@ export type SystemProgram =
   | 'prometheus'
   | 'prometheus-node-exporter'
   | 'python3'
+  | 'rabbitmq-server'
   | 'redis-cli'
   | 'redis-server'
   | 'runc'
