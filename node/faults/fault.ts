@@ -13,7 +13,8 @@ import type { TargetContainers, TargetPods } from './scout/containers/targets.ts
 import type { Workloads } from './scout/containers/workloads.ts';
 import type { ProcessTarget } from './scout/process-selection.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
-import type { ScoutFile } from './scout/scout-file.ts';
+import type { NamedProcess, ScoutFile } from './scout/scout-file.ts';
+import type { FileLimit, LoweredLimit } from './scout/signal-log.ts';
 
 interface FaultTypeBase<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */
@@ -55,6 +56,7 @@ export interface FaultScope {
 export interface HostCommand {
   readonly run: readonly string[];
   readonly input?: string;
+  readonly timeoutMs?: number;
   /** The network namespace in which it runs, such as `net:[4026532301]`. A check passes if that no longer exists. */
   readonly network?: string;
 }
@@ -62,15 +64,10 @@ export interface HostCommand {
 /** The CPU or memory that a hog process consumes. The process also ends when the watchdog does. */
 export type HogLoad = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
 
-/**
- * A soft limit on open files, for a process and for any process that has inherited it since `sinceTicks`. `kin` finds
- * those related processes.
- */
-export interface FileLimit {
-  readonly of: FoundProcess;
-  readonly kin: ProcessFinder;
-  readonly sinceTicks: number;
-  readonly soft: number;
+/** The entry of `scout.yaml` at which a fault is aimed, with what any healer needs to find its processes again. */
+export interface TargetService extends Pick<ScoutFile, 'containerSocket' | 'kubernetes'>, Pick<ProcessTarget, 'name' | 'spared'> {
+  readonly definition: NamedProcess;
+  readonly containerIds: readonly string[] | undefined;
 }
 
 export type HostAction =
@@ -88,7 +85,7 @@ export type HostAction =
    * Starts the signaled service, which outlives the scout. Its old processes are awaited first, and killed when their
    * time is up. Nothing is started if `unless` then finds as many instances as were signaled.
    */
-  | { readonly start: readonly string[]; readonly unless: ProcessFinder }
+  | { readonly start: readonly string[]; readonly unless: ProcessFinder; readonly withinMs?: number }
   /** Waits while a systemd unit shuts down. */
   | { readonly awaitStop: string; readonly withinMs: number }
   /** Writes to an existing file. */
@@ -102,7 +99,11 @@ export type HostAction =
   | { readonly hog: HogLoad; readonly cgroups: readonly string[] }
   /** Kills all processes that were started with this tag. */
   | { readonly endMarked: string }
-  | { readonly lift: FileLimit; readonly toSoft: number }
+  /** Finds the target's processes, records their limits on open files in the signal log, and lowers them. */
+  | { readonly leaveDescriptors: number; readonly target: ProcessTarget }
+  | { readonly lift: 'logged' }
+  /** Restores a limit that was computed in advance, as in the journals of earlier releases. */
+  | LoweredLimit
   /** Pauses or stops containers through their runtime. */
   | { readonly disrupt: TargetContainers }
   | { readonly restore: TargetContainers }
@@ -122,7 +123,9 @@ export type HostCheck =
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
   | { readonly noneMarked: string }
-  | { readonly noneUnder: FileLimit }
+  | { readonly noneUnder: FileLimit | 'logged' }
+  /** Passes if a process that still runs no longer has its lowered limit. */
+  | { readonly anyLifted: 'logged' }
   | { readonly restored: TargetContainers }
   /** Passes if any of the paused containers runs. */
   | { readonly unpaused: TargetContainers };
@@ -135,8 +138,8 @@ export type HitCounter =
   | { readonly workloads: 'logged' }
   /** A counter that the change creates. If the program succeeds without printing it, the change was removed. */
   | (HostCommand & { readonly pattern: string })
-  /** The increase of a counter in a file. */
-  | { readonly file: string; readonly pattern: string }
+  /** The increase of a counter in a file. If it omits requests that wait, `pressureFile` shows whether there were any. */
+  | { readonly file: string; readonly pattern: string; readonly pressureFile?: string }
   /** The size of a file that the change creates. */
   | { readonly sizeOf: string }
   /** The CPU time or memory that the change's hog has consumed. */
@@ -167,6 +170,14 @@ export interface HostChange {
   readonly confirmMs?: number;
   /** Set if the change survives a reboot. Other changes are not checked after one. */
   readonly outlivesBoot?: boolean;
+  /** The number of instances that must run again after a reboot, which empties the signal log. */
+  readonly instances?: number;
+  /** The scout sets this on the first change of a fault. */
+  readonly service?: TargetService;
+  /** The main process of the service whose cgroup is changed. A supervisor may remove the change when that process stops. */
+  readonly cgroupOwner?: FoundProcess;
+  /** For a change that can exhaust the service's memory: the host's count of OOM kills beforehand. */
+  readonly oomKills?: number;
   /** The change is skipped if this process has exited. */
   readonly on?: FoundProcess;
   /** Resources that only one fault may change at a time, such as "the root qdisc of eth0". */

@@ -22,12 +22,16 @@ export interface RemoteScoutsInit extends HostsFlag {
   readonly lacking: (hosts: readonly HostLabels[]) => Problem[];
   /** Other scouts can join with the ticket, so a lack is a problem only if an enrolled host is absent. */
   readonly isOpen?: boolean;
+  /** The scenario's `setupTimeout`, which can extend the time for a scout to join. */
+  readonly setupMsMax?: number | undefined;
   readonly clock?: RuntimeClock;
   readonly folder?: string;
   readonly log?: (line: string) => void;
 }
 
 export interface RemoteScouts {
+  /** The longest time that `invite` takes. */
+  readonly joinMsMax: number;
   /**
    * Resolves when the scouts have joined. With a committee, they dial it themselves, and this only
    * waits until they are started.
@@ -37,12 +41,12 @@ export interface RemoteScouts {
   close(): Promise<void>;
 }
 
-/** Time for the agent of a needed host to come up, and again for its scout to join. */
+/** Time for the agent of a needed host to come up, and the least time for its scout to join. */
 const WAIT_MS_MAX = 30_000;
 const REPEAT_MS = 1_000;
 const POLL_MS = 50;
 
-const NO_REMOTE_SCOUTS: RemoteScouts = { invite: async () => ok(null), close: async () => {} };
+const NO_REMOTE_SCOUTS: RemoteScouts = { joinMsMax: 0, invite: async () => ok(null), close: async () => {} };
 
 export function needsScouts({ faultSchedule, thresholds }: Pick<ValidScenario, 'faultSchedule' | 'thresholds'>): boolean {
   const { scoutsExpected = 0, faults = [], steady = [], stop } = faultSchedule ?? {};
@@ -68,7 +72,7 @@ export async function openRemoteScoutsBesideTicket(
   const hosts = hostsFor(flags, scenario);
   const lacking = (labels: readonly HostLabels[]): Problem[] =>
     missingHostProblems(scenario?.faultSchedule, labels, Number.POSITIVE_INFINITY, file);
-  return hosts.ok ? openRemoteScouts(hosts.value, { hosts: flags.hosts, lacking, isOpen: true }) : hosts;
+  return hosts.ok ? openRemoteScouts(hosts.value, { hosts: flags.hosts, lacking, isOpen: true, setupMsMax: scenario?.setupMsMax }) : hosts;
 }
 
 export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: RemoteScoutsInit): Promise<Result<RemoteScouts>> {
@@ -78,6 +82,7 @@ export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: Rem
   if (!opened.ok) return opened;
   const { clients, close } = opened.value;
   const untilMs = clock.nowMs() + WAIT_MS_MAX;
+  const joinMsMax = Math.max(WAIT_MS_MAX, init.setupMsMax ?? 0);
   for (let round = 0; ; round++) {
     const statuses = await Promise.all(clients.map((client) => client.status()));
     const absences = problemsOf(statuses);
@@ -87,7 +92,9 @@ export async function openRemoteScouts(hosts: readonly EnrolledHost[], init: Rem
       for (const { message, hint } of absences) log(`continuing without ${message}${hint === undefined ? '' : ` (${hint})`}`);
       const ready = clients.filter((_, index) => statuses[index]?.ok);
       for (const [index, { address }] of ready.entries()) log(`host ${address} takes part as the scout ${labels[index]?.labels.host}`);
-      return ok(ready.length === 0 ? { ...NO_REMOTE_SCOUTS, close } : remoteScoutsOf({ ...opened.value, clients: ready }, clock, log));
+      return ok(
+        ready.length === 0 ? { ...NO_REMOTE_SCOUTS, close } : remoteScoutsOf({ ...opened.value, clients: ready }, joinMsMax, clock, log),
+      );
     }
     if (!absences.some(isUnreachable) || clock.nowMs() >= untilMs) {
       await close();
@@ -113,7 +120,12 @@ function localAddressOf({ localAddresses }: Seed): ListenAddress | undefined {
   return host === undefined ? undefined : { host, port: Number(port) };
 }
 
-function remoteScoutsOf({ clients, close }: HostClients, clock: RuntimeClock, log: (line: string) => void): RemoteScouts {
+function remoteScoutsOf(
+  { clients, close }: HostClients,
+  joinMsMax: number,
+  clock: RuntimeClock,
+  log: (line: string) => void,
+): RemoteScouts {
   let invited: Seed | null = null;
   let isClosed = false;
   const responses = new Map<HostClient, Result<{ node?: string | undefined }>>();
@@ -131,11 +143,12 @@ function remoteScoutsOf({ clients, close }: HostClients, clock: RuntimeClock, lo
   };
 
   return {
+    joinMsMax,
     async invite(seed) {
       invited = seed;
       const tunnel = localAddressOf(seed);
       for (const client of clients) void keepInviting(client, seed, tunnel);
-      const untilMs = clock.nowMs() + WAIT_MS_MAX;
+      const untilMs = clock.nowMs() + joinMsMax;
       for (; ; await wait(clock, POLL_MS)) {
         const problems = problemsOf([...responses.values()]);
         if (problems.length > 0) return fail(...problems);
@@ -146,10 +159,14 @@ function remoteScoutsOf({ clients, close }: HostClients, clock: RuntimeClock, lo
         });
         if (missing.length === 0) return ok(null);
         if (clock.nowMs() < untilMs) continue;
-        const hint = "see the output of that host's agent";
+        const hint = "see the output of that host's agent, or raise setupTimeout in the scenario";
         return fail(
           ...missing.map(
-            ({ address }): Problem => ({ code: 'QUILT_HOST_SCOUT', message: `host ${address}: its scout did not join`, hint }),
+            ({ address }): Problem => ({
+              code: 'QUILT_HOST_SCOUT',
+              message: `host ${address}: its scout did not join within ${joinMsMax / 1000} s`,
+              hint,
+            }),
           ),
         );
       }

@@ -30,7 +30,7 @@ const ADD_SCOUTS_HINT = 'each --scout scout.yaml starts one on this machine; enr
 function filesOf({ labelCommands, processes, watch, allow }: ScoutFile): string[] {
   const commands = [
     ...Object.values(labelCommands),
-    ...Object.values(processes).map(({ start }) => start),
+    ...Object.values(processes).flatMap(({ start, ready }) => [start, ready]),
     ...Object.values(allow.commands).flatMap(({ run, undo, healed }) => [run, undo, healed]),
   ];
   return [

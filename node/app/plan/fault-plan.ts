@@ -9,6 +9,7 @@ import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import type { FaultRegistry, FaultScope, HostFaultType } from '../../faults/fault.ts';
 import { uninspectedFaultType } from '../../faults/fault-plugin.ts';
+import { containerChanges, requireOwnNetworks } from '../../faults/scout/containers/container-changes.ts';
 import { selectsWorkloads, selectWorkloads } from '../../faults/scout/containers/workloads.ts';
 import { policyViolationOf, unknownTypeMessage } from '../../faults/scout/fault-policy.ts';
 import { processTargetOf } from '../../faults/scout/fault-targets.ts';
@@ -77,7 +78,14 @@ async function workloadRefusalOf(file: ScoutFile, type: HostFaultType<unknown>, 
   const parsed = type.options.parse(options);
   try {
     if (type.checkCluster) await type.checkCluster(parsed, file, localContainerAccess());
-    else await selectWorkloads(type.scope(parsed).processes ?? [], file, localContainerAccess());
+    const { processes = [], within } = type.scope(parsed);
+    for (const [name, { socket, all }] of await selectWorkloads(type.checkCluster ? [] : processes, file, localContainerAccess())) {
+      if (socket === null || !(type.startsProcesses || name === within)) continue;
+      const checked = await (name === within
+        ? requireOwnNetworks(socket, all)
+        : containerChanges(name, socket, all, { signal: 'SIGKILL', graceMs: 0 }));
+      if (!checked.ok) return checked.problems.map(({ message, hint }) => `${message}: ${hint}`).join('; ');
+    }
     return null;
   } catch (error) {
     return messageOf(error);

@@ -1,7 +1,7 @@
 // `quilt-swarm break NAME|TYPE`: injects a fault into a running test, regardless of the steady state. The fault is
 // either a named one from the scenario or a new one in scenario syntax. The command reports each host's result and
-// exits with 104 if none applied it. The fault heals automatically, even if the command is interrupted. Without
-// arguments, it lists the available faults.
+// exits with 104 if none applied it, or with 114 if its healing failed or is unconfirmed. The fault heals automatically,
+// even if the command is interrupted. Without arguments, it lists the available faults.
 
 import { Command } from 'commander';
 import { err, print } from '../../adapters/terminal.ts';
@@ -14,7 +14,7 @@ import { finish, finishWithProblems, nameValue, runCommand } from '../../app/fin
 import { planTable } from '../../app/plan/plan-view.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import type { Injection } from '../../core/fault-injection.ts';
+import { type Injection, mayBeBroken } from '../../core/fault-injection.ts';
 import { healingMsOf, isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
 import { missOf } from '../../results/impact/hits.ts';
@@ -53,8 +53,11 @@ async function injectFault(target: ControlTarget, request: BreakRequest, { key, 
     isFinished,
     extraWaitMs: (known) => (wait ? (known[0]?.forMs ?? 0) + healingMsOf(known) : 0),
   });
-  const [injection] = injections;
-  if (injection !== undefined && stateOfInjection(injection) === 'stuck') return finish('faultNotReverted');
+  finishWithOutcome(injections[0], unknownReason, wait);
+}
+
+export function finishWithOutcome(injection: Injection | undefined, unknownReason: string | null, wait: boolean): void {
+  if (injection?.hosts.some(mayBeBroken)) return finish('faultNotReverted');
   if (injection === undefined || unknownReason !== null) {
     const hint = 'any applied fault heals automatically; check its state with quilt-swarm status';
     return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknownReason ?? 'the command was not accepted', hint }]);

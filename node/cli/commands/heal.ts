@@ -13,7 +13,7 @@ import { healHost, journalFolder } from '../../app/faults/host-faults.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import type { Problem } from '../../base/errors.ts';
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { type Injection, type InjectionHost, mayBeBroken } from '../../core/fault-injection.ts';
 import { healingWaitText } from '../../faults/scheduler/injection-events.ts';
 import { healingMsOf, isInjectionOpen } from '../../faults/scheduler/injections.ts';
 
@@ -50,7 +50,7 @@ async function healHere(journal?: string): Promise<void> {
 const isInDoubt = ({ state }: InjectionHost): boolean => state !== 'healed' && state !== 'refused';
 /** An instantaneous fault leaves nothing to revert, even on a host that never confirmed it. */
 const mayBeUnhealed = ({ forMs, hosts }: Injection): boolean =>
-  hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed'));
+  hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed' || mayBeBroken(host)));
 
 async function healSwarm(target: ControlTarget, name: string | null, key: string | undefined): Promise<void> {
   const sent = await sendOperatorCommand(target, key, (status) => buildHealCommand(status, makeCommandId(), name));

@@ -104,6 +104,7 @@ export async function runPrepared(local: LocalRun, rawFlags: RawRunFlags): Promi
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const remote = await openRemoteScouts(enrolled.value, {
     hosts: flags.hosts,
+    setupMsMax: prepared.scenario.setupMsMax,
     lacking: (labels) =>
       missingHostProblems(faultSchedule, [...hosts.value.map((host) => hostLabelsOf(host.file)), ...labels], flags.nodes, file),
   });
@@ -137,7 +138,7 @@ async function runSwarm({ file, argv, flags, extras, prepared, hosts, remote, dr
     expectNodes: flags.nodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: !losesCoordinator(prepared),
-    formMsMax: DEFAULT_TIMING.formMsMax,
+    formMsMax: remote.joinMsMax + DEFAULT_TIMING.formMsMax,
     ticketMs: (flags.maxRunTime ?? scenario.deadlineMs) + TICKET_SLACK_MS,
     extrasFolder: extras.folder,
     artifacts: artifacts.value,

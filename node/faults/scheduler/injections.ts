@@ -28,8 +28,9 @@ function injectionHostOf(
   const isUnconfirmed = isSilent && isInjectionOpen({ state: reportedState });
   const hits = last?.outcome.is === 'healed' ? last.outcome.hits : undefined;
   const isCounted = hits !== undefined && (hits.unit === null || hits.count !== null);
-  // An instantaneous fault leaves nothing to heal.
-  const mayRemain = isUnconfirmed && fault.actor === 'scout' && fault.forMs > 0;
+  // An instantaneous fault leaves nothing to heal, unless it waits for the replacements of pods.
+  const needsHealing = fault.forMs > 0 || (applied?.outcome.is === 'applied' && applied.outcome.graceMs !== undefined);
+  const mayRemain = isUnconfirmed && fault.actor === 'scout' && needsHealing;
   const healCommands = mayRemain ? [faultStateOf(state).healCommands.get(node) ?? HEAL_COMMAND] : [];
   return {
     node,

@@ -17,25 +17,14 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import type { FileLimit, HostAction, HostCheck, HostCommand } from '../fault.ts';
+import type { HostAction, HostCheck } from '../fault.ts';
 import { disruptContainers, isAnyUnpaused, requireRestored, restoreCommands, restoreContainers } from './containers/container-actions.ts';
 import { awaitReplacements, describePodsCommand } from './containers/pod-actions.ts';
-import { commandLineOf, type HostRuntime, runProgram } from './host-runtime.ts';
-import {
-  allPids,
-  ancestryOf,
-  type FoundProcess,
-  findByFaultTag,
-  isProcessResumed,
-  isProcessRunning,
-  isProcessStopped,
-  matcherOf,
-  processOf,
-  softFileLimitOf,
-  trySignal,
-} from './processes.ts';
+import { isAnyLimitLifted, liftCommandsOf, liftFileLimits, lowerFileLimits, pidsWithLimit } from './file-limits.ts';
+import { rootOf } from './host-paths.ts';
+import { commandLineOf, type HostRuntime, runOrThrow } from './host-runtime.ts';
+import { type FoundProcess, findByFaultTag, isProcessResumed, isProcessRunning, isProcessStopped, trySignal } from './processes.ts';
 import {
   ancestorsOf,
   awaitUnitStop,
@@ -52,7 +41,6 @@ import {
 import type { SignalLog } from './signal-log.ts';
 
 const FILL_ROUNDS_MAX = 64;
-const STDERR_LENGTH_MAX = 200;
 
 /**
  * Open descriptors of the folders that contain this process's fill files, so that a file is still found after its
@@ -63,13 +51,21 @@ const fillFolderDescriptors = new Map<string, number>();
 
 function currentPathOf(file: string): string {
   const folder = fillFolderDescriptors.get(file);
-  return folder === undefined ? file : join(readlinkSync(`/proc/self/fd/${folder}`), basename(file));
+  return folder === undefined ? file : `/proc/self/fd/${folder}/${basename(file)}`;
 }
+
+/** Like `currentPathOf`, but valid in other processes. */
+const printablePathOf = (file: string): string =>
+  fillFolderDescriptors.has(file) ? join(rootOf(file), readlinkSync(dirname(currentPathOf(file))), basename(file)) : file;
+
+const limitsOf = (action: Extract<HostAction, { lift: unknown }>, { state }: SignalLog) =>
+  'toSoft' in action ? [action] : (state.limits ?? []);
 
 /** Performs any action except a hog and the removal of pods, which the watchdog prepares in advance. */
 export async function performAction(action: HostAction, runtime: ServiceRuntime): Promise<void> {
   if ('run' in action) await runOrThrow(action, runtime);
-  else if ('start' in action) await startService(action.start, action.unless, runtime);
+  else if ('start' in action) await startService(action.start, action.unless, runtime, action.withinMs);
+  else if ('leaveDescriptors' in action) await lowerFileLimits(action.target, action.leaveDescriptors, runtime);
   else if ('target' in action) signalService(action.signal, action.target, action.graceMs ?? 0, runtime);
   else if ('resume' in action) await resumeAll(runtime.signalLog.state.signaled.toReversed(), followersOf(runtime.signalLog), runtime);
   else if ('awaitStop' in action) await awaitUnitStop(action.awaitStop, action.withinMs, runtime);
@@ -78,22 +74,13 @@ export async function performAction(action: HostAction, runtime: ServiceRuntime)
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, runtime);
   else if ('remove' in action) unlinkSync(currentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), runtime);
-  else if ('lift' in action) await liftFileLimit(action.lift, action.toSoft, runtime);
+  else if ('lift' in action) await liftFileLimits(limitsOf(action, runtime.signalLog), runtime);
   else if ('disrupt' in action) await disruptContainers(action.disrupt, runtime);
   else if ('restore' in action) await restoreContainers(action.restore, runtime);
   else if ('awaitPods' in action) await awaitReplacements(action.awaitPods, runtime);
   else if ('hog' in action || 'removePods' in action) throw new Error('this action cannot be used to undo a change');
   else if (action.signal === 'SIGCONT') await resumeAll(action.to, ancestorsOf(action.to).filter(isProcessStopped), runtime);
   else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
-}
-
-/** A worker that exits in the meantime needs no healing, and must not keep the others from it. */
-async function liftFileLimit(limit: FileLimit, toSoft: number, runtime: HostRuntime): Promise<void> {
-  for (const limited of pidsWithLimit(limit).map(processOf)) {
-    await runOrThrow(fileLimitCommand(limited.pid, toSoft), runtime).catch((error) => {
-      if (isProcessRunning(limited)) throw error;
-    });
-  }
 }
 
 /** May throw the reason why the check does not pass. */
@@ -109,7 +96,11 @@ export async function isCheckMet(check: HostCheck, runtime: ServiceRuntime): Pro
   if ('noFile' in check) return isMissing(currentPathOf(check.noFile));
   if ('file' in check) return isMissing(check.file) || !readPlainFile(check.file).split('\n').includes(check.lacksLine);
   if ('noneMarked' in check) return findByFaultTag(check.noneMarked).length === 0;
-  if ('noneUnder' in check) return pidsWithLimit(check.noneUnder).length === 0;
+  if ('noneUnder' in check) {
+    const limits = check.noneUnder === 'logged' ? (signalLog.state.limits ?? []).map(({ lift }) => lift) : [check.noneUnder];
+    return limits.flatMap(pidsWithLimit).length === 0;
+  }
+  if ('anyLifted' in check) return isAnyLimitLifted(signalLog.state.limits ?? []);
   if ('restored' in check) return requireRestored(check.restored, runtime);
   if ('unpaused' in check) return isAnyUnpaused(check.unpaused, runtime);
   if (commandLineOf(check).length === 0) return true;
@@ -136,12 +127,10 @@ export function shellCommandsOf(action: HostAction, log: SignalLog): string[] {
   if ('start' in action)
     return [...kill('SIGKILL', remainsOf(action.unless, log)), shellJoin(...asThisUser(), 'setsid', '-f', ...action.start)];
   if ('write' in action) return [`${print(action.text)} > ${shellJoin(action.write)}`];
-  if ('remove' in action) return [shellJoin('rm', currentPathOf(action.remove))];
+  if ('remove' in action) return [shellJoin('rm', printablePathOf(action.remove))];
   if ('endMarked' in action) return kill('SIGKILL', findByFaultTag(action.endMarked));
-  return 'lift' in action ? pidsWithLimit(action.lift).flatMap((pid) => shellCommandsOf(fileLimitCommand(pid, action.toSoft), log)) : [];
+  return 'lift' in action ? liftCommandsOf(limitsOf(action, log)).map(({ run }) => shellJoin(...run)) : [];
 }
-
-export const fileLimitCommand = (pid: number, soft: number): HostCommand => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
 
 /** Returns 0 for a file that is missing or cannot be examined. */
 export function fileSizeOf(path: string): number {
@@ -153,15 +142,6 @@ export function fileSizeOf(path: string): number {
 }
 
 const isMissing = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
-
-async function runOrThrow(run: HostCommand, runtime: HostRuntime): Promise<string> {
-  const { code, out: stdout, err } = await runProgram(run, runtime);
-  if (code === 0) return stdout;
-  const stderr = sanitizeLine(err.trim()).slice(0, STDERR_LENGTH_MAX);
-  throw new Error(
-    `${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${stderr === '' ? '' : `: ${stderr}`}`,
-  );
-}
 
 function withPlainFile<Value>(path: string, flags: number, use: (file: number) => Value): Value {
   const file = openSync(path, flags | constants.O_NOFOLLOW | constants.O_NONBLOCK);
@@ -202,11 +182,4 @@ async function fill(path: string, leaveBytes: number, runtime: HostRuntime): Pro
   } finally {
     closeSync(file);
   }
-}
-
-function pidsWithLimit({ of, kin, sinceTicks, soft }: FileLimit): number[] {
-  const isRelated = matcherOf(kin);
-  const hasInherited = (pid: number): boolean =>
-    Number(processOf(pid).startTicks) > sinceTicks && (isRelated(pid) || (isProcessRunning(of) && ancestryOf(pid).includes(of.pid)));
-  return allPids().filter((pid) => softFileLimitOf(pid) === soft && (pid === of.pid ? isProcessRunning(of) : hasInherited(pid)));
 }

@@ -6,8 +6,9 @@ import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
-import { faultRejection, requireOneContainer, targetProcessesOf } from './fault-targets.ts';
+import { faultRejection, requireOneContainer, type TargetProcesses, targetProcessesOf } from './fault-targets.ts';
 import { readTextOrEmpty } from './processes.ts';
+import { oomKillCount } from './service-recovery.ts';
 
 export interface Cgroup {
   readonly version: 1 | 2;
@@ -48,21 +49,29 @@ export function isWritable(path: string): boolean {
 /** `within` names a process whose cgroup limits the hog shares. */
 export function hogChanges(hog: HogLoad, within: string | undefined, context: HostFaultContext): Result<HostChange[]> {
   const { tag } = context;
-  const cgroups =
-    within === undefined ? ok([]) : cgroupFoldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
-  if (!cgroups.ok) return cgroups;
-  const what = ['a hog process', ...cgroups.value.slice(0, 1)].join(' in ');
   const hits = { hog: 'cores' in hog ? 'cpu' : 'memory' } as const;
-  return ok([{ what, hits, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
+  const common = { hits, undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
+  if (within === undefined) return ok([{ ...common, what: 'a hog process', make: [{ hog, cgroups: [] }] }]);
+  const target = targetProcessesOf(within, context);
+  if (!target.ok) return target;
+  const cgroups = cgroupFoldersOf(within, target.value, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory']);
+  if (!cgroups.ok) return cgroups;
+  return ok([
+    {
+      ...common,
+      what: `a hog process in ${cgroups.value[0]}`,
+      make: [{ hog, cgroups: cgroups.value }],
+      cgroupOwner: target.value.oldest,
+      ...('bytes' in hog ? { oomKills: oomKillCount() } : {}),
+    },
+  ]);
 }
 
-function cgroupFoldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {
-  const target = targetProcessesOf(name, context);
-  if (!target.ok) return target;
-  const single = requireOneContainer(name, target.value);
+function cgroupFoldersOf(name: string, target: TargetProcesses, controllers: readonly string[]): Result<string[]> {
+  const single = requireOneContainer(name, target);
   if (!single.ok) return single;
   const folders = controllers.flatMap((controller) => {
-    const cgroup = cgroupOf(target.value.oldest.pid, controller);
+    const cgroup = cgroupOf(target.oldest.pid, controller);
     return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];
   });
   if (folders.length === 0) return faultRejection(`${name} has no dedicated ${controllers[0]} cgroup`, 'remove within');

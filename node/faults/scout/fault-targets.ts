@@ -2,17 +2,18 @@
 // change that stops and restarts a service. Regardless of `scout.yaml`, PID 1, the scout and the scout's ancestors are
 // never affected.
 
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { ok, type Result } from '../../base/errors.ts';
-import type { HostChange, HostFaultContext, HostFaultType, HostProbe } from '../fault.ts';
+import type { HostChange, HostFaultContext, HostFaultType, HostProbe, TargetService } from '../fault.ts';
 import { containerChanges } from './containers/container-changes.ts';
 import { selectWorkloads } from './containers/workloads.ts';
 import { isBelowAny } from './fault-policy.ts';
-import { describeProcesses, faultRejection, ownAncestry, type ProcessTarget, selectProcesses } from './process-selection.ts';
+import { HOST_ROOT, realHostPathOf, rootOf } from './host-paths.ts';
+import { describeProcesses, faultRejection, instancesOf, ownAncestry, type ProcessTarget, selectProcesses } from './process-selection.ts';
 import { type FoundProcess, findProcesses, matcherOf, type ProcessFinder } from './processes.ts';
 import type { NamedProcess } from './scout-file.ts';
-import { STOP_TIMEOUT_MS } from './services.ts';
+import { START_TIMEOUT_MS, STOP_TIMEOUT_MS } from './services.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {
@@ -54,7 +55,23 @@ export async function changesOf(
   context: HostFaultContext,
 ): Promise<Result<readonly HostChange[]>> {
   const names = type.checkCluster ? [] : (type.scope(options).processes ?? []);
-  return type.changes(options, { ...context, workloads: await selectWorkloads(names, context.file, context.host.containers) });
+  const resolved = { ...context, workloads: await selectWorkloads(names, context.file, context.host.containers) };
+  const changes = await type.changes(options, resolved);
+  const [name] = names;
+  // An instantaneous fault leaves the recovery to the supervisor.
+  if (!changes.ok || name === undefined || type.isInstantaneous?.(options)) return changes;
+  const service = targetServiceOf(name, resolved);
+  const { ready } = service.definition;
+  const program = ready === undefined ? ok(null) : await requireProgram(context.host, ready, `processes.${name}.ready`);
+  return program.ok ? ok(changes.value.map((change, index) => (index === 0 ? { ...change, service } : change))) : program;
+}
+
+function targetServiceOf(name: string, { file, workloads }: HostFaultContext): TargetService {
+  const { processes, containerSocket, kubernetes } = file;
+  const definition = processes[name];
+  assert(definition !== undefined, 'the process was checked against scout.yaml');
+  const containerIds = workloads?.get(name)?.all.flatMap((each) => each.containerIds);
+  return { name, definition, containerIds, containerSocket, kubernetes, spared: ownAncestry() };
 }
 
 export const invisibleRejection = (name: string) =>
@@ -90,13 +107,14 @@ export async function restartChanges(
   signal: 'SIGTERM' | 'SIGINT' | 'SIGKILL',
   context: HostFaultContext,
 ): Promise<Result<HostChange[]>> {
-  const { stopTimeout = STOP_TIMEOUT_MS } = context.file.processes[name] ?? {};
+  const { stopTimeout = STOP_TIMEOUT_MS, startTimeout = START_TIMEOUT_MS, container: selector } = context.file.processes[name] ?? {};
   const graceMs = signal === 'SIGKILL' ? 0 : Math.max(context.forMs, stopTimeout);
   // The change outlives a reboot, because not every service starts at boot.
   const restarting = { isAlwaysUndone: true, graceMs, confirmMs: CONFIRM_MS, outlivesBoot: true };
   const workloads = context.workloads?.get(name);
   if (workloads?.socket) {
-    const changes = await containerChanges(name, workloads.socket, workloads.all, { signal, graceMs });
+    const replacement = selector && { selector, withinMs: startTimeout };
+    const changes = await containerChanges(name, workloads.socket, workloads.all, { signal, graceMs, replacement });
     return changes.ok ? ok(changes.value.map((change) => ({ ...change, ...restarting }))) : changes;
   }
   const selected = targetProcessesOf(name, context, true);
@@ -111,7 +129,8 @@ export async function restartChanges(
       {
         ...common,
         make: [{ signal, target, graceMs }],
-        undo: [{ start, unless: definition }],
+        undo: [{ start, unless: definition, withinMs: startTimeout }],
+        instances: instancesOf(all, definition).length,
         isGone: { runs: definition },
         hits: { processes: 'signaled' },
       },
@@ -136,7 +155,11 @@ export async function restartChanges(
     {
       ...common,
       make: [make],
-      undo: [...(signal === 'SIGKILL' ? [] : [{ awaitStop: unit, withinMs: graceMs }]), systemctl('reset-failed'), systemctl('start')],
+      undo: [
+        ...(signal === 'SIGKILL' ? [] : [{ awaitStop: unit, withinMs: graceMs }]),
+        systemctl('reset-failed'),
+        { ...systemctl('start'), timeoutMs: startTimeout },
+      ],
       isGone: isActive,
       hits: { processes: all },
       isSlow: true,
@@ -147,10 +170,12 @@ export async function restartChanges(
 
 /** Resolves symbolic links, which might lead outside the allowed paths. */
 export function realFolderOf(path: string, { file }: HostFaultContext): Result<string> {
+  const linkHint = `write the folder's path without symbolic links, except for a leading ${HOST_ROOT}`;
   if (!existsSync(path) || !statSync(path).isDirectory())
-    return faultRejection(`folder ${path} does not exist`, 'choose a folder on that disk');
-  const realPath = realpathSync(path);
-  const allowed = file.allow.paths.filter((each) => existsSync(each)).map((each) => realpathSync(each));
+    return faultRejection(`folder ${path} does not exist`, rootOf(path) === HOST_ROOT ? linkHint : 'choose a folder on that disk');
+  const realPath = realHostPathOf(path);
+  if (realPath === null) return faultRejection(`a link in ${path} leads to another mount namespace, so its disk is uncertain`, linkHint);
+  const allowed = file.allow.paths.flatMap((each) => realHostPathOf(each) ?? []);
   return isBelowAny(realPath, allowed)
     ? ok(realPath)
     : faultRejection(`${path} resolves to ${realPath}, which scout.yaml does not allow`, 'add it to allow.paths');

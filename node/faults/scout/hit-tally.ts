@@ -4,7 +4,7 @@
 import { sum } from '../../stats/numbers.ts';
 import type { HitCounter, HostChange } from '../fault.ts';
 import { fileSizeOf, isCheckMet } from './actions.ts';
-import { runProgram } from './host-runtime.ts';
+import { type HostClock, pollUntil, runProgram } from './host-runtime.ts';
 import { numberAfter, parseProcessStat } from './meters/proc-text.ts';
 import { networkOf } from './network-namespaces.ts';
 import { isProcessRunning, MS_PER_TICK, readTextOrEmpty } from './processes.ts';
@@ -15,6 +15,7 @@ interface CountedChange {
   readonly hogPid: number;
   /** The counter's value before the change was made. */
   readonly base: number;
+  readonly baseStalledUs: number;
   count: number;
   /** False if the latest reading failed, so that `count` is only a lower bound. */
   isCurrent: boolean;
@@ -36,6 +37,15 @@ function readRunningTotal(counter: HitCounter, hogPid: number): number {
     : (parseProcessStat(readTextOrEmpty(`/proc/${hogPid}/stat`))?.busyTicks ?? Number.NaN) * MS_PER_TICK;
 }
 
+/** Time for the kernel to count the requests that an undo has released. A longer wait would count later requests too. */
+const RELEASE_MS_MAX = { afterStall: 1000, withoutPressure: 100 };
+
+/** Returns the time for which a cgroup has waited for any disk, or NaN if the kernel does not measure it. */
+const stalledUsOf = (counter: HitCounter | undefined): number =>
+  counter !== undefined && 'pressureFile' in counter
+    ? numberIn(readTextOrEmpty(counter.pressureFile ?? ''), '^some .*total=(\\d+)')
+    : Number.NaN;
+
 export class HitTally {
   readonly #endedCycles = { count: 0, isComplete: true };
   #changes: CountedChange[] = [];
@@ -46,7 +56,7 @@ export class HitTally {
     const count =
       hits !== undefined && 'processes' in hits && hits.processes !== 'signaled' ? hits.processes.filter(isProcessRunning).length : 0;
     const base = hits === undefined ? 0 : readRunningTotal(hits, hogPid) || 0;
-    this.#changes.push({ change, hogPid, base, count, isCurrent: true });
+    this.#changes.push({ change, hogPid, base, baseStalledUs: stalledUsOf(hits), count, isCurrent: true });
   }
 
   /** Forgets a change that could not be made. */
@@ -63,6 +73,20 @@ export class HitTally {
 
   get isAllLost(): boolean {
     return this.#changes.length > 0 && this.#changes.every(({ isLost }) => isLost);
+  }
+
+  /** Call after the undo. The kernel counts a request only when it leaves the throttle, which may have held it for the whole fault. */
+  async countReleased(clock: HostClock): Promise<void> {
+    for (const counted of this.#changes) {
+      const { hits } = counted.change;
+      if (hits === undefined || !('pressureFile' in hits) || this.#changes.some(({ count }) => count > 0)) continue;
+      const stalledUs = stalledUsOf(hits) - counted.baseStalledUs;
+      if (stalledUs <= 0) continue;
+      await pollUntil(clock, stalledUs > 0 ? RELEASE_MS_MAX.afterStall : RELEASE_MS_MAX.withoutPressure, () => {
+        counted.count = Math.max(0, readRunningTotal(hits, counted.hogPid) - counted.base);
+        return counted.count > 0;
+      });
+    }
   }
 
   endCycle(): void {

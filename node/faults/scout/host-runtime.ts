@@ -3,6 +3,7 @@
 // program has exited, so that a change is never undone while it is still being applied.
 
 import { spawn } from 'node:child_process';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { HostCommand, HostProbe } from '../fault.ts';
 import type { ContainerAccess } from './containers/kubernetes-api.ts';
 import { networkPathOf } from './network-namespaces.ts';
@@ -31,6 +32,7 @@ export interface HostRuntime {
 }
 
 export const PROGRAM_MS_MAX = 30_000;
+const STDERR_LENGTH_MAX = 200;
 const OUTPUT_LENGTH_MAX = 16 * 1024 * 1024;
 /** A background child of the program could keep its output pipes open forever. */
 const OUTPUT_DRAIN_MS = 500;
@@ -69,7 +71,7 @@ export function commandLineOf({ run, network }: HostCommand): readonly string[] 
 export async function runProgram(
   command: HostCommand,
   { clock, environment, signal }: HostRuntime,
-  timeoutMs = PROGRAM_MS_MAX,
+  timeoutMs = command.timeoutMs ?? PROGRAM_MS_MAX,
 ): ReturnType<HostProbe['query']> {
   const [program, ...args] = commandLineOf(command);
   if (program === undefined) return { code: null, out: '', err: 'the container has exited' };
@@ -119,4 +121,13 @@ export async function pollUntil(clock: HostClock, withinMs: number, condition: (
     await clock.until(clock.nowMs() + stepMs);
   }
   return true;
+}
+
+export async function runOrThrow(run: HostCommand, runtime: HostRuntime): Promise<string> {
+  const { code, out: stdout, err } = await runProgram(run, runtime);
+  if (code === 0) return stdout;
+  const stderr = sanitizeLine(err.trim()).slice(0, STDERR_LENGTH_MAX);
+  throw new Error(
+    `${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${stderr === '' ? '' : `: ${stderr}`}`,
+  );
 }

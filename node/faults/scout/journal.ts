@@ -18,6 +18,7 @@ import {
   type Stats,
   statSync,
 } from 'node:fs';
+import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { bootId } from '../../base/programs/boot-id.ts';
 import type { HostChange } from '../fault.ts';
@@ -70,6 +71,16 @@ function withOpenFile<Value>(path: string, use: (file: number) => Value): Value 
 function readEntry(file: number): JournalEntry | null {
   const entry: JournalEntry | null = isWritableOnlyByUs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
   return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
+}
+
+/** An abstract socket (unix(7)) needs no disk, and is freed when its process dies. Returns null only if another healer holds it. */
+function tryLockInMemory(name: string): Promise<(() => void) | null> {
+  const server = createServer((socket) => socket.destroy());
+  const unlock = (): void => void server.close();
+  return new Promise((resolve) => {
+    server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE' ? null : unlock));
+    server.listen(`\0${name}`, () => resolve(unlock));
+  });
 }
 
 /** Methods throw file system errors. */
@@ -131,14 +142,14 @@ export class FaultJournal {
     return new SignalLog(this.#begunPath(tag));
   }
 
-  /** Takes ownership of a record. Returns false if another process took it first. */
-  tryTakeOver({ path, tag }: JournalRecord): boolean {
+  /** Takes ownership of a record. Returns a function to call after the healing, or null if another process took the record first. */
+  async tryTakeOver({ path, tag }: JournalRecord): Promise<(() => void) | null> {
     try {
       renameSync(path, this.#pathOf(tag));
-      return true;
+      return () => undefined;
     } catch (error) {
-      // A read-only disk must not prevent healing.
-      return !isMissing(error);
+      // A read-only disk must not prevent healing. Other users cannot read the file's time, and so cannot take its lock in advance.
+      return isMissing(error) ? null : tryLockInMemory(`${tag}.${statSync(path).mtimeMs}`);
     }
   }
 

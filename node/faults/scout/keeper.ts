@@ -8,7 +8,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { shellJoin } from '../../base/shell-quote.ts';
 import { type HostClock, type HostRuntime, withFaultTag } from './host-runtime.ts';
-import { FAULT_TAG_VARIABLE } from './processes.ts';
+import { FAULT_TAG_VARIABLE, nameOf } from './processes.ts';
 
 export interface Keeper {
   /** Ends the keeper without healing. Resolves when it has exited. */
@@ -21,22 +21,24 @@ const SHELL = ['/bin/sh', '-s', 'fault-keeper'];
 /** A fault waits for its keeper, so a systemd that hangs delays the fault by this long. */
 const RESPONSE_MS_MAX = 5000;
 
-/** A unit runs in the namespaces of systemd, where the scout's paths, processes and firewall rules must be the same. */
-function canUseSystemd(): boolean {
-  const isShared = (kind: string): boolean => readlinkSync(`/proc/1/ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`);
+/** A service runs in the namespaces of systemd, where the scout's paths, processes and firewall rules must be the same. */
+function sharesNamespacesWithInit(): boolean {
   try {
-    const isInit = /\/systemd( \(deleted\))?$/.test(readlinkSync('/proc/1/exe'));
-    return isInit && process.geteuid?.() === 0 && existsSync('/run/systemd/system') && ['mnt', 'net', 'pid', 'user'].every(isShared);
+    return ['mnt', 'net', 'pid', 'user'].every((kind) => readlinkSync(`/proc/1/ns/${kind}`) === readlinkSync(`/proc/self/ns/${kind}`));
   } catch {
     return false;
   }
 }
 
-/** `KillMode=process` lets a service that the healer has started outlive the unit. */
-const inTransientUnit = (tag: string): string[] => [
-  ...['systemd-run', '--quiet', '--pipe', '--collect', '--no-ask-password', `--unit=fault-keeper-${tag.split('_')[1]}`],
-  ...['--property=KillMode=process', `--setenv=${FAULT_TAG_VARIABLE}=${KEEPER_TAG}`, ...SHELL],
-];
+/** Returns the command that runs a keeper outside the scout's cgroup, or null if systemd cannot do that. */
+function inTransientUnit(tag: string): string[] | null {
+  if (nameOf(1) !== 'systemd' || process.geteuid?.() !== 0 || !existsSync('/run/systemd/system')) return null;
+  // `KillMode=process` lets a service that the healer has started outlive the unit.
+  const asService = ['--pipe', '--property=KillMode=process', `--setenv=${FAULT_TAG_VARIABLE}=${KEEPER_TAG}`];
+  // A scope keeps the namespaces of the scout, such as those of `PrivateTmp=`.
+  const flags = sharesNamespacesWithInit() ? asService : ['--scope'];
+  return ['systemd-run', '--quiet', '--collect', '--no-ask-password', `--unit=fault-keeper-${tag.split('_')[1]}`, ...flags, ...SHELL];
+}
 
 /** The environment is part of the script, because every user can read the properties of a unit. */
 function scriptOf(tag: string, folder: string, { environment, watchdogPath }: HostRuntime): string {
@@ -81,5 +83,6 @@ async function tryStart(command: readonly string[], script: string, { clock, env
 /** Resolves once the keeper is in place, or to null on a host without a shell. */
 export async function startKeeper(tag: string, folder: string, runtime: HostRuntime): Promise<Keeper | null> {
   const start = (command: readonly string[]) => tryStart(command, scriptOf(tag, folder, runtime), withFaultTag(runtime, KEEPER_TAG));
-  return (canUseSystemd() ? await start(inTransientUnit(tag)) : null) ?? start(SHELL);
+  const unitCommand = inTransientUnit(tag);
+  return (unitCommand === null ? null : await start(unitCommand)) ?? start(SHELL);
 }

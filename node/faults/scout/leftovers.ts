@@ -116,8 +116,9 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: 
       why: `its processes are in another PID namespace (${entry.pids}): heal it there`,
       commands: [healCommand(journal)],
     };
-  if (!journal.tryTakeOver(record)) return null;
-  const outcome = await undoRemaining(journal, tag, entry, withUndoTag(runtime, tag));
+  const unlock = await journal.tryTakeOver(record);
+  if (unlock === null) return null;
+  const outcome = await undoRemaining(journal, tag, entry, withUndoTag(runtime, tag)).finally(unlock);
   if (outcome.is === 'healed') journal.remove(tag);
   else journal.release(tag);
   return outcome;
@@ -127,7 +128,7 @@ async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalE
   const heal = async (changes: readonly HostChange[], signalLog: SignalLog): Promise<HealResult> =>
     confirmAll(await undoAll(changes, { ...runtime, signalLog }), changes, { ...runtime, signalLog });
   const persistent = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
-  if (entry.bootId !== bootId()) return heal(persistent, signalLogAfterReboot(runtime));
+  if (entry.bootId !== bootId()) return heal(persistent, signalLogAfterReboot(runtime, persistent[0]?.instances));
   // A program that outlived the watchdog could apply its change after the undo.
   const inFlight: HostChange = { what: 'programs started by the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
   const killResult = await undoAll([inFlight], runtime);

@@ -105,3 +105,10 @@ export function selectProcesses(target: ProcessTarget): Result<[FoundProcess, ..
   }
   return ok([oldest, ...others]);
 }
+
+/** Like `selectProcesses`, but throws the refusal. */
+export function requireProcesses(target: ProcessTarget): FoundProcess[] {
+  const selected = selectProcesses(target);
+  if (!selected.ok) throw new Error(selected.problems.map(({ message, hint }) => `${message}: ${hint}`).join('; '));
+  return selected.value;
+}

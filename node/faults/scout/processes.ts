@@ -2,11 +2,12 @@
 // by its PID and start time, because PIDs are reused. The scout itself, the processes that it started for faults, its
 // keeper and kernel threads are never matched.
 
-import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { startTicksOf, statFieldsOf } from '../../base/programs/process-status.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { realHostPathOf } from './host-paths.ts';
 
 /** Exactly one of these fields is set, except that `comm` may confirm a `pidFile`. */
 export interface ProcessFinder {
@@ -219,9 +220,7 @@ function startMsOf(pid: number): number {
 
 /** Returns whether the file may be on one of the process's mounts, where a container sees it under another path. */
 function mayReach(pid: number, path: string, { dev, ino }: Stats): boolean {
-  const tails = realpathSync(path)
-    .split('/')
-    .map((_, index, parts) => parts.slice(index + 1).join('/'));
+  const tails = (realHostPathOf(path) ?? path).split('/').map((_, index, parts) => parts.slice(index + 1).join('/'));
   const isSameFile = (candidate: string): boolean => {
     try {
       const other = statSync(candidate);

@@ -16,7 +16,7 @@ import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host
 import type { FaultJournal } from './journal.ts';
 import { type Keeper, startKeeper } from './keeper.ts';
 import { healCommand, healTag, limitTouched } from './leftovers.ts';
-import { processOf } from './processes.ts';
+import { isProcessRunning, processOf } from './processes.ts';
 import type { ScoutFile } from './scout-file.ts';
 import { graceMsOf } from './undo.ts';
 import type { FaultCycle, FinalOutcome, WatchdogHits } from './watchdog.ts';
@@ -53,6 +53,9 @@ type OnOutcome = (outcome: FaultOutcome, atMs: number) => void;
 const JOBS_MAX = 32;
 /** Two dispatches for the same swarm time can differ locally by the error of the clock offset. */
 const SAME_MOMENT_MS = 100;
+/** A cyclic fault waits this long for a container that is restarting, and then ends early. */
+const CONTAINER_RETURN_MS_MAX = 10_000;
+const CONTAINER_POLL_MS = 500;
 
 const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toString('hex')}`;
 
@@ -65,7 +68,7 @@ function withHits(ending: FinalOutcome, counted: WatchdogHits, { type, options }
   // A plug-in that declares no unit counts nothing.
   const unit = type.hitUnitOf?.(options) ?? type.hitUnit ?? null;
   const [name] = type.scope(options).processes ?? [];
-  const removal = Object.values(WITHDRAWALS).some((why) => why === ending.why) ? { isRemoved: true } : {};
+  const removal = Object.values(WITHDRAWALS).some((why) => ending.why?.startsWith(why)) ? { isRemoved: true } : {};
   return {
     ...ending,
     hits: { ...counted, ...removal, unit, ...(unit === null ? { count: null } : {}), ...(name === undefined ? {} : { process: name }) },
@@ -208,7 +211,7 @@ class ScoutExecutor implements FaultExecutor {
         continue;
       }
       try {
-        changes = await this.#writeInOrder(job, allowed, watchdogProcess);
+        changes = await this.#writeCycle(job, allowed, watchdogProcess);
         watchdogProcess.send({ turn: { changes, ...cycles.next().value } });
       } catch (error) {
         watchdogProcess.send({ heal: messageOf(error) });
@@ -226,6 +229,21 @@ class ScoutExecutor implements FaultExecutor {
     if (other !== null) journal.remove(this.#claimTag);
     throwIfRejected(other);
     this.#hasClaim = true;
+  }
+
+  /** The later cycles of a fault within a container follow it through a restart. */
+  async #writeCycle(job: Job, allowed: AllowedFault, watchdogProcess: WatchdogProcess): Promise<readonly HostChange[]> {
+    const { clock } = this.#init.runtime;
+    const isFollowing = job.isApplied && allowed.type.scope(allowed.options).within !== undefined;
+    const untilMs = Math.min(clock.nowMs() + CONTAINER_RETURN_MS_MAX, job.task.atMs + job.task.fault.forMs - CONTAINER_POLL_MS);
+    for (;;) {
+      try {
+        return await this.#writeInOrder(job, allowed, watchdogProcess);
+      } catch (error) {
+        if (!isFollowing || clock.nowMs() >= untilMs || !isProcessRunning(watchdogProcess.watchdog)) throw error;
+        await clock.until(clock.nowMs() + CONTAINER_POLL_MS);
+      }
+    }
   }
 
   /** If an earlier fault conflicts, retries after that fault has been healed, so this one starts slightly late. */

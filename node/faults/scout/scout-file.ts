@@ -89,6 +89,20 @@ const processSchema = z
     stopTimeout: durationSchema
       .optional()
       .describe("Time to shut down after TERM or INT, before SIGKILL. The default is 90s. If the fault's `for` is longer, that applies."),
+    ready: program
+      .optional()
+      .describe(
+        'A command that exits with 0 if the service works, such as `[pg_isready]`. It runs like `start`. A fault with a ' +
+          'duration that names this entry is healed only when the command succeeds.',
+      ),
+    /** In milliseconds. */
+    startTimeout: durationSchema
+      .refine((ms) => ms >= 1000 && ms <= 3_600_000, 'must be from 1s to 1h')
+      .optional()
+      .describe(
+        'Time for the service to start, and again for `ready` to succeed, before the fault is stuck. The default is 30s, ' +
+          'or 90s for a service to return after `memory-leak`.',
+      ),
     clockFile: path.optional().describe("The process's `FAKETIME_TIMESTAMP_FILE`, to which the fault `clock` writes its offset."),
   })
   .refine(

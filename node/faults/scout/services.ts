@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type HostRuntime, pollUntil, runProgram } from './host-runtime.ts';
-import { describeProcesses, instancesOf, matchesOf, type ProcessTarget, selectProcesses, withoutProcesses } from './process-selection.ts';
+import { describeProcesses, instancesOf, matchesOf, type ProcessTarget, requireProcesses, withoutProcesses } from './process-selection.ts';
 import {
   ancestryOf,
   type FoundProcess,
@@ -13,6 +13,7 @@ import {
   isProcessStopped,
   lineageOf,
   MS_PER_TICK,
+  nameOf,
   nowTicks,
   type ProcessFinder,
   processOf,
@@ -26,7 +27,11 @@ export type ServiceRuntime = HostRuntime & { readonly signalLog: SignalLog };
 export const STOP_TIMEOUT_MS = 90_000;
 /** A process with a lot of memory takes seconds to exit. */
 const EXIT_MS_MAX = 10_000;
-const START_MS_MAX = 30_000;
+export const START_TIMEOUT_MS = 30_000;
+/** The time that a supervisor gets to restart a service before the scout does. It can prolong a fault by as much. */
+export const SUPERVISOR_MS_MAX = 5000;
+const SUPERVISOR_NAME = /^(supervisord|runsv|s6-supervise|supervise|PM2 .*)$/;
+const SUPERVISOR_COMMAND = /\b(supervisorctl|sv|s6-svc|s6-rc|svc|pm2)\b/;
 /** For this long after a boot, the host may still start a service itself. */
 const BOOT_MS_MAX = 60_000;
 /** A service that exits within this time counts as not started. */
@@ -72,9 +77,7 @@ function escapedFrom(signal: NodeJS.Signals, sentTicks: number, target: ProcessT
 /** Finds the target's processes and signals them, until no new one appears. A pause skips those that are already stopped. */
 export function signalService(signal: NodeJS.Signals, target: ProcessTarget, graceMs: number, runtime: ServiceRuntime): void {
   const { clock, signalLog: log } = runtime;
-  const selected = selectProcesses(target);
-  if (!selected.ok) throw new Error(selected.problems.map(({ message, hint }) => `${message}: ${hint}`).join('; '));
-  let pending = selected.value.filter((each) => signal !== 'SIGSTOP' || !isProcessStopped(each));
+  let pending = requireProcesses(target).filter((each) => signal !== 'SIGSTOP' || !isProcessStopped(each));
   if (pending.length === 0) throw new Error(`${target.name} is already stopped`);
   const { spared, finder } = target;
   const ancestors = withoutProcesses(ancestorsOf(pending), [...pending, ...spared]).filter((each) => !isProcessStopped(each));
@@ -122,9 +125,9 @@ export async function resumeAll(
 }
 
 /** The PIDs of an earlier boot mean nothing, so this log has a placeholder for a service that has exited. */
-export function signalLogAfterReboot({ clock }: HostRuntime): SignalLog {
+export function signalLogAfterReboot({ clock }: HostRuntime, instances = 1): SignalLog {
   const log = new SignalLog();
-  log.record({ signaled: [{ pid: -1, startTicks: '' }], startByMs: clock.nowMs() + BOOT_MS_MAX - nowTicks() * MS_PER_TICK });
+  log.record({ signaled: [{ pid: -1, startTicks: '' }], instances, startByMs: clock.nowMs() + BOOT_MS_MAX - nowTicks() * MS_PER_TICK });
   return log;
 }
 
@@ -182,6 +185,7 @@ export async function startService(
   [program = '', ...args]: readonly string[],
   finder: ProcessFinder,
   runtime: ServiceRuntime,
+  withinMs = START_TIMEOUT_MS,
 ): Promise<void> {
   const { clock, environment, signalLog: log } = runtime;
   if (log.state.signaled.length === 0) return;
@@ -191,15 +195,19 @@ export async function startService(
     return whyNotRunning(finder, log) === null;
   };
   await awaitShutdown(finder, runtime);
-  if (await pollUntil(clock, log.state.startByMs - clock.nowMs(), staysUp)) return;
-  log.tryRecord({ startByMs: clock.nowMs() + START_MS_MAX });
+  // A copy that is started behind the back of a supervisor would take the port of the supervisor's own.
+  const [parent] = log.state.ancestors;
+  const isSupervised = parent !== undefined && isProcessRunning(parent) && SUPERVISOR_NAME.test(nameOf(parent.pid));
+  const supervisorMs = isSupervised && !SUPERVISOR_COMMAND.test([program, ...args].join(' ')) ? SUPERVISOR_MS_MAX : 0;
+  if (await pollUntil(clock, Math.max(supervisorMs, log.state.startByMs - clock.nowMs()), staysUp)) return;
+  log.tryRecord({ startByMs: clock.nowMs() + withinMs });
   try {
     const child = spawn(program, args, { env: environment, cwd: '/', detached: true, stdio: 'ignore' });
     await once(child, 'spawn');
     child.unref();
     const starter = processOf(child.pid ?? 0);
     const hasFailed = (): boolean => (child.signalCode ?? child.exitCode ?? 0) !== 0;
-    if (!(await pollUntil(clock, START_MS_MAX, () => hasFailed() || staysUp()))) log.tryRecord({ starter });
+    if (!(await pollUntil(clock, withinMs, () => hasFailed() || staysUp()))) log.tryRecord({ starter });
     if (hasFailed())
       throw new Error(`${program} ${child.signalCode === null ? `exited with code ${child.exitCode}` : `died of ${child.signalCode}`}`);
   } finally {

@@ -4,7 +4,24 @@
 
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
-import { type FoundProcess, readTextOrEmpty } from './processes.ts';
+import { type FoundProcess, type ProcessFinder, readTextOrEmpty } from './processes.ts';
+
+/**
+ * A soft limit on open files, for a process and for any process that has inherited it since `sinceTicks`. `kin` finds
+ * those related processes.
+ */
+export interface FileLimit {
+  readonly of: FoundProcess;
+  readonly kin: ProcessFinder;
+  readonly sinceTicks: number;
+  readonly soft: number;
+}
+
+export interface LoweredLimit {
+  readonly lift: FileLimit;
+  /** The original limit. */
+  readonly toSoft: number;
+}
 
 export interface SignalState {
   readonly signal?: NodeJS.Signals;
@@ -30,6 +47,12 @@ export interface SignalState {
   readonly starter?: FoundProcess;
   /** The IDs of the containers or pods that the fault has hit through an API. */
   readonly workloads?: readonly string[];
+  /** The ID of the process that has reported that pods were not replaced in time. */
+  readonly reportedBy?: number;
+  /** Set once the changes are gone, while the fault only waits for its service. */
+  readonly isUndone?: boolean;
+  /** Recorded before the limits are lowered. */
+  readonly limits?: readonly LoweredLimit[];
   /** Set if the change did only part of what was planned: what it hit, and why it left the rest. */
   readonly partial?: { readonly what: string; readonly why: string };
 }

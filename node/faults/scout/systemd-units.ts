@@ -1,7 +1,10 @@
 // Checks that systemd would stop only the selected unit and could start it again. A stop propagates to dependent units,
 // but a start does not bring them back (systemd.unit(5)), and `scout.yaml` has allowed only the one unit.
+// It also tells one start of a unit from the next.
 
+import { readlinkSync } from 'node:fs';
 import type { HostProbe } from '../fault.ts';
+import { HOST_ROOT } from './host-paths.ts';
 
 const DEPENDENT_PROPERTIES = {
   SIGTERM: ['BoundBy', 'RequiredBy', 'RequisiteOf', 'ConsistsOf', 'PropagatesStopTo'],
@@ -23,5 +26,17 @@ export async function unitStopBlocker(unit: string, signal: keyof typeof DEPENDE
   for (const other of new Set(names))
     if ((await systemctl('is-active', other)).code === 0)
       return `systemd would stop ${other} along with ${unit}, and would not start it again`;
+  return null;
+}
+
+/** Returns the ID that systemd gives to each start of a unit, or null if it is unknown. */
+export function invocationIdOf(unit: string | undefined): string | null {
+  for (const root of unit === undefined ? [] : ['', HOST_ROOT]) {
+    try {
+      return readlinkSync(`${root}/run/systemd/units/invocation:${unit}`);
+    } catch {
+      // A scout in a container finds the link only below the host's root.
+    }
+  }
   return null;
 }

@@ -2,23 +2,31 @@
 // failed, and stuck if it remains, even if its undo succeeded. A stuck change does not prevent the others from being
 // undone. The watchdog, a scout that has lost its watchdog, and `quilt-swarm heal` all use this code.
 
-import type { FaultOutcome } from '../../core/fault-injection.ts';
 import type { HostChange } from '../fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
 import { matchesOf } from './process-selection.ts';
 import { isProcessRunning } from './processes.ts';
+import { awaitReady, type HealResult, reviveAfterOom } from './service-recovery.ts';
 import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
 import { SignalLog } from './signal-log.ts';
 
-export type HealResult = Extract<FaultOutcome, { is: 'healed' | 'stuck' }>;
+export type { HealResult };
 
 const ATTEMPTS = 3;
 const RETRY_DELAY_MS = 250;
 const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
-export const graceMsOf = (changes: readonly HostChange[]): number => Math.max(0, ...changes.map(({ graceMs = 0 }) => graceMs));
+/** `startTimeout` applies once to a start and once to `ready`. Its defaults fit into `healingMsMax`. */
+function startMsOf({ service, confirmMs, oomKills }: HostChange): number {
+  const { ready, startTimeout = 0 } = service?.definition ?? {};
+  const mayStart = confirmMs !== undefined || oomKills !== undefined;
+  return (mayStart ? startTimeout : 0) + (ready === undefined ? 0 : startTimeout);
+}
+
+export const graceMsOf = (changes: readonly HostChange[]): number =>
+  Math.max(0, ...changes.map((change) => (change.graceMs ?? 0) + startMsOf(change)));
 
 /** Earlier releases kept no signal log. Their journal entries list the processes, but not when those were signaled. */
 function signalLogOf({ make: [first] }: HostChange, { clock, signalLog }: HostRuntime): SignalLog {
@@ -44,12 +52,23 @@ export async function undoAll(changes: readonly HostChange[], runtime: HostRunti
   return killed === undefined ? { is: 'healed' } : { is: 'healed', killed };
 }
 
-/** Takes the result of `undoAll`, and checks that the changes stay healed. One that does not is undone once more. */
+/** Takes the result of `undoAll`, and checks that the service is back and stays so. A change that returns is undone once more. */
 export async function confirmAll(result: HealResult, changes: readonly HostChange[], runtime: HostRuntime): Promise<HealResult> {
   const unconfirmed = changes.flatMap(({ confirmMs, ...change }) =>
     confirmMs === undefined ? [] : { ...change, isAlwaysUndone: false, lookAgainMs: confirmMs },
   );
-  return result.is === 'stuck' || unconfirmed.length === 0 ? result : undoAll(unconfirmed, runtime);
+  const [first] = changes;
+  if (result.is === 'stuck' || first === undefined) return result;
+  runtime.signalLog?.tryRecord({ isUndone: true });
+  const ready = () => awaitReady(first, runtime);
+  const confirmation = unconfirmed.length === 0 ? [] : [() => undoAll(unconfirmed, runtime), ready];
+  let confirmed = result;
+  for (const step of [() => reviveAfterOom(first, runtime), ready, ...confirmation]) {
+    const outcome = await step();
+    if (outcome.is === 'stuck') return outcome;
+    confirmed = { ...outcome, ...confirmed };
+  }
+  return confirmed;
 }
 
 /** Returns why the change could not be undone, or null on success. */

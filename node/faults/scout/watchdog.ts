@@ -14,6 +14,7 @@ import { type HostRuntime, messageOf, withFaultTag, withUndoTag } from './host-r
 import type { FaultJournal } from './journal.ts';
 import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
+import { hasOwnerStopped } from './service-recovery.ts';
 import { SignalLog } from './signal-log.ts';
 import { confirmAll, type HealResult, undoAll } from './undo.ts';
 
@@ -81,6 +82,7 @@ export class Watchdog {
   /** The latest cycle that changed something. */
   #lastUndone: { readonly changes: readonly HostChange[]; readonly signalLog: SignalLog } | null = null;
   #isRemoved = false;
+  #isLastCycle = false;
   /** Why the fault ended early, or null if its time was up. */
   #endReason: string | null = null;
 
@@ -123,18 +125,23 @@ export class Watchdog {
     const { changes = [], signalLog = this.#signalLog } = this.#lastUndone ?? {};
     const confirmMs = Math.max(0, ...changes.map((change) => change.confirmMs ?? 0));
     let atMs = runtime.clock.nowMs();
-    if (healResult.is === 'healed' && confirmMs > 0) {
+    const [first] = changes;
+    if (this.#isRemoved && first !== undefined && (await hasOwnerStopped(first, runtime))) {
+      this.#isRemoved = false;
+      this.#endReason = 'it ended early, because the service stopped';
+    }
+    if (healResult.is === 'healed' && (confirmMs > 0 || first?.service !== undefined)) {
       // A later cycle may have emptied the log, from which another healer would continue.
       journal.signalLogOf(tag).tryRecord(signalLog.state);
       healResult = await confirmAll(healResult, changes, { ...withUndoTag(runtime, tag), signalLog });
       // The time for which a service was only watched is not part of the fault.
-      atMs = Math.max(atMs, runtime.clock.nowMs() - confirmMs);
+      if (confirmMs > 0) atMs = Math.max(atMs, runtime.clock.nowMs() - confirmMs);
     }
     if (healResult.is === 'healed') journal.remove(tag);
-    const why = this.#endReason ?? signalLog.state.partial?.why ?? null;
+    const why = [this.#endReason ?? signalLog.state.partial?.why, healResult.why].filter(Boolean).join('; ');
     const isRefused = this.#lastUndone === null;
     const ending: FinalOutcome =
-      healResult.is === 'stuck' || why === null ? healResult : isRefused ? { is: 'refused', why } : { ...healResult, why };
+      healResult.is === 'stuck' || why === '' ? healResult : isRefused ? { is: 'refused', why } : { ...healResult, why };
     const hits = { count: this.#tally.total(), ...(this.#isRemoved ? { isRemoved: true } : {}) };
     send({ is: 'over', ending, hits, atMs });
   }
@@ -145,6 +152,7 @@ export class Watchdog {
     const { signal } = this.#abortController;
     const begunChanges: HostChange[] = [];
     let wasMade = false;
+    this.#isLastCycle = isLast;
     this.#signalLog = journal.signalLogOf(tag);
     try {
       const prepared = await Promise.all(
@@ -154,6 +162,8 @@ export class Watchdog {
       const fromMs = clock.nowMs();
       if (fromMs >= this.#leaseUntilMs) this.end(WITHDRAWALS.leaseExpired);
       signal.throwIfAborted();
+      // The next cycle finds the container that has replaced this one.
+      if (!isLast && this.#lastUndone !== null && changes.every(hasTargetExited)) return { is: 'healed' };
       journal.setBegun(tag, true);
       const madeChanges: HostChange[] = [];
       for (const { change, steps } of prepared) {
@@ -173,10 +183,12 @@ export class Watchdog {
     } catch (error) {
       this.end(messageOf(error));
     }
-    this.#tally.endCycle();
     const { signaled, workloads = [] } = this.#signalLog.state;
     if (wasMade || signaled.length + workloads.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
-    return undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
+    const healResult = await undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });
+    await this.#tally.countReleased(clock);
+    this.#tally.endCycle();
+    return healResult;
   }
 
   /** Returns false if a step failed because its process has just exited, as the short-lived workers of a database do. */
@@ -196,9 +208,9 @@ export class Watchdog {
   /** Names the processes that were signaled, which may differ from those that the scout saw. */
   #describe({ what, make: [first] }: HostChange): string {
     const { state } = this.#signalLog;
-    return first !== undefined && 'target' in first
-      ? `${first.target.name} (${describeProcesses(state.signaled)})`
-      : (state.partial?.what ?? what);
+    if (first === undefined || !('target' in first)) return state.partial?.what ?? what;
+    const processes = `${first.target.name} (${describeProcesses(state.signaled)})`;
+    return 'leaveDescriptors' in first ? `the limit of open files of ${processes}` : processes;
   }
 
   async #prepare(action: HostAction): Promise<PreparedAction> {
@@ -224,7 +236,8 @@ export class Watchdog {
   async #takeReading(signal: AbortSignal): Promise<void> {
     const removed = await this.#tally.read({ ...this.#init.runtime, signal, signalLog: this.#signalLog });
     if (removed !== null) this.#endAsRemoved(this.#describe(removed));
-    else if (this.#tally.isAllLost) this.end('it ended early, because the container or pod has stopped and its network is gone');
+    else if (this.#tally.isAllLost && this.#isLastCycle)
+      this.end('it ended early, because the container or pod has stopped and its network is gone');
   }
 
   async #takeLastReading(): Promise<void> {

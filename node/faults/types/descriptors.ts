@@ -6,11 +6,9 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import type { HostFaultType } from '../fault.ts';
-import { fileLimitCommand } from '../scout/actions.ts';
 import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
+import { loweredLimitsOf } from '../scout/file-limits.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { describeProcesses } from '../scout/process-selection.ts';
-import { openDescriptorsOf, softFileLimitOf } from '../scout/processes.ts';
 
 const options = withShortForm(
   'process',
@@ -20,14 +18,6 @@ const options = withShortForm(
     leave: z.int().min(0).max(100_000).default(0).describe('Number of further files and connections that the process can open.'),
   }),
 );
-
-/** Returns the limit below which `leave` descriptor numbers are free. */
-function limitWithFreeDescriptors(pid: number, leave: number): number {
-  const openDescriptors = new Set(openDescriptorsOf(pid));
-  let limit = 0;
-  for (let free = 0; openDescriptors.has(limit) || free < leave; limit++) if (!openDescriptors.has(limit)) free += 1;
-  return limit;
-}
 
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'descriptors',
@@ -41,28 +31,21 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   scope: ({ process }) => ({ processes: [process] }),
   missingPrerequisite: (host) => missingUtility(host, 'prlimit'),
   async changes({ process, leave }, context) {
-    const target = targetProcessesOf(process, context);
-    if (!target.ok) return target;
-    const { definition, all } = target.value;
-    const sinceTicks = Number(all.at(-1)?.startTicks);
-    const changes = all.flatMap((targetProcess) => {
-      const limit = { of: targetProcess, kin: definition, sinceTicks, soft: limitWithFreeDescriptors(targetProcess.pid, leave) };
-      // This is NaN for a worker that has exited in the meantime, which leaves it out.
-      const originalLimit = softFileLimitOf(targetProcess.pid);
-      if (!(limit.soft < originalLimit)) return [];
-      return {
-        what: `the limit of open files of ${process} (${describeProcesses([targetProcess])})`,
-        on: targetProcess,
-        holds: `the limits of process ${targetProcess.pid}`,
-        make: [fileLimitCommand(targetProcess.pid, limit.soft)],
-        undo: [{ lift: limit, toSoft: originalLimit }],
-        isGone: { noneUnder: limit },
-        hits: { processes: [targetProcess] },
-        isRemoved: { noneUnder: limit },
-      };
-    });
-    return changes.length > 0
-      ? ok(changes)
-      : faultRejection(`${process} already has no more than ${leave} descriptors left`, 'use a smaller value for leave, or wait');
+    const selected = targetProcessesOf(process, context);
+    if (!selected.ok) return selected;
+    const { target, all, what } = selected.value;
+    if (loweredLimitsOf(all, target.finder, leave).length === 0)
+      return faultRejection(`${process} already has no more than ${leave} descriptors left`, 'use a smaller value for leave, or wait');
+    return ok([
+      {
+        what: `the limit of open files of ${what}`,
+        holds: [...all.map(({ pid }) => `the limits of process ${pid}`), `the limits of ${process}`],
+        make: [{ leaveDescriptors: leave, target }],
+        undo: [{ lift: 'logged' }],
+        isGone: { noneUnder: 'logged' },
+        hits: { processes: 'signaled' },
+        isRemoved: { anyLifted: 'logged' },
+      },
+    ]);
   },
 };

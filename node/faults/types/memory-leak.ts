@@ -27,8 +27,8 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
   actor: 'scout',
   summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
   details:
-    'When memory runs out, the kernel kills the helper process first, which ends the fault. The ' +
-    'exception is a cgroup that is configured to be killed as a whole.',
+    'When memory runs out, the kernel kills the helper process first, which ends the fault. By default, systemd and ' +
+    'Kubernetes then stop the whole service. The fault is healed once it is back, and the scout starts it if no supervisor does.',
   options,
   example: { size: '50MB', within: 'mixer' },
   hitUnit: 'bytes',

@@ -30,8 +30,13 @@ function diskOf(folder: string): string {
 
 /** Counts the bytes that pass through the limit in this throttle file. */
 function throttledBytesOf(folder: string, name: string, disk: string): HitCounter {
-  if (name === 'io.max') return { file: join(folder, 'io.stat'), pattern: `^${disk} .*?rbytes=(\\d+) wbytes=(\\d+)` };
-  return { file: join(folder, 'blkio.throttle.io_service_bytes'), pattern: `^${disk} ${name.includes('read') ? 'Read' : 'Write'} (\\d+)` };
+  const pressureFile = join(folder, 'io.pressure');
+  if (name === 'io.max') return { pressureFile, file: join(folder, 'io.stat'), pattern: `^${disk} .*?rbytes=(\\d+) wbytes=(\\d+)` };
+  return {
+    pressureFile,
+    file: join(folder, 'blkio.throttle.io_service_bytes'),
+    pattern: `^${disk} ${name.includes('read') ? 'Read' : 'Write'} (\\d+)`,
+  };
 }
 
 /** An existing limit that is already lower is kept. */
@@ -98,7 +103,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
         `${name} has no io controller that the scout can write to`,
         'set IOAccounting=yes in its unit, and start the scout as root',
       );
-    const changes = throttleChanges(cgroup, disk, rate);
+    const changes = throttleChanges(cgroup, disk, rate).map((change) => ({ ...change, cgroupOwner: oldest }));
     return changes.length > 0 ? ok(changes) : faultRejection(`${name} is already limited to that rate or less`, 'use a lower rate');
   },
 };

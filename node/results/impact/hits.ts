@@ -54,8 +54,11 @@ export function totalHitsOf({ hosts }: Injection): HitCount | undefined {
 export function missOf(injection: Injection): InjectionSummary['miss'] {
   for (const { name, hits, why, appliedSwarmMs, healedSwarmMs } of injection.hosts) {
     if (hits?.isRemoved !== true) continue;
-    const lasted = formatElapsed((healedSwarmMs ?? 0) - (appliedSwarmMs ?? 0));
-    return { cause: 'removed', why: `it was gone after ${lasted} of ${formatElapsed(injection.forMs)} on ${name}: ${why}` };
+    const lastedMs = (healedSwarmMs ?? 0) - (appliedSwarmMs ?? 0);
+    // A slow host may finish healing long after the fault was interrupted.
+    const ending =
+      lastedMs > injection.forMs ? 'interrupted' : `gone after ${formatElapsed(lastedMs)} of ${formatElapsed(injection.forMs)}`;
+    return { cause: 'removed', why: `it was ${ending} on ${name}: ${why}` };
   }
   const total = totalHitsOf(injection);
   if (total?.count !== 0 || total.unit === null) return undefined;

@@ -18,9 +18,11 @@ import { parseAgentAddress } from '../../../node/app/enrollment/protocol.ts';
 import { needsScouts, openRemoteScouts } from '../../../node/app/enrollment/remote-scouts.ts';
 import type { ScoutStart } from '../../../node/app/enrollment/scout-process.ts';
 import { daemonSetManifest, systemdUnit } from '../../../node/app/enrollment/service-files.ts';
+import type { Seed } from '../../../node/app/run/compose-seed.ts';
 import { ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { Threshold } from '../../../node/stats/threshold-syntax.ts';
 import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
+import { until } from '../../support/until.ts';
 
 function unwrap<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(result.problems[0]?.message);
@@ -157,6 +159,23 @@ it('names an absent host, and continues without it only if it is not needed', as
   expect(lines[0]).toMatch(/^continuing without host 127.0.0.1:1: cannot be reached \(ECONNREFUSED\)/);
   expect(codesOf(await open(2))).toEqual(['QUILT_HOST_UNREACHABLE', 'QUILT_FAULT_NOBODY']);
   expect(lines.at(-1)).toMatch(/^waiting up to 30 s for host 127.0.0.1:1/);
+});
+
+it('gives a slow scout the setupTimeout to join', async () => {
+  const { root, address, scouts } = await openHost();
+  const clock = createManualRuntimeClock();
+  const init = { folder: join(root, 'ann'), clock, log: () => {}, lacking: () => [], setupMsMax: 300_000 };
+  const remote = unwrap(await openRemoteScouts([{ address, key: null }], init));
+  onTestFinished(remote.close);
+  const node = { self: 'seed', status: () => ({ phase: 'forming', nodes: [] }) };
+  const seed = { ticket: invitation().ticket, swarm: makeSwarm(), localAddresses: ['/ip4/127.0.0.1/tcp/1'], node };
+  const invited = remote.invite(seed as unknown as Seed);
+  await until('the scout is started', () => scouts.length === 1);
+  await clock.advance(40_000);
+  expect(await Promise.race([invited, 'waiting'])).toBe('waiting');
+  clock.jump(260_000);
+  await clock.advance(100);
+  expect(await invited).toMatchObject({ problems: [{ message: expect.stringContaining('did not join within 300 s') }] });
 });
 
 it.each([

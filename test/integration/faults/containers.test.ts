@@ -30,7 +30,7 @@ import { linux } from '../../support/prerequisites.ts';
 const types = await loadFaultTypes();
 const ID = 'a'.repeat(64);
 const PROCESSES = {
-  db: { container: 'db', stopTimeout: '0s' },
+  db: { container: 'db', stopTimeout: '0s', startTimeout: '1s' },
   web: { container: { labels: { app: 'web' } } },
   prefix: { container: 'we' },
   api: { pod: { labels: { app: 'api' } } },
@@ -162,10 +162,29 @@ describe('containers', () => {
 
   it.each([
     ['restarted', () => Object.assign(containers[0]!, { status: 'running', starts: 2 })],
-    ['removed', () => containers.shift()],
+    ['replaced', () => containers.splice(0, 1, mockContainer('e', 'db'))],
   ])('leaves one alone that something else has %s', async (_, meanwhile) => {
     expect(await makeAndUndo(await changeOf('restart', 'db'), meanwhile)).toEqual({ is: 'healed' });
     expect(commands).toEqual(['db kill?signal=3']);
+  });
+
+  it('is stuck if one is removed and not replaced', async () => {
+    const why = expect.stringContaining('db was removed, and nothing has replaced it');
+    expect(await makeAndUndo(await changeOf('restart', 'db'), () => containers.shift())).toMatchObject({ is: 'stuck', why });
+    expect(commands).toEqual(['db kill?signal=3']);
+  });
+
+  it.each([
+    ['restart', 'db', { isAutoRemoved: true }, 'db is removed when it stops'],
+    ['restart', 'db', {}, 'sidecar uses the network of db'],
+    ['dns', { within: 'db' }, {}, 'db shares its network with the container sidecar'],
+    ['dns', { within: 'db' }, { hostConfig: { NetworkMode: 'host' } }, 'db shares the network of the host'],
+  ])('plan refuses %s of %j with %j', async (type, options, more, message) => {
+    containers.splice(0, 1, mockContainer('a', 'db', more), mockContainer('e', 'sidecar', { hostConfig: { NetworkMode: 'container:db' } }));
+    const faults = [{ ...faultOf(type, options), when: { kind: 'at', atMs: 0 }, search: null }];
+    const host = { path: 'scout.yaml', file: fileOf({ ports: 'all', peers: 'all' }), isHere: 'yes' } as const;
+    const { problems } = await planFaults({ faults } as unknown as FaultSchedule, [host], { text: 'faults: {}', file: '' });
+    expect([problems[0]?.message, commands]).toEqual([expect.stringContaining(message), []]);
   });
 
   it('does not resume one that something else paused first', async () => {
@@ -233,6 +252,15 @@ describe('pods', () => {
     const spec = { initContainers: [{ name: 'setup' }, { name: 'proxy', restartPolicy: 'Always' }] };
     const pod = { metadata, spec, status: { ...status, initContainerStatuses } };
     expect([workloadOfPod(pod).containerIds, workloadOfPod(pod, 'setup').containerIds]).toEqual([[ID, proxy], [setup]]);
+  });
+
+  it('are awaited by a healer that did not remove them', async () => {
+    const change = await changeOf('delete-pod', 'api', {}, pods);
+    const signalLog = new SignalLog();
+    signalLog.record({ workloads: ['uid-of-api-1'], stopByMs: 1 });
+    const heal = (all: Pod[]) => undoAll([change], { ...localHostRuntime(), containers: mockCluster(all), signalLog });
+    expect(await heal(pods)).toMatchObject({ is: 'stuck', why: expect.stringContaining('only 1 of 2 pods are Ready') });
+    expect(await heal([...pods, mockPod('api-3')])).toEqual({ is: 'healed' });
   });
 
   it('takes a share of the pods, Ready ones first', async () => {

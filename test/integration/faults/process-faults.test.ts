@@ -57,6 +57,34 @@ describe.skipIf(need.isMissing)(need.title('a process fault'), () => {
     expect(results.reboot).toEqual({ startedAtBoot: running, notStartedAtBoot: running, starts: 1 });
   });
 
+  it('needs all instances after a reboot', () => {
+    expect(results.rebootOfTwo).toMatchObject({ outcome: { is: 'stuck', why: expect.stringContaining('only 1 of its 2 instances') } });
+  });
+
+  it("fills the host's disk from a container, and refuses a link that leads back into the container", () => {
+    expect(results.hostRoot).toEqual({
+      absoluteLink: expect.stringContaining('without symbolic links'),
+      relativeLink: {
+        during: { node: ['quilt_1.fill'], pod: [] },
+        commands: ['rm /proc/1/root/srv/node/data/quilt_1.fill'],
+        outcome: HEALED,
+        after: { node: [], pod: [] },
+      },
+    });
+  });
+
+  it('limits the descriptors of a process that was started after the fault was prepared', () => {
+    expect(results.lateDescriptors).toEqual({ during: [true, true], outcome: HEALED, after: [false, false] });
+  });
+
+  it('leaves the start to a supervisor that is about to do it', () => {
+    expect(results.waitingSupervisor).toEqual({ outcome: HEALED, isRestartedBySupervisor: true });
+  });
+
+  it('has one healer at a time although the journal is read-only', () => {
+    expect(results.readOnlyJournal).toEqual([true, false, true]);
+  });
+
   it('does not resume a parent that another fault has paused', () => {
     expect(results.pausedParent).toEqual({
       afterChild: { outcome: HEALED, stopped: [true, false] },

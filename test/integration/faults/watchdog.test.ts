@@ -22,6 +22,7 @@ import {
   isProcessStopped,
   processOf,
   readTextOrEmpty,
+  softFileLimitOf,
   trySignal,
 } from '../../../node/faults/scout/processes.ts';
 import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.ts';
@@ -53,7 +54,7 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
     isGone: { noFile: pathOf(name) },
   });
 
-  function open(): FaultExecutor {
+  function open(mixerKeys = {}): FaultExecutor {
     const commands = {
       copy: { run: sh('cat journal/quilt*.json > copy'), undo: ['true'] },
       slow: { run: sh('echo $$ > maker; exec sleep 200'), undo: sh('cat /proc/$(cat maker)/cmdline > seen; true') },
@@ -61,7 +62,7 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
       stubborn: { run: sh('touch broken'), undo: sh('test -e key && rm broken'), healed: sh('test ! -e broken') },
       misspelt: { run: ['true'], undo: [pathOf('none')] },
     };
-    const processes = { mixer: { pidFile: pathOf('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
+    const processes = { mixer: { pidFile: pathOf('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200'), ...mixerKeys } };
     const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, maxConcurrent: 2 } });
     return createScoutExecutor({ file, journal, runtime, loadTypes: loadFaultTypes });
   }
@@ -156,6 +157,33 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
       last = message;
     }
     expect([last, faults().length]).toMatchObject([{ ending: { is: 'stuck' } }, 1]);
+  });
+
+  it('is stuck until the ready command of its service succeeds', async () => {
+    executor = open({ ready: sh('test -e works'), startTimeout: '1s' });
+    const why = expect.stringContaining('mixer is not ready after 1s');
+    expect(await inject(executor, faultOf('pause', 'mixer', 1)).last).toMatchObject({ is: 'stuck', why });
+    writeFileSync(pathOf('works'), '');
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });
+    expect(await open({ ready: [pathOf('none')] }).preflight(PAUSE, PEER_CONTEXT)).toContain('processes.mixer.ready');
+  });
+
+  it('is healed although an allowed process that it does not name has ended meanwhile', async () => {
+    executor = open({ ready: ['false'] });
+    const injection = inject(executor, faultOf('command', 'copy'));
+    await injection.first;
+    child.kill();
+    await until('the process has exited', () => !isProcessRunning(mixer));
+    expect(await injection.heal()).toMatchObject({ is: 'healed', why: 'asked' });
+  });
+
+  it('restores a limit on open files without its watchdog', async () => {
+    const original = softFileLimitOf(mixer.pid);
+    const { first, last } = inject(executor, faultOf('descriptors', 'mixer'));
+    expect(await first).toEqual({ is: 'applied', touched: [`the limit of open files of mixer (sleep, process ${mixer.pid})`] });
+    expect(softFileLimitOf(mixer.pid)).toBeLessThan(original);
+    signalWatchdog('SIGKILL');
+    expect([(await last).is, softFileLimitOf(mixer.pid)]).toEqual(['healed', original]);
   });
 
   it('has a watchdog that exits when its time to live expires', async () => {

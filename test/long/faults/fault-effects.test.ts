@@ -101,6 +101,7 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a restart goes through systemctl', async () => {
+    writeFileSync(join(folder, 'systemctl.log'), '');
     expect(await inject(executor, faultOf('restart', 'mixer', 10)).last).toEqual({
       is: 'healed',
       hits: { unit: 'processes', count: 2, process: 'mixer' },

@@ -113,6 +113,16 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
     expect(outcome).not.toHaveProperty('hits.isRemoved');
   });
 
+  it('continues a flap in the replacement of its container', async () => {
+    start('extra');
+    onTestFinished(() => void podman('rm', '--force', '--time=0', 'extra'));
+    const injection = await applied('flap', { down: '1s', up: '500ms', within: 'extra' });
+    podman('rm', '--force', '--time=0', 'extra');
+    start('extra');
+    await until('the replacement has an outage', () => inside('extra', 'nft', 'list', 'tables').stdout.includes('quilt_'), 60_000);
+    expect(await injection.heal()).toMatchObject({ is: 'healed', why: 'asked' });
+  });
+
   it('heals through the keeper when the scout and the watchdog are killed', async () => {
     const scout = spawn(process.execPath, ['--input-type=module', '--eval', SCOUT_SCRIPT, JSON.stringify(file()), journal.folder]);
     onTestFinished(() => void scout.kill('SIGKILL'));

@@ -1,7 +1,7 @@
 // Applies and undoes process faults on small shell services, and prints what became of them. Runs as PID 1 in dedicated
 // PID and mount namespaces, because the services are selected by name.
 
-import { execSync, spawn } from 'node:child_process';
+import { execFileSync, execSync, spawn } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { healHost, inspectHost } from '../../../node/app/faults/host-faults.ts';
@@ -20,10 +20,12 @@ import {
   isProcessStopped,
   processOf,
   readTextOrEmpty,
+  softFileLimitOf,
   trySignal,
 } from '../../../node/faults/scout/processes.ts';
 import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
 import { confirmAll, undoAll } from '../../../node/faults/scout/undo.ts';
+import { faultType as descriptors } from '../../../node/faults/types/descriptors.ts';
 import { faultType as kill } from '../../../node/faults/types/kill.ts';
 import { faultType as pause } from '../../../node/faults/types/pause.ts';
 import { faultType as restart } from '../../../node/faults/types/restart.ts';
@@ -56,10 +58,15 @@ async function launch([program = '', ...args]: readonly string[], isUp: () => bo
 }
 
 /** Returns the changes, or the text of the refusal. */
-async function prepare(type: 'kill' | 'pause' | 'restart', store: object, signal?: string): Promise<readonly HostChange[] | string> {
+async function prepare(
+  type: 'descriptors' | 'kill' | 'pause' | 'restart',
+  store: object,
+  signal?: string,
+): Promise<readonly HostChange[] | string> {
   const context = { ...PEER_CONTEXT, host: inspectHost(), file: scoutFileOf({ processes: { store } }), tag: '', forMs: 1, seed: 0 };
   const options = { process: 'store', ...(signal === undefined ? {} : { signal }) };
   const changes = await {
+    descriptors: () => descriptors.changes(descriptors.options.parse(options), context),
     kill: () => kill.changes(kill.options.parse(options), context),
     pause: () => pause.changes(pause.options.parse(options), context),
     restart: () => restart.changes(restart.options.parse(options), context),
@@ -129,7 +136,66 @@ async function killStores(): Promise<void> {
   await until('the stores have exited', () => all.every(hasProcessExited));
 }
 
+async function healAfterReboot(changes: readonly HostChange[] | string) {
+  const journal = new FaultJournal('/srv/journal');
+  journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: typeof changes === 'string' ? [] : changes });
+  const path = journal.records()[0]?.path ?? '';
+  writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
+  const healed = await healLeftovers(journal, { ...localHostRuntime(), clock: skippingClock() }, 'all');
+  return { outcome: healed.ok && healed.value[0]?.outcome, running: stores().length };
+}
+
 const CASES = {
+  async hostRoot() {
+    execSync('mkdir -p node; mount -t tmpfs -o size=1m node node; mkdir node/data; ln -s data node/near; ln -s /srv/node/data node/far');
+    const script = 'mount -t tmpfs -o size=2m pod /srv/node; mkdir /srv/node/data; exec "$@"';
+    const scout = [process.execPath, `${import.meta.dirname}/container-scout.ts`];
+    return JSON.parse(execFileSync('unshare', ['--mount', 'sh', '-ec', script, 'sh', ...scout], { encoding: 'utf8' }));
+  },
+
+  async rebootOfTwo() {
+    for (const count of [1, 2]) await launch(storeOf(IDLE), () => stores().length === count);
+    const changes = await prepare('restart', { comm: 'store', start: START, instances: 2 });
+    await killStores();
+    return healAfterReboot(changes);
+  },
+
+  async lateDescriptors() {
+    await launch(storeOf(IDLE), () => stores().length === 1);
+    const changes = await prepare('descriptors', { comm: 'store' });
+    await launch(storeOf(`: > up; ${IDLE}`), () => existsSync('up'));
+    const areLimited = () => stores().map(({ pid }) => softFileLimitOf(pid) < 20);
+    const undo = await apply(changes);
+    return { during: areLimited(), outcome: await undo(), after: areLimited() };
+  },
+
+  async waitingSupervisor() {
+    copyFileSync('/bin/sh', 'runsv');
+    const script = `./store -c '${IDLE}'; while [ ! -e go ]; do sleep 0.02; done; ./store -c '${IDLE}'; :`;
+    await launch(['/srv/runsv', '-c', script], () => stores().length === 1);
+    const undo = await apply(await prepare('restart', { comm: 'store', start: START }, 'KILL'));
+    await until('the store has exited', () => stores().length === 0);
+    const clock = skippingClock(async (waitedMs) => {
+      if (waitedMs < 3000) return;
+      writeFileSync('go', '');
+      await until('the store runs', () => stores().length > 0);
+    });
+    return { outcome: await undo(clock), isRestartedBySupervisor: existsSync('go') && !existsSync('starts') };
+  },
+
+  async readOnlyJournal() {
+    const journal = new FaultJournal('/srv/journal');
+    journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: [] });
+    execSync('mount --bind -o ro journal journal');
+    const takeOver = () => journal.tryTakeOver(journal.records()[0]!);
+    const [first, second] = [await takeOver(), await takeOver()];
+    first?.();
+    const third = await takeOver();
+    third?.();
+    execSync('umount journal');
+    return [first, second, third].map((unlock) => unlock !== null);
+  },
+
   async lateExit() {
     await launch(storeOf(IDLE), () => stores().length === 1);
     return restartAndConfirm(killStores);
@@ -155,17 +221,9 @@ const CASES = {
   async reboot() {
     await launch(storeOf(IDLE), () => stores().length === 1);
     const changes = await prepare('restart', { comm: 'store', start: START });
-    const journal = new FaultJournal('/srv/journal');
-    const healAfterReboot = async () => {
-      journal.write('quilt_1', { pid: 0, startTicks: '' }, { runId: '', name: '', changes: typeof changes === 'string' ? [] : changes });
-      const path = journal.records()[0]?.path ?? '';
-      writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
-      const healed = await healLeftovers(journal, { ...localHostRuntime(), clock: skippingClock() }, 'all');
-      return { outcome: healed.ok && healed.value[0]?.outcome, running: stores().length };
-    };
-    const startedAtBoot = await healAfterReboot();
+    const startedAtBoot = await healAfterReboot(changes);
     await killStores();
-    return { startedAtBoot, notStartedAtBoot: await healAfterReboot(), starts: await startCount() };
+    return { startedAtBoot, notStartedAtBoot: await healAfterReboot(changes), starts: await startCount() };
   },
 
   async pausedParent() {

@@ -1,11 +1,12 @@
 // Pauses, stops and restores containers through their runtime. A container is in the signal log before the request is
-// sent, so any healer knows which ones to restore. One that has been removed meanwhile leaves nothing to restore.
+// sent, so any healer knows which ones to restore. A stopped one that has been removed meanwhile needs a replacement.
 
 import { shellJoin } from '../../../base/shell-quote.ts';
 import { pollUntil } from '../host-runtime.ts';
 import type { ServiceRuntime } from '../services.ts';
 import { commandContainer, inspectContainer, isUp, RuntimeRefusal } from './docker-api.ts';
 import type { TargetContainer, TargetContainers } from './targets.ts';
+import { findContainers } from './workloads.ts';
 
 const EXIT_MS_MAX = 10_000;
 
@@ -37,7 +38,11 @@ export async function disruptContainers(
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-async function restore(socket: string, container: TargetContainer, runtime: ServiceRuntime): Promise<void> {
+const areReplaced = async ({ socket, all, replacement }: TargetContainers): Promise<boolean> =>
+  replacement === undefined || (await findContainers(socket, replacement.selector)).length >= all.length;
+
+async function restore(containers: TargetContainers, container: TargetContainer, runtime: ServiceRuntime): Promise<void> {
+  const { socket, replacement } = containers;
   const { id, name, signal } = container;
   const { clock, signalLog: log } = runtime;
   const state = () => stateOf(socket, container, runtime);
@@ -53,12 +58,13 @@ async function restore(socket: string, container: TargetContainer, runtime: Serv
     await pollUntil(clock, EXIT_MS_MAX, hasExited);
   }
   const { status } = await state();
-  if (status !== 'removed' && !isUp(status)) await commandContainer(socket, id, 'start');
+  if (status === 'removed') await pollUntil(clock, replacement?.withinMs ?? 0, () => areReplaced(containers));
+  else if (!isUp(status)) await commandContainer(socket, id, 'start');
 }
 
 /** A container that fails does not keep the others down. */
 export async function restoreContainers(containers: TargetContainers, runtime: ServiceRuntime): Promise<void> {
-  const results = await Promise.allSettled(hitOf(containers, runtime).map((container) => restore(containers.socket, container, runtime)));
+  const results = await Promise.allSettled(hitOf(containers, runtime).map((container) => restore(containers, container, runtime)));
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
@@ -66,6 +72,8 @@ export async function restoreContainers(containers: TargetContainers, runtime: S
 export async function requireRestored(containers: TargetContainers, runtime: ServiceRuntime): Promise<true> {
   for (const container of hitOf(containers, runtime)) {
     const { status, isAffected } = await stateOf(containers.socket, container, runtime);
+    if (status === 'removed' && !(await areReplaced(containers)))
+      throw new Error(`the container ${container.name} was removed, and nothing has replaced it: create it again`);
     const isRestored =
       container.signal === null ? !isAffected || status !== 'paused' : status === 'removed' || (isUp(status) && !isAffected);
     if (!isRestored) throw new Error(`the container ${container.name} is ${isAffected ? 'still ' : ''}${status}`);
@@ -79,14 +87,8 @@ export async function isAnyUnpaused({ socket, all }: TargetContainers, runtime: 
 }
 
 /** curl works with either runtime, whichever client is installed. */
+export const containerCommand = (socket: string, name: string, command: 'unpause' | 'start'): string =>
+  shellJoin('curl', '-X', 'POST', '--unix-socket', socket, `http://localhost/containers/${name}/${command}`);
+
 export const restoreCommands = ({ socket, all }: TargetContainers): string[] =>
-  all.map(({ name, signal }) =>
-    shellJoin(
-      'curl',
-      '-X',
-      'POST',
-      '--unix-socket',
-      socket,
-      `http://localhost/containers/${name}/${signal === null ? 'unpause' : 'start'}`,
-    ),
-  );
+  all.map(({ name, signal }) => containerCommand(socket, name, signal === null ? 'unpause' : 'start'));

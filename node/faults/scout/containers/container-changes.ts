@@ -4,7 +4,7 @@ import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange } from '../../fault.ts';
 import { faultRejection } from '../process-selection.ts';
 import { type ContainerDetails, inspectContainer, listContainers } from './docker-api.ts';
-import type { TargetContainer } from './targets.ts';
+import type { TargetContainer, TargetContainers } from './targets.ts';
 import { namesText, type Workload } from './workloads.ts';
 
 /** Returns the names of the containers that have joined the network of another, by that one's ID or name. */
@@ -18,6 +18,19 @@ async function networkGuests(socket: string): Promise<Map<string, string>> {
   return guests;
 }
 
+/** Checks a network fault through the API alone, for `plan`. The scout compares the namespaces themselves, which needs root. */
+export async function requireOwnNetworks(socket: string, workloads: readonly Workload[]): Promise<Result<null>> {
+  const guests = await networkGuests(socket);
+  for (const { id, name } of workloads) {
+    if ((await inspectContainer(socket, id))?.HostConfig.NetworkMode === 'host')
+      return faultRejection(`${name} shares the network of the host`, 'remove within, and select its traffic by ports');
+    const guest = guests.get(id) ?? guests.get(name);
+    if (guest !== undefined && workloads.every((each) => each.name !== guest))
+      return faultRejection(`${name} shares its network with the container ${guest}`, 'select both with labels');
+  }
+  return ok(null);
+}
+
 /** Docker suspends the restart policy only for SIGKILL and the container's stop signal. */
 const restartsAfterInterrupt = ({ Config, HostConfig }: ContainerDetails): boolean =>
   !/^(2|(SIG)?INT)$/i.test(String(Config.StopSignal)) && !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? '');
@@ -27,7 +40,7 @@ export async function containerChanges(
   name: string,
   socket: string,
   workloads: readonly Workload[],
-  stop?: { readonly signal: NodeJS.Signals; readonly graceMs: number },
+  stop?: { readonly signal: NodeJS.Signals } & Pick<TargetContainers, 'graceMs' | 'replacement'>,
 ): Promise<Result<HostChange[]>> {
   const all: TargetContainer[] = [];
   const guests = stop === undefined ? undefined : await networkGuests(socket);
@@ -51,7 +64,7 @@ export async function containerChanges(
     const signal = stop?.signal === 'SIGTERM' ? String(details.Config.StopSignal || stop.signal) : (stop?.signal ?? null);
     all.push({ id, name: containerName, startedAt: details.State.StartedAt, signal: signal && encodeURIComponent(signal) });
   }
-  const containers = { socket, all, graceMs: stop?.graceMs ?? 0 };
+  const containers = { socket, all, graceMs: stop?.graceMs ?? 0, replacement: stop?.replacement };
   const change: HostChange = {
     what: `${name} (${all.length === 1 ? 'container' : 'containers'} ${namesText(all)})`,
     holds: all.map((each) => `the container ${each.name}`),

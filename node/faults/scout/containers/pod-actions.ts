@@ -1,17 +1,13 @@
-// Deletes or evicts pods, and waits until Kubernetes has replaced them. There is nothing to undo, so only the process
-// that removed the pods waits for their replacements.
+// Deletes or evicts pods, and waits until Kubernetes has replaced them. The signal log lets any healer continue that wait.
 
 import { shellJoin } from '../../../base/shell-quote.ts';
 import { messageOf } from '../host-runtime.ts';
 import type { ServiceRuntime } from '../services.ts';
-import { type Cluster, isReady, listPods, openCluster, type Pod, removePod } from './kubernetes-api.ts';
+import { isReady, listPods, openCluster, type Pod, removePod } from './kubernetes-api.ts';
 import { labelSelectorOf } from './selectors.ts';
 import type { TargetPods } from './targets.ts';
 
 const POLL_MS = 500;
-
-/** The cluster in which this process has removed pods. A watchdog has only one fault. */
-let disrupted: Cluster | null = null;
 
 /** Loads the client ahead of the fault's time. Pods that a disruption budget protects are left, unless it protects all. */
 export async function preparePodRemoval(
@@ -22,6 +18,7 @@ export async function preparePodRemoval(
   return async () => {
     const removed: Pod['metadata'][] = [];
     let refusal: string | undefined;
+    log.tryRecord({ stopByMs: clock.nowMs() + pods.readyWithinMs });
     // Concurrent evictions conflict when they update the budget.
     for (const pod of pods.all) {
       try {
@@ -31,8 +28,10 @@ export async function preparePodRemoval(
         refusal ??= `${pod.name}: ${messageOf(error)}`;
       }
     }
-    if (removed.length === 0) throw new Error(refusal);
-    disrupted = cluster;
+    if (removed.length === 0) {
+      log.tryRecord({ stopByMs: 0 });
+      throw new Error(refusal);
+    }
     const what = `${pods.name} (${removed.map(({ name }) => name).join(', ')})`;
     if (refusal !== undefined)
       log.tryRecord({
@@ -42,15 +41,21 @@ export async function preparePodRemoval(
   };
 }
 
-export async function awaitReplacements(pods: TargetPods, { clock, signalLog: log }: ServiceRuntime): Promise<void> {
-  if (disrupted === null) return;
+export async function awaitReplacements(pods: TargetPods, { clock, containers, signalLog: log }: ServiceRuntime): Promise<void> {
+  const { stopByMs, reportedBy = process.pid } = log.state;
+  // A failure is reported once. The workload may be scaled down afterwards, which must not block this host forever.
+  if (stopByMs === 0 || reportedBy !== process.pid) return;
+  const cluster = await openCluster(containers, pods.context ?? undefined);
   for (;;) {
-    const failure = await listPods(disrupted, pods.selector).then((all) => {
+    const failure = await listPods(cluster, pods.selector).then((all) => {
       const { length } = all.filter((pod) => isReady(pod) && !log.state.workloads?.includes(pod.metadata.uid));
       return length >= pods.readyCount ? null : `only ${length} of ${pods.readyCount} pods are Ready after ${pods.readyWithinMs / 1000} s`;
     }, messageOf);
     if (failure === null) return;
-    if (clock.nowMs() >= log.state.stopByMs) throw new Error(failure);
+    if (clock.nowMs() >= stopByMs) {
+      log.tryRecord({ reportedBy });
+      throw new Error(failure);
+    }
     await clock.until(clock.nowMs() + POLL_MS);
   }
 }

@@ -1,7 +1,7 @@
 // The containers and pods of a change, as they are stored in the journal.
 
 import type { Pod, PodRemoval } from './kubernetes-api.ts';
-import type { PodSelector } from './selectors.ts';
+import type { ContainerSelector, PodSelector } from './selectors.ts';
 
 export interface TargetContainer {
   readonly id: string;
@@ -17,6 +17,8 @@ export interface TargetContainers {
   readonly all: readonly TargetContainer[];
   /** The time to shut down. */
   readonly graceMs: number;
+  /** Finds the successor of a stopped container that something else removes. Absent in the journals of earlier releases. */
+  readonly replacement?: { readonly selector: ContainerSelector; readonly withinMs: number } | undefined;
 }
 
 export interface TargetPods extends PodRemoval {

@@ -61,7 +61,7 @@ export function workloadOfPod({ metadata, spec, status }: Pod, container?: strin
   return { name: metadata.name, id: metadata.uid, containerIds };
 }
 
-async function findContainers(socket: string, { name, labels = {} }: ContainerSelector): Promise<Workload[]> {
+export async function findContainers(socket: string, { name, labels = {} }: ContainerSelector): Promise<Workload[]> {
   return (await listContainers(socket))
     .filter(({ Names }) => name === undefined || Names.includes(`/${name}`))
     .filter(({ Labels }) => Object.entries(labels).every(([key, value]) => Labels?.[key] === value))

@@ -8,6 +8,7 @@ import type { ContainerAccess } from '../containers/kubernetes-api.ts';
 import { findWorkloads, selectsWorkloads } from '../containers/workloads.ts';
 import { findProcesses } from '../processes.ts';
 import type { ScoutFile } from '../scout-file.ts';
+import { invocationIdOf } from '../systemd-units.ts';
 import { cgroupMeters } from './cgroup.ts';
 import { diskMeter, diskUsageMeter } from './disks.ts';
 import { exporterMeter } from './exporter.ts';
@@ -68,7 +69,7 @@ export function openHostMeters(init: HostMetersInit): HostMeters {
     ...Object.entries(file.processes).map(([name, finder]) =>
       selectsWorkloads(finder)
         ? workloadMeter({ name, resolve: () => findWorkloads(finder, file, init.containers), kernel, reportError })
-        : processMeter({ name, find: () => findProcesses(finder), kernel, reportError }),
+        : processMeter({ name, find: () => findProcesses(finder), invocationId: () => invocationIdOf(finder.unit), kernel, reportError }),
     ),
     ...Object.entries(file.watch.exporters).map(([name, exporter]) => exporterMeter(name, exporter, reportError)),
     ...logs.map(({ meter }) => meter),

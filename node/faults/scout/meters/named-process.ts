@@ -11,6 +11,8 @@ export interface ProcessMeterInit {
   readonly name: string;
   /** Returns the processes, oldest first. */
   readonly find: () => readonly FoundProcess[];
+  /** Identifies the current start of a unit, whose start and stop commands are each its oldest process for a while. */
+  readonly invocationId?: () => string | null;
   readonly searchEverySamples?: number;
   readonly kernel: KernelReader;
   readonly reportError: ReportMeterError;
@@ -32,10 +34,18 @@ function stillRunning(kernel: KernelReader, processes: readonly FoundProcess[]):
   });
 }
 
-export function processMeter({ name, find, kernel, reportError, searchEverySamples = SEARCH_EVERY_SAMPLES }: ProcessMeterInit): Meter {
+export function processMeter({
+  name,
+  find,
+  invocationId,
+  kernel,
+  reportError,
+  searchEverySamples = SEARCH_EVERY_SAMPLES,
+}: ProcessMeterInit): Meter {
   const tags = { process: name };
   let running: RunningProcess[] = [];
   let wasSeen = false;
+  let lastInvocation: string | null = null;
   let sampleCount = 0;
 
   const search = (): RunningProcess[] => {
@@ -52,7 +62,10 @@ export function processMeter({ name, find, kernel, reportError, searchEverySampl
     if (sampleCount++ % searchEverySamples === 0 || isAnyMissing) running = search();
     const [oldest] = running;
     level('process_count', running.length, tags);
-    count('process_restarts', wasSeen && oldest !== undefined && previous.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);
+    const isReplaced = oldest !== undefined && previous.every(({ id }) => id !== oldest.id);
+    const invocation = isReplaced ? (invocationId?.() ?? oldest.id) : lastInvocation;
+    count('process_restarts', wasSeen && invocation !== lastInvocation ? 1 : 0, tags);
+    lastInvocation = invocation;
     if (oldest === undefined) return;
     wasSeen = true;
 

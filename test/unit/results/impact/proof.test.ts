@@ -53,6 +53,12 @@ describe('the hits of a fault', () => {
     expect(summarySchema.parse(summary)).toEqual(summary);
   });
 
+  it('do not make a removed fault last longer than planned because its healing was slow', () => {
+    const injection = onHosts([{ ...packets(5), isRemoved: true }]);
+    const hosts = [{ ...injection.hosts[0]!, healedSwarmMs: T0_MS + 44_000, why: 'no lease' }];
+    expect(playOf(summaryOf(healthy, { injections: [{ ...injection, hosts }] })).miss?.why).toBe('it was interrupted on db0: no lease');
+  });
+
   it('name the processes, and a SIGKILL that the fault did not ask for', () => {
     const injection = onHosts([{ unit: 'processes', count: 1 }]);
     const killed = 'redis-server, process 41 did not shut down in time after SIGTERM and got SIGKILL';

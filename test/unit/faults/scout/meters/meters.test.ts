@@ -3,8 +3,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../../node/faults/scout/meters/exposition.ts';
-import { counterIncrease } from '../../../../../node/faults/scout/meters/meter.ts';
+import { counterIncrease, type MeterReadings } from '../../../../../node/faults/scout/meters/meter.ts';
 import { openHostMeters } from '../../../../../node/faults/scout/meters/meters.ts';
+import { processMeter } from '../../../../../node/faults/scout/meters/named-process.ts';
 import { parseProcessStat } from '../../../../../node/faults/scout/meters/proc-text.ts';
 import { MONITOR_ONLY } from '../../../../../node/faults/scout/scout-file.ts';
 import { addHostWindow, HOST_DECLARATIONS } from '../../../../../node/stats/metrics/host-families.ts';
@@ -196,4 +197,20 @@ it('levels are exported as gauges only while they are measured', () => {
   expect([values('quilt_host_memory_ratio'), values('quilt_host_swap_bytes')]).toEqual([[0.75], [2048]]);
   addWindow([]);
   expect(values('quilt_host_memory_ratio')).toEqual([]);
+});
+
+it('counts one restart for each start of a unit, however many commands it runs', () => {
+  const invocations = ['first', 'first', 'second', 'second', 'second', 'third'];
+  const restarts: number[] = [];
+  const read = (path: string): string => (path === `/proc/${restarts.length}/stat` ? `1 (web) S${' 5'.repeat(40)}` : '');
+  const meter = processMeter({
+    name: 'web',
+    find: () => [{ pid: restarts.length, startTicks: '5' }],
+    invocationId: () => invocations[restarts.length]!,
+    kernel: { read, usedFraction: () => 0, descriptorCount: () => 0 },
+    reportError: () => undefined,
+  });
+  const readings: Partial<MeterReadings> = { level: () => undefined, delta: () => 0, count: (_, count) => restarts.push(count) };
+  for (const _ of invocations) meter(readings as MeterReadings);
+  expect(restarts).toEqual([0, 0, 1, 0, 0, 1]);
 });
