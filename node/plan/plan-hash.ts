@@ -12,7 +12,7 @@ import type { ValidGroup, ValidScenario } from './scenario-types.ts';
  */
 const PLAN_HASH_VERSION = 2;
 
-export function hashOfPlan({ secrets, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
+export function hashOfPlan({ secrets, hasDefaultDeadline: _, ...redacted }: ValidScenario, plan: Omit<Plan, 'hash'>): string {
   // `files` depends on the machine. The files' content is already part of the data and behaviors.
   const {
     description: _description,

@@ -228,6 +228,8 @@ export interface ValidScenario {
   readonly faultSchedule?: FaultSchedule;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
+  /** Whether the scenario leaves `deadline` unset. The plan hash does not depend on this field. */
+  readonly hasDefaultDeadline?: boolean;
   readonly setupMsMax: number;
   readonly gracefulStopMs: number;
   /** Endpoints and meetings per shard. If null, plan.ts chooses. */

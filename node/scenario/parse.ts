@@ -209,6 +209,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     ...(faultSchedule ? { faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,
+    hasDefaultDeadline: deadline === undefined,
     setupMsMax: setupMsMax ?? 0,
     gracefulStopMs: gracefulStopMs ?? 0,
     shardEndpoints: shards?.endpoints ?? null,

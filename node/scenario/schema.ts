@@ -464,7 +464,8 @@ export const scalarSections = {
     .optional()
     .describe(
       'Time limit for the whole run (exit 115), which each machine enforces. The default is the sum of `setupTimeout`, the planned ' +
-        'load, the longest `gracefulStop` and 2 minutes, with `setupTimeout` once more if there is a teardown.',
+        'load, the longest `gracefulStop` and 2 minutes, with `setupTimeout` once more if there is a teardown. ' +
+        'Commands that wait for machines add `--join-within` to the default.',
     ),
   setupTimeout: positiveDurationSchema
     .default(60_000)

@@ -11,7 +11,7 @@ import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
-import type { DriveRunOptions } from '../run/drive-run.ts';
+import { type DriveRunOptions, timeLimitMs } from '../run/drive-run.ts';
 import { onSignals } from '../signals.ts';
 import { type PreparedSearch, RAMP_MS } from './prepare.ts';
 
@@ -95,7 +95,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   const bundleHash = node.putBundle(run.takeBundle());
   managed?.shareBundle?.(bundleHash);
   const { onCoordinatorLoss = scenario.policies.onCoordinatorLoss, maxCost: costUsdMax } = flags;
-  const limits = { onCoordinatorLoss, wallMsMax: scenario.deadlineMs, costUsdMax };
+  const limits = { onCoordinatorLoss, wallMsMax: timeLimitMs(scenario, flags.joinWithin), costUsdMax };
   sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
   managed?.watch?.(print, (abortReason) => {
     abortExit = abortReason;

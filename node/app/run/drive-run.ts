@@ -66,7 +66,12 @@ export interface DriveRunOptions {
   readonly prepared: PreparedRun | null;
   /** Folder that holds the operator's key. */
   readonly folder: string;
-  readonly flags: RunFlags & { readonly maxCost?: number; readonly maxWorse?: unknown; readonly budget?: unknown };
+  readonly flags: RunFlags & {
+    readonly joinWithin?: number;
+    readonly maxCost?: number;
+    readonly maxWorse?: unknown;
+    readonly budget?: unknown;
+  };
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
   /** Whether the swarm already has the manifest of `runId`, as after a restart of the seed. */
@@ -74,6 +79,10 @@ export interface DriveRunOptions {
   /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
   readonly managed: ManagedNodes | null;
 }
+
+/** Nodes count the limit from the manifest, which precedes the boot of the machines, so the default must allow for that wait. */
+export const timeLimitMs = ({ deadlineMs, hasDefaultDeadline }: PreparedRun['scenario'], joinWithinMs = 0): number =>
+  deadlineMs + (hasDefaultDeadline ? joinWithinMs : 0);
 
 /** Resolves when the run has ended and the summary is printed. */
 export async function driveRun(
@@ -94,7 +103,7 @@ export async function driveRun(
       unresolvedTargets: prepared.unresolvedTargets,
       onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
       onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,
-      wallMsMax: flags.maxRunTime ?? scenario.deadlineMs,
+      wallMsMax: flags.maxRunTime ?? timeLimitMs(scenario, flags.joinWithin),
       costUsdMax: flags.maxCost,
     });
     // Send the faults before the manifest, so that any node with the manifest has all of them.

@@ -39,11 +39,11 @@ const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
 const scenario = { name: 'x', targets: {}, groups: [], meetings: null, secrets: { values: [] }, policies, deadlineMs: 1, setupMsMax: 1 };
 const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
-function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = []) {
+function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = [], { flags = {}, hasDefaultDeadline = false } = {}) {
   const exited = Promise.withResolvers<NodeExit>();
   const node = {
     putBundle: () => 'h',
-    submitCommand() {},
+    submitCommand: vi.fn(),
     onReport() {},
     signal: (...[mode, reason]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, reason)),
     status: () => ({ phase: 'running', plays }),
@@ -59,10 +59,16 @@ function startRun(overrides: Partial<ManagedNodes>, plays: readonly object[] = [
     ...overrides,
   };
   const run = driveRun(
-    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, managed: managedNodes },
+    {
+      seed,
+      prepared: { ...prepared, scenario: { ...prepared.scenario, hasDefaultDeadline } },
+      folder: '/nonexistent',
+      flags: { quiet: true, ...flags } as unknown as RunFlags,
+      managed: managedNodes,
+    },
     openNodeConsole,
   );
-  return { run, exited, ended, interrupts };
+  return { run, exited, ended, interrupts, node };
 }
 
 it('prints the result while instances are still terminating', async () => {
@@ -123,4 +129,16 @@ it.each([
   exited.resolve({ exit: 'stoppedByOperator', message: 'stopped' });
   ended.resolve();
   expect(await run).toBe('stoppedByOperator');
+});
+
+it.each([
+  [{ hasDefaultDeadline: true, flags: { joinWithin: 600_000 } }, 600_001],
+  [{ hasDefaultDeadline: false, flags: { joinWithin: 600_000 } }, 1],
+  [{ hasDefaultDeadline: true, flags: { joinWithin: 600_000, maxRunTime: 7 } }, 7],
+])('adds the time for booting only to the default time limit: %j', async (options, wallMsMax) => {
+  const { run, exited, ended, node } = startRun({}, [], options);
+  exited.resolve({ exit: 'pass', message: 'completed' });
+  ended.resolve();
+  await run;
+  expect(node.submitCommand.mock.calls).toMatchObject([[{ order: { manifest: { wallMsMax } } }]]);
 });
