@@ -78,6 +78,11 @@ export interface CloudLaunchRequest extends InstancePolicy {
    * instances have a separate firewall, so that the port stays closed on all others.
    */
   readonly bundlePort?: number;
+  /**
+   * For validation: the IPv4 address that the instances connect to, or 'internet' for public addresses that do not exist yet.
+   * Absent if it is unknown.
+   */
+  readonly joinsAt?: string | undefined;
   /** Disk space that the run's data needs on each instance (disk-size.ts). If absent, any disk suffices. */
   readonly dataGB?: number;
   /** Maximum run duration. A provider that supports one terminates the instance after it, without the launcher. */
@@ -89,6 +94,9 @@ export interface CloudLaunchRequest extends InstancePolicy {
 /** Returns the TCP ports that the firewall opens for a launch request's instances. */
 export const openPortsOf = ({ meshPort, bundlePort = 0 }: CloudLaunchRequest): number[] =>
   [meshPort, bundlePort].filter((port) => port > 0);
+
+/** Describes the sources that the run's own firewall admits. */
+export const allowedSourcesText = ({ allowFrom }: InstancePolicy): string => allowFrom?.join(', ') ?? 'anywhere';
 
 /** Name suffixes of a run's firewalls in a region: one for the load instances and one for the committee. */
 export const FIREWALL_SUFFIXES = ['', '-committee'] as const;

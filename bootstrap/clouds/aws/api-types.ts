@@ -26,7 +26,18 @@ export interface Ec2Instance {
   readonly PrivateIpAddress?: string | undefined;
   readonly Tags?: readonly Ec2Tag[] | undefined;
 }
+export interface RouteTable {
+  readonly Associations?: readonly { readonly Main?: boolean; readonly SubnetId?: string }[];
+  readonly Routes?: readonly {
+    readonly DestinationCidrBlock?: string;
+    readonly DestinationPrefixListId?: string;
+    readonly GatewayId?: string;
+    readonly NetworkInterfaceId?: string;
+    readonly State?: string;
+  }[];
+}
 export interface SecurityGroup {
+  readonly IpPermissions?: readonly IpPermission[] | undefined;
   readonly GroupId?: string | undefined;
   readonly GroupName?: string | undefined;
   readonly Tags?: readonly Ec2Tag[] | undefined;
@@ -166,6 +177,8 @@ export interface Ec2Actions {
   };
   /** The subnets that an operator lists fit in one page. */
   DescribeSubnets: { input: { readonly Filters: readonly Ec2Filter[] }; output: { readonly Subnets?: readonly Ec2Subnet[] | undefined } };
+  /** Without MaxResults, EC2 returns all tables. */
+  DescribeRouteTables: { input: { readonly Filters: readonly Ec2Filter[] }; output: { readonly RouteTables?: readonly RouteTable[] } };
   DescribeLaunchTemplateVersions: {
     input: { readonly LaunchTemplateId?: string; readonly LaunchTemplateName?: string; readonly Versions: readonly string[] };
     output: {

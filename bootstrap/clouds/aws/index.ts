@@ -6,7 +6,15 @@
 // wraps the AWS SDK.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { type Cloud, type CloudComponents, type CloudLaunchRequest, type CloudType, type LaunchPlan, openPortsOf } from '../../cloud.ts';
+import {
+  allowedSourcesText,
+  type Cloud,
+  type CloudComponents,
+  type CloudLaunchRequest,
+  type CloudType,
+  type LaunchPlan,
+  openPortsOf,
+} from '../../cloud.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
 import { checkEc2Region } from './doctor.ts';
@@ -35,6 +43,7 @@ import { fetchSpotPrices } from './spot-prices.ts';
 import { terminateRun } from './terminate.ts';
 import { terminationReasons } from './termination-reasons.ts';
 import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
+import { validateEc2Network } from './validate-network.ts';
 
 export interface AwsCloudInit extends CloudComponents {
   /** Creates the client for a region, on first use. */
@@ -62,7 +71,10 @@ export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetId
       const templateErrors = await validateLaunchTemplate(call, settings);
       if (templateErrors.length > 0) return templateErrors;
       const network = await findEc2Network(call, request.region, subnetIds);
-      const errors = network.ok ? await validateEc2Request(call, request, network.value, earlier) : [network.error];
+      if (!network.ok) return [network.error];
+      const networkErrors = await validateEc2Network(call, request, network.value, components);
+      if (networkErrors.length > 0) return networkErrors;
+      const errors = await validateEc2Request(call, request, network.value, earlier);
       if (errors.length > 0) return errors;
       const volume = await rootVolumeFor(call, request, settings);
       return volume.ok ? [] : [volume.error];
@@ -106,7 +118,9 @@ function planOf(request: CloudLaunchRequest, settings: AwsLaunchSettings, subnet
   return {
     batches: batchesOf(count),
     notes: [
-      `security group ${groupNameOf(request)} in ${region}, open to TCP ${openPortsOf(request).join(' and ')} from anywhere`,
+      request.firewalls !== undefined
+        ? `existing security groups ${request.firewalls.join(', ')}`
+        : `security group ${groupNameOf(request)} in ${region}, open to TCP ${openPortsOf(request).join(' and ')} from ${allowedSourcesText(request)}`,
       ...(address === 'reserved' ? [`${count} Elastic IP addresses, released at teardown`] : []),
       ...launchSettingsNotes(settings),
       ...(subnetIds.length === 0 ? [] : [`subnets ${subnetIds.join(', ')}, if they are in ${region}, in this order`]),

@@ -81,7 +81,7 @@ function outcomeOf(
 
 interface BatchInit {
   readonly placements: readonly Ec2Placement[];
-  readonly groupId: string;
+  readonly groupId: string | null;
   readonly progress: Progress;
   readonly index: number;
   readonly size: number;

@@ -17,10 +17,10 @@ export function runTagFilters(runId: string | null): readonly Ec2Filter[] {
   return runId === null ? [{ Name: 'tag-key', Values: [TAG_KEYS.run] }] : [{ Name: `tag:${TAG_KEYS.run}`, Values: [runId] }];
 }
 
-/** Returns the run's tags, plus a Name tag for the AWS console. */
-export function ec2TagsOf({ runId, orderId, expiresWallMs }: CloudLaunchRequest): readonly Ec2Tag[] {
+/** Returns the run's tags and the operator's labels, plus a Name tag for the AWS console. */
+export function ec2TagsOf({ runId, orderId, expiresWallMs, labels }: CloudLaunchRequest): readonly Ec2Tag[] {
   return [
-    { Key: 'Name', Value: `quilt ${runId} ${orderId}` },
+    ...Object.entries({ Name: `quilt ${runId} ${orderId}`, ...labels }).map(([Key, Value]) => ({ Key, Value })),
     { Key: TAG_KEYS.run, Value: runId },
     { Key: TAG_KEYS.order, Value: orderId },
     { Key: TAG_KEYS.expires, Value: String(expiresWallMs) },

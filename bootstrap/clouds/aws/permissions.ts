@@ -51,6 +51,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:DeleteVolume', scope: 'tagged', why: 'deletes retained volumes' },
   { action: 'iam:PassRole', scope: 'quilt-roles', why: 'gives instances the role of QUILT_AWS_INSTANCE_PROFILE, if it is set' },
   { action: 'ec2:DescribeSubnets', scope: 'any', why: 'finds the VPC of QUILT_AWS_SUBNET, if it is set' },
+  { action: 'ec2:DescribeRouteTables', scope: 'any', why: 'checks that instances in a subnet can join the swarm' },
   { action: 'ec2:DescribeLaunchTemplateVersions', scope: 'any', why: 'reads the settings of QUILT_AWS_LAUNCH_TEMPLATE' },
   { action: 'ec2:DescribeAvailabilityZones', scope: 'any', why: 'validates the requested zones' },
   { action: 'ec2:DescribeInstanceTypeOfferings', scope: 'any', why: 'validates the requested instance types' },

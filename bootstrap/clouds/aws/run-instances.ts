@@ -98,6 +98,7 @@ export function buildRunInstancesInput(
   size: number,
 ): RunInstancesInput {
   const { userData, image, address } = request;
+  const groupIds = groupId === null ? request.firewalls : [groupId];
   const tags = ec2TagsOf(request);
   const tagSpecifications: readonly TagSpecification[] = [
     { ResourceType: 'instance', Tags: tags },
@@ -121,7 +122,7 @@ export function buildRunInstancesInput(
         // An instance that gets a reserved address has no other public address first, so a target with an allowlist
         // never sees a different one.
         AssociatePublicIpAddress: address === 'ephemeral',
-        ...(groupId === null ? {} : { Groups: [groupId] }),
+        ...(groupIds === undefined ? {} : { Groups: groupIds }),
         ...(placement.subnetId === undefined ? {} : { SubnetId: placement.subnetId }),
         ...(isRecentGeneration(placement.machineType) ? IDLE_TCP_TRACKING : {}),
       },

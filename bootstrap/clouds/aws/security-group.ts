@@ -1,4 +1,4 @@
-// Creates and tags the security group of a run in a region. Its ports are open to all addresses, because the addresses
+// Creates and tags the security group of a run in a region. By default its ports are open to all addresses, because those
 // of peers at other providers are not known in advance. Several launch requests may ask for the group concurrently. A
 // group with the same name but without the run's tags is not touched.
 
@@ -43,9 +43,11 @@ export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
   readonly signal: AbortSignal;
 }
 
-/** Returns the group's ID, and creates the group if it does not exist. */
-export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string>> {
+/** Returns the group's ID, and creates the group if it does not exist. Returns null if the request names existing groups. */
+export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string | null>> {
   const { call, request, signal } = init;
+  if (request.firewalls !== undefined) return { ok: true, value: null };
+  const { allowFrom = ['0.0.0.0/0', '::/0'] } = request;
   const found = await listSecurityGroups(call, request.runId, signal);
   if (!found.ok) return found;
   let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(request))?.GroupId;
@@ -56,7 +58,7 @@ export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<E
   }
   const authorized = await call(
     'AuthorizeSecurityGroupIngress',
-    { GroupId: id, IpPermissions: openPortsOf(request).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
+    { GroupId: id, IpPermissions: openPortsOf(request).map((port) => allowTcp(port, ...allowFrom)) },
     { signal, retryCodes: NO_GROUP },
   );
   return authorized.ok || hasEc2ErrorCode(authorized, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : authorized;

@@ -14,13 +14,15 @@ import {
 } from './instance.ts';
 import { createTokenSource } from './token.ts';
 
-export interface GceContext extends GceInstanceSettings {
+export interface GceContext extends GceInstanceSettings, Pick<CloudComponents, 'onProgress'> {
   readonly api: ComputeApi;
   readonly project: string;
   /** projects/P, the prefix of every path. */
   readonly projectPath: string;
   /** Differs from `projectPath` with a Shared VPC, whose firewall rules are in the host project. */
   readonly networkProjectPath: string;
+  /** The names of the firewall rules that this process may have created. */
+  readonly createdRules: Set<string>;
 }
 
 export interface ListedGceInstance {
@@ -71,6 +73,8 @@ export async function openGceContext(components: CloudComponents): Promise<Resul
     project,
     projectPath,
     networkProjectPath: /projects\/[^/]+/.exec(network ?? subnetwork ?? '')?.[0] ?? projectPath,
+    createdRules: new Set(),
+    onProgress: components.onProgress,
     network,
     subnetwork,
     serviceAccount: serviceAccount === '' ? null : serviceAccount,

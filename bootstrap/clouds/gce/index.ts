@@ -7,6 +7,7 @@
 
 import { fail, ok } from '../../../node/base/errors.ts';
 import {
+  allowedSourcesText,
   type Cloud,
   type CloudError,
   type CloudLaunchRequest,
@@ -32,12 +33,14 @@ import {
   validateGceRequestOffline,
   zonesOf,
 } from './validate.ts';
+import { validateGceNetwork } from './validate-network.ts';
 
 function createGceCloud(context: GceContext): Cloud {
   return {
     async validate(request, earlier = []) {
       const offlineErrors = validateGceRequestOffline(request);
-      return offlineErrors.length > 0 ? offlineErrors : validateGceRequest(context, request, earlier);
+      const errors = offlineErrors.length > 0 ? offlineErrors : await validateGceRequest(context, request, earlier);
+      return errors.length > 0 ? errors : validateGceNetwork(context, request);
     },
     plan: (request) => planOf(context, request),
     async launch(request, signal) {
@@ -70,8 +73,11 @@ function planOf({ project, network, subnetwork, serviceAccount }: GceContext, re
     `${count} instances in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
     `labels quilt-run, quilt-order and quilt-expires on each instance, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
   ];
-  if (meshPort > 0)
-    notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(request).join(' and ')} of these instances, open to anywhere`);
+  if (request.firewalls !== undefined) notes.push(`existing firewall rules: ${request.firewalls.join(', ')}`);
+  else if (meshPort > 0)
+    notes.push(
+      `firewall rule ${rule}: TCP port ${openPortsOf(request).join(' and ')} of these instances, open to ${allowedSourcesText(request)}`,
+    );
   else notes.push('no firewall rule: without a mesh port, nodes only make outbound connections');
   if (address === 'reserved') notes.push(`${count} static IP addresses, released at teardown`);
   if (markets.includes('spot')) notes.push('spot instances may be preempted with 30 seconds of notice');

@@ -71,6 +71,12 @@ export const diskGbOf = ({ dataGB }: CloudLaunchRequest, imageGb: number): numbe
  * events", cloud.google.com). If this guess is wrong, the launch retries with the other policy.
  */
 const cannotMigrate = (machineType: string): boolean => /^(a\d|g\d|ct|h\d)|-metal$/.test(machineType);
+
+/** The policy compute.requireShieldedVm demands Secure Boot. Other images, and bare-metal and TPU types, may not support it. */
+export const hasSecureBoot = (request: CloudLaunchRequest, machineType: string): boolean =>
+  request.hasSecureBoot ?? (request.image === null && !/^ct|-metal$/.test(machineType));
+const SHIELDED_VM = { enableSecureBoot: true, enableVtpm: true, enableIntegrityMonitoring: true };
+
 const NAME_CHARS_MAX = 63;
 
 const digestOf = (...parts: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('hex');
@@ -118,8 +124,14 @@ export function insertBody(
   return {
     name: gceInstanceName(request, index),
     machineType: `zones/${zone}/machineTypes/${machineType}`,
-    labels: { [TAG_KEYS.run]: request.runId, [TAG_KEYS.order]: request.orderId, [TAG_KEYS.expires]: String(request.expiresWallMs) },
-    tags: { items: [firewallRuleName(request.runId, request.region, firewallSuffixOf(request))] },
+    labels: {
+      ...request.labels,
+      [TAG_KEYS.run]: request.runId,
+      [TAG_KEYS.order]: request.orderId,
+      [TAG_KEYS.expires]: String(request.expiresWallMs),
+    },
+    tags: { items: [firewallRuleName(request.runId, request.region, firewallSuffixOf(request)), ...(request.networkTags ?? [])] },
+    ...(hasSecureBoot(request, machineType) ? { shieldedInstanceConfig: SHIELDED_VM } : {}),
     disks: [
       {
         boot: true,

@@ -14,6 +14,7 @@ import { ALREADY_EXISTS, isMaintenancePolicyError } from './errors.ts';
 import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFromGce, requestIdOf } from './instance.ts';
 import { type InstanceWatch, watchInstances } from './instance-watch.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './network-resources.ts';
+import { fetchExistingRules } from './validate-network.ts';
 
 /** State that all instances of a request share. */
 interface LaunchState {
@@ -47,8 +48,15 @@ export async function launchGceInstances(
   if (signal.aborted) return { instances: [], errors: [] };
   const firewallError = await openMeshPort(context, request);
   if (firewallError !== null) return { instances: [], errors: [firewallError] };
+  const rules = await fetchExistingRules(context, request);
+  if (!rules.ok) return { instances: [], errors: [rules.error] };
+  // One target tag selects a rule. Each further tag could select unrelated rules.
+  const { networkTags = [] } = request;
+  const ruleTags = rules.value.flatMap(({ targetTags = [] }) =>
+    targetTags.some((tag) => networkTags.includes(tag)) ? [] : targetTags.slice(0, 1),
+  );
   const state: LaunchState = {
-    request: request,
+    request: { ...request, networkTags: [...new Set([...networkTags, ...ruleTags])] },
     signal,
     zones,
     imageGb: image.value,

@@ -17,11 +17,17 @@ import type { GceResult, Operation, OperationResult, OperationWaitOptions } from
 import { findGceNetwork, type GceContext } from './context.ts';
 import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
 
-/** Creates no rule for port 0, where nodes only make outbound connections. */
+const SHARED_VPC_HINT = 'ask the owner of the Shared VPC for a firewall rule, and add ,firewall=RULE to --on';
+
+/** Users of a Shared VPC often have no access to its firewall rules. */
+const isDeniedByHostProject = ({ projectPath, networkProjectPath }: GceContext, { cause }: CloudError): boolean =>
+  cause === 'permission' && networkProjectPath !== projectPath;
+
+/** Creates no rule for port 0, where nodes only make outbound connections, or if the request relies on existing rules. */
 export async function openMeshPort(context: GceContext, request: CloudLaunchRequest): Promise<CloudError | null> {
   const { api, networkProjectPath } = context;
   const { runId, region, meshPort } = request;
-  if (meshPort === 0) return null;
+  if (meshPort === 0 || request.firewalls !== undefined) return null;
   const found = context.network === null ? await findGceNetwork(context, region) : null;
   if (found?.ok === false) return found.error;
   const network = found?.value ?? context.network;
@@ -32,13 +38,15 @@ export async function openMeshPort(context: GceContext, request: CloudLaunchRequ
     description: formatTagDescription(request),
     network,
     direction: 'INGRESS',
-    sourceRanges: ['0.0.0.0/0'],
+    sourceRanges: request.allowFrom ?? ['0.0.0.0/0'],
     targetTags: [name],
     allowed: [{ IPProtocol: 'tcp', ports: openPortsOf(request).map(String) }],
   };
   // No request ID is sent, because GCE would return the operation of a rule that has since been deleted. The name makes
   // the call idempotent.
   const created = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, action });
+  if (!created.ok && isDeniedByHostProject(context, created.error)) return { ...created.error, hint: SHARED_VPC_HINT };
+  context.createdRules.add(name);
   const result = created.ok ? await api.waitForOperation(created.value, { scopePath: `${networkProjectPath}/global`, action }) : created;
   if (result.ok) return null;
   const existing = await api.call<TaggedResource>({ path: `${networkProjectPath}/global/firewalls/${name}`, action });
@@ -86,9 +94,11 @@ export async function releaseGceNetworkResources(context: GceContext, region: st
 const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => firewallRuleName(runId, region, suffix));
 
 /** A rule with that name but without the run's tags is not touched. */
-async function deleteRule({ api, networkProjectPath }: GceContext, runId: string, name: string): Promise<CloudError | null> {
+async function deleteRule(context: GceContext, runId: string, name: string): Promise<CloudError | null> {
+  const { api, networkProjectPath, createdRules } = context;
   const action = `delete firewall rule ${name}`;
   const rule = await api.call<TaggedResource>({ path: `${networkProjectPath}/global/firewalls/${name}`, action });
+  if (!rule.ok && isDeniedByHostProject(context, rule.error) && !createdRules.has(name)) return null;
   if (!rule.ok) return rule.error.cause === 'not-found' ? null : rule.error;
   return belongsToRun(runId, rule.value)
     ? deleteGceResource(api, `firewalls/${name}`, { scopePath: `${networkProjectPath}/global`, action })
@@ -100,14 +110,17 @@ export async function listGceNetworkResources(context: GceContext, region: strin
   const addresses = await listNamedResources(context, `regions/${region}/addresses`);
   const rules = await listNamedResources(context, 'global/firewalls');
   if (!addresses.ok) return fail(addresses.error);
-  if (!rules.ok) return fail(rules.error);
+  if (!rules.ok && !isDeniedByHostProject(context, rules.error)) return fail(rules.error);
+  if (!rules.ok) context.onProgress?.(`gce: the firewall rules of ${context.networkProjectPath} cannot be read, so they were not searched`);
   const toResource = (kind: NetworkResource['kind'], { name: id = '', description }: TaggedResource): NetworkResource[] => {
     const tags = parseTagDescription(description);
     return tags === null ? [] : [{ kind, id, ...tags }];
   };
   return ok([
     ...addresses.value.flatMap((address) => toResource('address', address)),
-    ...rules.value.flatMap((rule) => toResource('group', rule)).filter(({ id, runId }) => ruleNamesOf(runId, region).includes(id)),
+    ...(rules.ok ? rules.value : [])
+      .flatMap((rule) => toResource('group', rule))
+      .filter(({ id, runId }) => ruleNamesOf(runId, region).includes(id)),
   ]);
 }
 

@@ -57,6 +57,8 @@ export const methodPermissions: readonly MethodPermissions[] = [
   { method: 'MachineTypes.Get', permissions: ['compute.machineTypes.get'], why: 'validates the requested machine types' },
   { method: 'Networks.Get', permissions: ['compute.networks.get'], why: 'checks the network' },
   { method: 'Subnetworks.Get', permissions: ['compute.subnetworks.get'], why: 'finds the network if only a subnetwork is configured' },
+  { method: 'Routes.List', permissions: ['compute.routes.list'], why: 'checks that instances can join the swarm' },
+  { method: 'Routers.AggregatedList', permissions: ['compute.routers.list'], why: 'finds Cloud NAT and VPNs for that check' },
   { method: 'Projects.Get', permissions: ['compute.projects.get'], why: 'checks the project-wide quota' },
   { method: 'Images.GetFromFamily', permissions: ['compute.images.getFromFamily'], why: 'checks the image' },
   { method: 'Images.Get', permissions: ['compute.images.get'], why: 'checks an image that the operator names' },

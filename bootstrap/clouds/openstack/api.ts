@@ -115,6 +115,7 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
         error: cloudError,
         isAmbiguous: isAmbiguousOpenStackError(error) && !isLogin,
         status: error.status,
+        reason: error.reason,
       };
       const isRetrySafe = isLogin || options.method !== 'POST' || options.isIdempotent === true;
       // Only server creation waits that long, because it can be canceled (`isWanted`), whereas teardown has a deadline.

@@ -107,7 +107,7 @@ export async function findImage(
 ): Promise<OpenStackResult<GlanceImage>> {
   const wanted = requested ?? settings.image;
   const byName: Record<string, string> = wanted === null ? {} : { name: wanted };
-  const query = { ...byName, status: 'active', sort: 'created_at:desc' };
+  const query = { ...byName, status: 'active' };
   const isId = wanted !== null && UUID.test(wanted);
   const action = `find the image ${wanted ?? 'for Debian or Ubuntu'}`;
   if (isId) {
@@ -185,7 +185,8 @@ interface Network {
 }
 
 /** The fixed IDs of PublicNet and ServiceNet in Rackspace's classic cloud. */
-const CLASSIC_NETWORKS = ['00000000-0000-0000-0000-000000000000', '11111111-1111-1111-1111-111111111111'];
+export const CLASSIC_PUBLIC_NETWORK = '00000000-0000-0000-0000-000000000000';
+const CLASSIC_NETWORKS = [CLASSIC_PUBLIC_NETWORK, '11111111-1111-1111-1111-111111111111'];
 
 interface Networks {
   readonly chosen: readonly string[];
@@ -215,7 +216,7 @@ export async function findNetworks({ api, provider, settings }: OpenStackContext
   const internalNetworks = usable.filter((each) => each['router:external'] !== true);
   const projectNetworks = internalNetworks.filter(({ project_id }) => project_id === session.value.projectId);
   // The last choice covers a project without a network, at a provider that attaches instances directly to the internet.
-  const choices = [projectNetworks, internalNetworks, usable].find((candidates) => candidates.length > 0) ?? [];
+  const choices = [projectNetworks, internalNetworks, settings.isFlex ? [] : usable].find((candidates) => candidates.length > 0) ?? [];
   const [first, ...others] = choices;
   if (first?.id !== undefined && others.length === 0) return { ok: true, value: { chosen: [first.id], all } };
   const message =
@@ -241,7 +242,7 @@ function floatingNetworkOf({ provider, settings }: OpenStackContext, all: readon
     choices.length === 0 ? 'found no external network for floating IPs' : `several networks offer floating IPs: ${namesOf(choices)}`;
   const hint =
     externalNetworks.length === 0
-      ? 'launch without --reserve-addresses'
+      ? 'launch without --reserve-addresses, or add ,address=ephemeral to --on'
       : `set QUILT_OS_FLOATING_NETWORK to one of ${namesOf(externalNetworks)}`;
   return { ok: false, error: openStackError(provider, 'invalid', message, hint) };
 }

@@ -34,8 +34,14 @@ export interface KeystoneLogin {
 
 export type OpenStackResult<T> =
   | { readonly ok: true; readonly value: T }
-  /** `isAmbiguous` means that the call may have been executed. `status` is the HTTP status. */
-  | { readonly ok: false; readonly error: CloudError; readonly isAmbiguous?: boolean; readonly status?: number | null };
+  /** `isAmbiguous` means that the call may have been executed. `status` is the HTTP status, and `reason` the error's type. */
+  | {
+      readonly ok: false;
+      readonly error: CloudError;
+      readonly isAmbiguous?: boolean;
+      readonly status?: number | null;
+      readonly reason?: string;
+    };
 
 export interface KeystoneSessions {
   readonly login: KeystoneLogin;

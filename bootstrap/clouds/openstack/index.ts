@@ -7,6 +7,7 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import {
+  allowedSourcesText,
   type Cloud,
   type CloudComponents,
   type CloudError,
@@ -26,6 +27,7 @@ import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './
 import { NOVA_USER_DATA_BYTES_MAX } from './server.ts';
 import { terminateOpenStackRun } from './terminate.ts';
 import { validateOpenStackRequest, validateOpenStackRequestOffline } from './validate.ts';
+import { validateOpenStackNetwork } from './validate-network.ts';
 
 type OpenRegion = (
   region: string,
@@ -37,7 +39,8 @@ function createCloud(provider: string, openRegion: OpenRegion): Cloud {
       const context = openRegion(request.region);
       if (!context.ok) return context.errors;
       const offlineErrors = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
-      return offlineErrors.length > 0 ? offlineErrors : validateOpenStackRequest(context.value, request, earlier);
+      const errors = offlineErrors.length > 0 ? offlineErrors : await validateOpenStackRequest(context.value, request, earlier);
+      return errors.length > 0 ? errors : validateOpenStackNetwork(context.value, request);
     },
     plan(request) {
       const context = openRegion(request.region);
@@ -89,8 +92,11 @@ function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: bo
   else notes.push('a powered-off instance is still billed until it is deleted, at the end of the launch or by quilt-swarm reap');
   if (isClassic)
     notes.push("no firewall: Rackspace's classic cloud has none for public addresses, so the image must keep its ports closed");
+  else if (request.firewalls !== undefined) notes.push(`existing security groups ${request.firewalls.join(', ')}`);
   else if (meshPort > 0)
-    notes.push(`security group ${groupName(request)}: TCP port ${openPortsOf(request).join(' and ')}, open to anywhere`);
+    notes.push(
+      `security group ${groupName(request)}: TCP port ${openPortsOf(request).join(' and ')}, open to ${allowedSourcesText(request)}`,
+    );
   else notes.push(`security group ${groupName(request)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
   if (address === 'reserved' && isClassic) notes.push('each instance has a dedicated public address for its lifetime');
   else if (address === 'reserved') notes.push(`${count} floating IP addresses, released at teardown`);

@@ -62,7 +62,7 @@ export async function launchOpenStackInstances(
   const listed = await listServers(context, request.runId);
   if (!listed.ok) return { instances: [], errors: [listed.error] };
   if (signal.aborted) return { instances: [], errors: [] };
-  const group = context.settings.isClassic ? null : await ensureGroup(context, request, signal);
+  const group = context.settings.isClassic || request.firewalls !== undefined ? null : await ensureGroup(context, request, signal);
   if (group?.ok === false) return { instances: [], errors: [group.error] };
   const launch: LaunchState = {
     context: context,

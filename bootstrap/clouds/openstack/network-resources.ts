@@ -68,25 +68,28 @@ export async function ensureGroup(
   });
   if (!group.ok) return group;
   const id = group.value.id ?? '';
+  const sources = request.allowFrom?.map((range) => ({ ethertype: 'IPv4', remote_ip_prefix: range })) ?? ALL_SOURCES;
   for (const port of openPortsOf(request)) {
-    for (const ethertype of ['IPv4', 'IPv6']) {
-      const opened = await openPort(context, id, ethertype, port, signal);
+    for (const source of sources) {
+      const opened = await openPort(context, id, source, port, signal);
       if (!opened.ok) return opened;
     }
   }
   return { ok: true, value: id };
 }
 
-/** A 409 Conflict means that the rule already exists. */
+const ALL_SOURCES = [{ ethertype: 'IPv4' }, { ethertype: 'IPv6' }];
+
+/** Neutron answers 409 Conflict both for an existing rule and for an exceeded quota, so only the error's type tells them apart. */
 async function openPort(
   { api }: OpenStackContext,
   groupId: string,
-  ethertype: string,
+  source: { readonly ethertype: string; readonly remote_ip_prefix?: string },
   port: number,
   signal: AbortSignal,
 ): Promise<OpenStackResult<null>> {
   const range = { protocol: 'tcp', port_range_min: port, port_range_max: port };
-  const body = { security_group_rule: { security_group_id: groupId, direction: 'ingress', ethertype, ...range } };
+  const body = { security_group_rule: { security_group_id: groupId, direction: 'ingress', ...source, ...range } };
   return api.findOrCreate<null>({
     signal,
     isAbsent: true,
@@ -99,7 +102,7 @@ async function openPort(
         body,
         action: `open TCP port ${port}`,
       });
-      return created.ok || created.status === 409 ? { ok: true, value: null } : created;
+      return created.ok || created.reason === 'SecurityGroupRuleExists' ? { ok: true, value: null } : created;
     },
   });
 }

@@ -36,7 +36,7 @@ export const accessRules: readonly AccessRule[] = [
   { service: 'network', method: 'POST', path: '/floatingips', why: 'allocates a floating IP per instance, if requested' },
   { service: 'network', method: 'PUT', path: '/floatingips/{id}', why: 'associates a floating IP' },
   { service: 'network', method: 'DELETE', path: '/floatingips/{id}', why: 'releases a floating IP' },
-  { service: 'network', method: 'GET', path: '/ports', why: 'finds the port for a floating IP' },
+  { service: 'network', method: 'GET', path: '/ports', why: 'finds the router of the network, and the port for a floating IP' },
   { service: 'network', method: 'GET', path: '/quotas/{project}/details.json', why: 'checks the quotas' },
   { service: 'image', method: 'GET', path: '/images/{id}', why: 'finds the image by its ID' },
 ];

@@ -21,6 +21,8 @@ export interface OpenStackSettings {
    * floating IPs or zones.
    */
   readonly isClassic: boolean;
+  /** True for Rackspace's OpenStack Flex, whose external network accepts only routers and floating IPs. */
+  readonly isFlex?: boolean;
   /** Names or IDs. Null selects the project's network if it has exactly one. */
   readonly networks: readonly string[] | null;
   readonly floatingNetwork: string | null;
@@ -158,6 +160,7 @@ export function rackspaceSettings(environment: Environment): Result<SettingsForR
     return ok({
       login: { form: 'v3', url, body: { auth }, canDelegate: true },
       isClassic: false,
+      isFlex: true,
       caCertificates: '',
       ...resourceSettings(environment),
     });

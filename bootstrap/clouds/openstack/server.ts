@@ -7,6 +7,7 @@
 
 import { type CloudLaunchRequest, type Instance, type InstanceState, TAG_KEYS } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
+import { isPrivateIpv4 } from '../../network-checks.ts';
 
 interface Address {
   readonly addr?: string;
@@ -68,6 +69,7 @@ export function serverBody(
 ) {
   const flavor = resources.flavors.get(machineType);
   if (flavor === undefined) throw new Error(`the flavor ${machineType} was not resolved`);
+  const groups = group === null ? request.firewalls : [group];
   const volume = {
     uuid: resources.image.id,
     source_type: 'image',
@@ -82,6 +84,7 @@ export function serverBody(
       flavorRef: flavor.id,
       ...(flavor.diskGb > 0 ? { imageRef: resources.image.id } : { block_device_mapping_v2: [volume] }),
       metadata: {
+        ...request.labels,
         [TAG_KEYS.run]: request.runId,
         [TAG_KEYS.order]: request.orderId,
         [TAG_KEYS.expires]: String(request.expiresWallMs),
@@ -93,7 +96,7 @@ export function serverBody(
       config_drive: true,
       ...(zone === null ? {} : { availability_zone: zone }),
       ...(resources.networks === null ? {} : { networks: resources.networks.map((uuid) => ({ uuid })) }),
-      ...(group === null ? {} : { security_groups: [{ name: group }] }),
+      ...(groups === undefined ? {} : { security_groups: groups.map((name) => ({ name })) }),
     },
   };
 }
@@ -116,8 +119,6 @@ const STATES: Readonly<Record<string, InstanceState>> = {
 };
 
 export const isDeleting = (server: NovaServer): boolean => (server['OS-EXT-STS:task_state'] ?? '').endsWith('deleting');
-
-const PRIVATE_IPV4 = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** Returns null if the server lacks quilt-swarm's tags. */
 export function instanceFromNova(server: NovaServer, region: string): Instance | null {
@@ -152,8 +153,8 @@ function addressesOf({ addresses, accessIPv4 }: NovaServer): Pick<Instance, 'pub
     .filter(({ version }) => version === 4);
   const floating = all.find((each) => each['OS-EXT-IPS:type'] === 'floating');
   const fixed = all.filter((each) => each !== floating).map(({ addr = '' }) => addr);
-  const publicIp = fixed.find((addr) => !PRIVATE_IPV4.test(addr));
-  const privateIp = fixed.find((addr) => PRIVATE_IPV4.test(addr));
+  const publicIp = fixed.find((addr) => !isPrivateIpv4(addr));
+  const privateIp = fixed.find((addr) => isPrivateIpv4(addr));
   const access = accessIPv4 === undefined || accessIPv4 === '' ? null : accessIPv4;
   return { publicAddress: floating?.addr ?? access ?? publicIp ?? null, privateAddress: privateIp ?? null };
 }

@@ -187,7 +187,11 @@ export function uploadToCommittee(
   const hints = [
     connectionHint(members, 'bundlePort'),
     'a slow upload needs a longer --join-within',
-    ...(members.every(isPodRequest) ? [] : ['on a private network, add --reserve-addresses, or use --committee 0 with --host']),
+    ...(members.every(isPodRequest)
+      ? []
+      : [
+          'on a private network, launch over a VPN with ,address=none, or give the committee ,address=reserved, or use --committee 0 with --host',
+        ]),
     ...consoles.map((command) => `see ${command}`),
   ];
   const opened = new Map<CommitteeMember, MemberTunnels | null>();
@@ -200,7 +204,9 @@ export function uploadToCommittee(
       const instance = await currentInstance(cloud, member.instance);
       const termination = await terminationOf(cloud, instance);
       if (termination !== null) return termination;
-      const host = parseHost(instance.publicAddress ?? instance.privateAddress ?? '');
+      const host = parseHost(
+        (member.request.address === 'none' ? instance.privateAddress : null) ?? instance.publicAddress ?? instance.privateAddress ?? '',
+      );
       if (host === null) return { reason: `${instance.id} has no address` };
       const tunnels = opened.has(member) ? ok(opened.get(member) ?? null) : await openTunnels(cloud, instance, member);
       if (!tunnels.ok) return { reason: tunnels.problems.map(({ message }) => message).join('; ') };

@@ -13,6 +13,7 @@ import { plural } from '../../stats/units.ts';
 import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { type CapacityFlags, minNodesProblem } from './capacity.ts';
 import type { LaunchedPlan } from './cost.ts';
+import { preferPublicRequests, sourceRangeProblems, withCommitteeAddress } from './network-layout.ts';
 import { currentPrices } from './price-tables.ts';
 
 export interface LayoutFlags extends CapacityFlags {
@@ -69,7 +70,7 @@ export const layoutOptions = (): Option[] => [
   new Option('--allow-overload', 'launch even if the estimated load needs more than twice the cores of the instances'),
 ];
 
-/** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
+/** Fails with QUILT_LAUNCH_REQUEST, QUILT_LAUNCH_NETWORK, QUILT_COMMITTEE or QUILT_MIN_NODES. */
 export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
   const { seedOn = [] } = flags;
   const seedOnRequests = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
@@ -82,6 +83,8 @@ export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[]
       ...(minNodesError === null ? [] : [minNodesError]),
     );
   const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
+  const rangeProblems = sourceRangeProblems(requests);
+  if (rangeProblems.length > 0) return fail(...rangeProblems);
   // The launcher's node is a member too.
   if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
     return committeePlacementFailure(
@@ -107,7 +110,9 @@ function seedsFor(load: readonly LaunchRequest[], seedOnRequests: readonly Launc
     (hasPods || (committee.ok && (isLarge || (seedOnRequests.length > 0 && hasRemoteInstances([...load, ...seedOnRequests])))));
   const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
   if (!isWanted) return ok(seedOnRequests.map((request) => ({ ...request, isSeed: true })));
-  return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
+  return committee.ok
+    ? ok(committee.value.map((request) => ({ ...withCommitteeAddress(request), isSeed: true, isCommittee: true })))
+    : committee;
 }
 
 /**
@@ -122,7 +127,14 @@ function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarg
       load.some(isPodRequest) ? 'pods cannot be reached from outside their cluster' : 'the launch has no provider that creates instances',
       `name ${plural(size, 'host')} with --seed-on, or use --committee 0 with --host`,
     );
-  return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
+  return ok(
+    placeCommittee({
+      load: preferPublicRequests(eligible),
+      size,
+      vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'],
+      tables: currentPrices(),
+    }),
+  );
 }
 
 function placeManually(

@@ -51,6 +51,7 @@ import {
   planLayout,
 } from '../../app/launch/layout.ts';
 import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
+import { joinAddressOf } from '../../app/launch/network-layout.ts';
 import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
@@ -398,7 +399,8 @@ async function validateWithProviders(
 ): Promise<readonly Problem[]> {
   const parts = requests.map((request, index) => {
     const launchRequest = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
-    return { cloud: request.cloud, request: launchRequest };
+    const bundlePort = request.isCommittee ? (flags.bundlePort ?? BUNDLE_PORT) : undefined;
+    return { cloud: request.cloud, request: { ...launchRequest, bundlePort, joinsAt: joinAddressOf(requests, flags.host) } };
   });
   return validateParts((name) => clouds.cloudOf(name), parts);
 }

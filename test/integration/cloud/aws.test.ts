@@ -191,7 +191,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
         QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence',
         QUILT_AWS_LAUNCH_TEMPLATE: 'ours',
       });
-      expect(await configuredCloud.validate(launchRequestWith())).toEqual([]);
+      expect(await configuredCloud.validate(launchRequestWith({ joinsAt: 'internet' }))).toEqual([]);
       const templateCloud = await openCloud(harness.fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'with-role' });
       expect(await templateCloud.checkRole?.(LAB_REGION)).toEqual([]);
       expect(await harness.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);

@@ -86,10 +86,27 @@ function authorizeIngress(region: Region, input: Input): Input {
 
 function describeSecurityGroups(region: Region, input: Input): Input {
   const visible = [...region.groups.values()].filter((group) => region.isGroupVisible(group));
-  const matching = visible.filter(({ name, vpc, tags }) => matchesFilters(input, tags, { 'group-name': name, 'vpc-id': vpc }));
+  const matching = visible.filter(({ id, name, vpc, tags }) =>
+    matchesFilters(input, tags, { 'group-id': id, 'group-name': name, 'vpc-id': vpc }),
+  );
   const { items, nextToken } = pageOf(input, matching, region.limits.page);
-  return { securityGroupInfo: items.map(({ id, name, tags }) => ({ groupId: id, groupName: name, tagSet: wireTags(tags) })), nextToken };
+  const securityGroupInfo = items.map(({ id, name, tags, permissions }) => ({
+    groupId: id,
+    groupName: name,
+    tagSet: wireTags(tags),
+    ipPermissions: permissions
+      .map((rule) => rule.split(/[/ -]/))
+      .map(([ipProtocol, fromPort, toPort]) => ({ ipProtocol, fromPort, toPort })),
+  }));
+  return { securityGroupInfo, nextToken };
 }
+
+const describeRouteTables = (region: Region): Input => ({
+  routeTableSet: [...region.routeTables].map(([subnetId, routes]) => ({
+    associationSet: [subnetId === 'main' ? { main: 'true' } : { main: 'false', subnetId }],
+    routeSet: [{ destinationCidrBlock: '10.0.0.0/16', gatewayId: 'local' }, ...routes].map((route) => ({ state: 'active', ...route })),
+  })),
+});
 
 function describeSubnets(region: Region, input: Input): Input {
   const matching = [...region.subnets].filter(([id]) => matchesFilters(input, new Map(), { 'subnet-id': id }));
@@ -263,6 +280,7 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
     createsResource: true,
   },
   AuthorizeSecurityGroupIngress: { parameters: ['GroupId', 'IpPermissions'], run: authorizeIngress },
+  DescribeRouteTables: { parameters: ['Filter'], run: describeRouteTables },
   DescribeSubnets: { parameters: ['Filter'], run: describeSubnets },
   DescribeLaunchTemplateVersions: {
     parameters: ['LaunchTemplateId', 'LaunchTemplateName', 'LaunchTemplateVersion'],

@@ -88,6 +88,8 @@ export class Region {
   readonly volumes = new Map<string, FakeVolume>();
   /** Subnets outside the default VPC, whose subnets are not modeled. */
   readonly subnets = new Map<string, FakeSubnet>();
+  /** Routes in wire format, by subnet ID. All other subnets use the table `main`. */
+  readonly routeTables = new Map<string, readonly Input[]>([['main', [{ destinationCidrBlock: '0.0.0.0/0', gatewayId: 'igw-1' }]]]);
   readonly tokens = new Map<string, { readonly request: string; readonly ids: readonly string[] }>();
   readonly limits: Limits = { cores: 2000, spotCores: 2000, addresses: 5, page: 1000 };
   /** Remaining capacity in instances, keyed by market/type/zone. A missing key means unlimited. */

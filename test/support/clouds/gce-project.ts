@@ -33,6 +33,8 @@ export interface FakeMachine {
   readonly zone: string;
   readonly type: string;
   readonly isSpot: boolean;
+  /** The last octet of its addresses. */
+  readonly lastOctet?: number;
   status: string;
   /** Time at which GCE deletes the instance, or null once it has been stopped. */
   endsAtMs: number | null;
@@ -85,6 +87,11 @@ export class GoogleProject {
   readonly machines = new Map<string, FakeMachine>();
   readonly addresses = new Map<string, Json & { name: string; address: string; region: string }>();
   readonly firewalls = new Map<string, Json & { name: string }>();
+  /** The routes and Cloud Routers of every network. */
+  routes: Json[] = [{ destRange: '10.0.0.0/20' }, { destRange: '0.0.0.0/0', nextHopGateway: 'global/gateways/default-internet-gateway' }];
+  routers: Json[] = [];
+  /** False for a user who may only use a subnetwork of the Shared VPC. */
+  hasHostProjectAccess = true;
   readonly operations = new Map<string, FakeOperation>();
   /** Exhausted capacity as `zone type market`. An omitted part matches all values. */
   readonly exhausted = new Set<string>();
@@ -257,6 +264,7 @@ export class GoogleProject {
       zone,
       type: type[2] as string,
       status: 'PROVISIONING',
+      lastOctet: (this.#operationCount % 250) + 1,
       hiddenListCalls: this.listingDelay,
       ...this.#parseScheduling(scheduling ?? {}, type[2] as string),
     };

@@ -93,10 +93,12 @@ class FakeComputeApi {
     this.violations.push(...requestViolations);
     if (requestViolations.length > 0) throw new GoogleError(400, 'badRequest', requestViolations.join('; '));
     const isHostNetworkCall =
-      /^(Firewalls|Networks|Subnetworks|GlobalOperations)\./.test(method.name) && route.parameters.project === HOST_PROJECT;
+      /^(Firewalls|Routes|Routers|Networks|Subnetworks|GlobalOperations)\./.test(method.name) && route.parameters.project === HOST_PROJECT;
     if (route.parameters.project !== PROJECT && !method.name.startsWith('Images.') && !isHostNetworkCall)
       throw new GoogleError(403, 'forbidden', 'another project');
-    const result = this.dispatch(route, url.searchParams, body ?? {});
+    if (isHostNetworkCall && !this.project.hasHostProjectAccess && !method.name.startsWith('Subnetworks.'))
+      throw new GoogleError(403, 'forbidden', `Required permission for ${method.name}`);
+    const result = this.routing(route) ?? this.dispatch(route, url.searchParams, body ?? {});
     this.violations.push(...messageViolations(method.response, result).map((violation) => `answer: ${violation}`));
     const dropIndex = this.responsesToDrop.indexOf(method.name);
     if (dropIndex >= 0) {
@@ -187,6 +189,13 @@ class FakeComputeApi {
     }
   }
 
+  routing({ method, parameters }: Route): Json | null {
+    const inNetwork = (resource: Json): Json => ({ network: NETWORKS[parameters.project ?? ''], ...resource });
+    if (method.name === 'Routes.List') return { items: this.project.routes.map(inNetwork) };
+    if (method.name !== 'Routers.AggregatedList') return null;
+    return { items: Object.fromEntries(this.project.routers.map((router) => [router.region, { routers: [inNetwork(router)] }])) };
+  }
+
   aggregated(query: URLSearchParams): Json {
     const { unreachableZones } = this.project;
     // Without returnPartialSuccess, one unreachable zone fails the whole request.
@@ -233,9 +242,8 @@ function matchesFilter(query: URLSearchParams, resource: Json): boolean {
   return new RegExp(`^(${pattern})$`).test(String(resource.name));
 }
 
-function machineJson({ body, zone, status }: FakeMachine): Json {
+function machineJson({ body, zone, status, lastOctet = 251 }: FakeMachine): Json {
   const [first, ...others] = body.networkInterfaces as Json[];
-  const lastOctet = [...body.name].reduce((sum, character) => (sum * 31 + character.charCodeAt(0)) % 250, 7) + 1;
   const accessConfigs = (first?.accessConfigs as Json[] | undefined)?.map((each) => ({ natIP: `198.51.100.${lastOctet}`, ...each }));
   const networkInterfaces = [
     { ...first, networkIP: `10.0.0.${lastOctet}`, ...(accessConfigs === undefined ? {} : { accessConfigs }) },

@@ -98,6 +98,8 @@ export class FakeProject {
     { id: NETWORK_ID, name: 'inner', status: 'ACTIVE', subnets: ['s1'], project_id: PROJECT_ID, 'router:external': false },
     { id: EXTERNAL_ID, name: 'outside', status: 'ACTIVE', subnets: ['s2'], project_id: 'admin', 'router:external': true },
   ];
+  /** The ports that connect the project's network to a router. */
+  routerPorts: Json[] = [{ id: 'router-port', device_owner: 'network:router_interface' }];
   /** Number of listings that omit a new server. */
   listingDelay = 0;
   /** Servers whose deletion fails. */

@@ -155,6 +155,7 @@ export class FakeOpenStack {
       return image;
     }
     if (route !== 'GET /images') throw new OpenStackError(404, '<html></html>');
+    if (this.kind === 'classic' && query.has('sort')) throw new OpenStackError(400, 'only sort_key and sort_dir are documented');
     const name = query.get('name');
     const { rows, next } = page(
       IMAGES.filter((image) => name === null || image.name === name),
@@ -270,7 +271,9 @@ export class FakeOpenStack {
         const name = query.get('name');
         return pageWithLinks(
           'security_groups',
-          [...project.groups.values()].filter((group) => name === null || group.name === name),
+          [...project.groups.values()]
+            .filter((group) => name === null || group.name === name)
+            .map(({ rules, ...group }) => ({ ...group, security_group_rules: rules })),
           query,
         );
       }
@@ -282,7 +285,7 @@ export class FakeOpenStack {
       case 'POST /security-group-rules':
         return { security_group_rule: project.addRule(body.security_group_rule as Json) };
       case 'GET /ports':
-        return pageWithLinks('ports', project.portsOf(query.get('device_id') ?? ''), query);
+        return pageWithLinks('ports', query.has('network_id') ? project.routerPorts : project.portsOf(query.get('device_id') ?? ''), query);
       case 'GET /floatingips':
         return pageWithLinks('floatingips', [...project.floating.values()].map(floatingJson), query);
       case 'POST /floatingips':

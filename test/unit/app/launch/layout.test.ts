@@ -244,3 +244,21 @@ describe('pods', () => {
     expect(costLines(costOfLaunch(short, requests, false))).toEqual([expect.stringMatching(/unknown, and not limited by --max-cost/)]);
   });
 });
+
+describe('addresses and source ranges', () => {
+  it.each([
+    ['aws:r:t=4 rackspace:sjc3:t=2', ['aws default', 'rackspace default', 'aws default', 'rackspace reserved']],
+    ['rackspace:sjc3:t=2,address=none', ['rackspace none', 'rackspace none']],
+    ['aws:r:t=4,address=none gce:r:t=2', ['aws none', 'gce default', 'gce default']],
+  ])('gives %s a committee that all instances can reach', (on, expected) => {
+    const { requests } = unwrap(layoutOf(on, { committee: 3 }));
+    expect(requests.map(({ cloud, settings }) => `${cloud} ${settings?.address ?? 'default'}`)).toEqual(expected);
+  });
+
+  it('rejects ranges that conflict, or that would lock out the instances', () => {
+    const restricted = 'aws:r:t=1,allow-from=10.0.0.0/8';
+    expect(layoutOf(`${restricted} aws:r:u=1`)).toMatchObject(rejection('QUILT_LAUNCH_NETWORK', 'share a firewall'));
+    expect(layoutOf(restricted, { committee: 1 })).toMatchObject(rejection('QUILT_LAUNCH_NETWORK', 'not known in advance'));
+    expect(layoutOf(`${restricted},address=none`, { committee: 3 }).ok).toBe(true);
+  });
+});

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { type LaunchRequest, parseLaunchRequest } from '../../../../bootstrap/launch-request.ts';
 import { formatOnFlags } from '../../../../node/app/launch/instance-mix.ts';
 import { toCloudLaunchRequest } from '../../../../node/app/launch/requests.ts';
+import { formatOnArgument, parsePlacementRow } from '../../../../node/console/page/src/catapult/placements.ts';
 
 function parse(text: string): LaunchRequest {
   const parsed = parseLaunchRequest(text);
@@ -43,3 +44,10 @@ it.each([
 ])('rejects %s', (text, message) => {
   expect(() => parse(text)).toThrow(message);
 });
+
+it.each(['aws:r:t=2@spot,address=none,label=a=b@c', 'ssh:lab1,lab2,arch=arm64'])(
+  "keeps the settings of %s in the console's form",
+  (text) => {
+    expect(formatOnArgument(parsePlacementRow(text))).toBe(text);
+  },
+);

@@ -11,6 +11,8 @@ export interface PlacementRow {
   readonly machineType: string;
   readonly count: string;
   readonly market: '' | 'spot' | 'spot+';
+  /** The settings of a repeated launch, as in ,address=none. The form keeps them unchanged. */
+  readonly settings?: string;
   /** Listed ssh hosts, as in lab1,load@lab2:2222. They replace the region, the type and the count. */
   readonly hosts?: string | undefined;
 }
@@ -32,16 +34,18 @@ export const newPlacement = (cloud: string): PlacementRow => ({ cloud, region: '
 export const sshPlacement = (hosts: string): PlacementRow => ({ ...newPlacement('ssh'), machineType: 'host', hosts });
 export const localOnly: InstancesFormValues = { where: 'here', on: [], mix: [], spotSharePercent: '0', host: '', maxCostUsd: '' };
 
-export const formatOnArgument = ({ cloud, region, machineType, count, market, hosts }: PlacementRow): string =>
+export const formatOnArgument = ({ cloud, region, machineType, count, market, hosts, settings = '' }: PlacementRow): string =>
   hosts !== undefined
     ? `${cloud}:${hosts
         .split(/[\s,]+/)
         .filter(Boolean)
         .join(',')}`
-    : `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}`;
+    : `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}${settings}`;
 
 export function parsePlacementRow(argument: string): PlacementRow {
-  const hosts = /^ssh:([^=]*)$/.exec(argument)?.[1];
+  const [, instances, settings] = /^([^=]*=\d+(?:@[^,]*)?)(,.*)$/.exec(argument) ?? [];
+  if (instances !== undefined) return { ...parsePlacementRow(instances), settings };
+  const hosts = /^ssh:([^=]*(?:,arch=\w+)?)$/.exec(argument)?.[1];
   if (hosts !== undefined) return sshPlacement(hosts);
   const [, cloud = '', region = '', machineType = '', count = '', market = ''] =
     /^([^:]*):([^:]*)(?::([^=]*)=([^@]*)(?:@(.*))?)?$/.exec(argument) ?? [];

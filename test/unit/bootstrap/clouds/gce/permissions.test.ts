@@ -11,7 +11,7 @@ it('lists exactly the methods that are called', async () => {
   const google = await startFakeGoogle();
   try {
     const cloud = await openGce(google);
-    const request = gceLaunchRequest({ address: 'reserved', count: 1 });
+    const request = gceLaunchRequest({ address: 'reserved', count: 1, joinsAt: 'internet' });
     expect(await cloud.validate(request)).toEqual([]);
     expect(await cloud.validate({ ...request, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
     // An instance that is not listed yet is tracked through its operation, and then read individually.

@@ -1,0 +1,83 @@
+// Checks the route tables of a request's subnets, and the existing security groups that it names ("Subnet route tables" in the
+// Amazon VPC user guide). A subnet without a table of its own uses the main table of its VPC.
+
+import { type CloudComponents, type CloudError, type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
+import {
+  ALL_ADDRESSES,
+  ALL_PORTS,
+  checkExistingFirewalls,
+  checkRoutes,
+  type NetworkRoute,
+  needsRoute,
+  networkError,
+} from '../../network-checks.ts';
+import { type RouteTable, tagOf } from './api-types.ts';
+import type { CallEc2 } from './calls.ts';
+import type { AwsNetwork } from './network.ts';
+import { accountAttributes } from './validate.ts';
+
+export async function validateEc2Network(
+  call: CallEc2,
+  request: CloudLaunchRequest,
+  network: AwsNetwork,
+  { onProgress }: Pick<CloudComponents, 'onProgress'>,
+): Promise<readonly CloudError[]> {
+  // A default VPC comes with an internet gateway.
+  const checksRoutes = needsRoute(request) && (network.vpcId !== null || request.address === 'none');
+  if (!checksRoutes && request.firewalls === undefined) return [];
+  const attributes = network.vpcId === null ? await accountAttributes(call) : null;
+  if (attributes?.ok === false) return [attributes.error];
+  const vpcId = network.vpcId ?? attributes?.value.get('default-vpc') ?? '';
+  const groupErrors = await checkGroups(call, request, vpcId);
+  if (groupErrors.length > 0 || !checksRoutes) return groupErrors;
+  const tables = await call('DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] });
+  if (tables.ok) return checkSubnets(request, network, tables.value.RouteTables ?? []);
+  if (tables.error.cause !== 'permission') return [tables.error];
+  onProgress?.(`aws ${request.region}: the routes were not checked, because ec2:DescribeRouteTables is not allowed`);
+  return [];
+}
+
+function checkSubnets(request: CloudLaunchRequest, { subnets }: AwsNetwork, tables: readonly RouteTable[]): CloudError[] {
+  const { region, zones } = request;
+  if (subnets.length === 0) return checkRoutes(request, `aws ${region}: the default VPC`, tables.flatMap(routesOf));
+  const mainTable = tables.find(({ Associations }) => Associations?.some(({ Main }) => Main));
+  return subnets
+    .filter(({ zone }) => zones.length === 0 || zones.includes(zone))
+    .flatMap(({ id }) => {
+      const table = tables.find(({ Associations }) => Associations?.some(({ SubnetId }) => SubnetId === id)) ?? mainTable;
+      // The owner of a shared VPC may keep its tables from this account.
+      return table === undefined ? [] : checkRoutes(request, `aws ${region}: ${id}`, routesOf(table));
+    });
+}
+
+const routesOf = ({ Routes = [] }: RouteTable): NetworkRoute[] =>
+  Routes.flatMap(({ DestinationCidrBlock, DestinationPrefixListId, GatewayId = '', NetworkInterfaceId, State }): NetworkRoute[] => {
+    const isEndpoint = GatewayId.startsWith('vpce-');
+    // The prefix list of an endpoint holds only a service such as S3. Any other list may hold any address.
+    const destination = DestinationPrefixListId !== undefined && !isEndpoint ? ALL_ADDRESSES : DestinationCidrBlock;
+    if (destination === undefined || State === 'blackhole') return [];
+    if (GatewayId.startsWith('igw-')) return [{ destination, via: 'internet-gateway' }];
+    return [{ destination, via: isEndpoint || NetworkInterfaceId !== undefined ? 'appliance' : 'private' }];
+  });
+
+async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: string): Promise<CloudError[]> {
+  const { firewalls, region } = request;
+  if (firewalls === undefined) return [];
+  const Filters = [
+    { Name: 'group-id', Values: firewalls },
+    { Name: 'vpc-id', Values: [vpcId] },
+  ];
+  const found = await call('DescribeSecurityGroups', { Filters });
+  if (!found.ok) return [found.error];
+  const groups = (found.value.SecurityGroups ?? []).map(({ GroupId = '', Tags, IpPermissions = [] }) => ({
+    name: GroupId,
+    runId: tagOf(Tags, TAG_KEYS.run),
+    portRanges: IpPermissions.filter(({ IpProtocol }) => IpProtocol === 'tcp' || IpProtocol === '-1').map(
+      ({ IpProtocol, FromPort, ToPort }) => (IpProtocol === 'tcp' ? ([FromPort, ToPort] as const) : ALL_PORTS),
+    ),
+  }));
+  const missing = firewalls.filter((id) => !groups.some(({ name }) => name === id));
+  if (missing.length === 0) return checkExistingFirewalls(request, `aws ${region}`, groups);
+  const hint = "name a group of this VPC, or set QUILT_AWS_SUBNET to subnets of the group's VPC";
+  return [networkError(`aws ${region} has no security group ${missing.join(', ')} in ${vpcId}`, hint)];
+}
