@@ -107,6 +107,17 @@ const FETCH_WITHOUT_CURL: Readonly<Record<Platform, string>> = {
   else log 'cannot download the bundle: install curl or wget'; exit 1`,
 };
 
+const SHA256SUM = 'echo "$1  $2" | sha256sum --check --status';
+const PYTHON_HASH = `python3 -I -S -c 'import hashlib, sys; h = hashlib.sha256(); f = open(sys.argv[1], "rb"); any(map(h.update, iter(lambda: f.read(1 << 18), b""))); print(h.hexdigest())' "$2"`;
+const NODE_HASH = `"$QUILT_LOCAL_NODE" -e 'fs.createReadStream(process.argv[1]).pipe(crypto.createHash("sha256").setEncoding("hex")).pipe(process.stdout)' "$2"`;
+
+/** Python uses the CPU's SHA instructions, unlike many builds of sha256sum. macOS may have no sha256sum. */
+const CHECK_HASH: Readonly<Record<Platform, string>> = {
+  instance: SHA256SUM,
+  container: `[ "$(${PYTHON_HASH})" = "$1" ]`,
+  host: `if [ -n "$QUILT_LOCAL_NODE" ]; then [ "$(${NODE_HASH})" = "$1" ]; else ${SHA256SUM}; fi`,
+};
+
 /** The ssh provider sets the variable, because all hosts of a request share one script. */
 const HOST_NAME_FLAG = ` \${QUILT_NODE_NAME:+--label "name=$QUILT_NODE_NAME"}`;
 
@@ -183,7 +194,7 @@ folder=${shellQuote(folder)}
 ${platform === 'container' ? CONTAINER_PROLOGUE : machinePrologue(init, platform === 'instance')}
 trap 'exit 143' TERM INT HUP
 wanted=${shellQuote(bundleSha256)}
-hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
+hasHash() { [ -f "$2" ] && ${CHECK_HASH[platform]}; }
 ${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init, platform)}
 log 'bundle downloaded and verified'
 ${platform === 'container' ? PYTHON_EXTRACT : 'tar -xzf bundle.tar.gz'} || { log 'cannot extract the bundle'; exit 1; }

@@ -8,6 +8,7 @@
 
 import type { KubernetesClient } from '../node/api/kubernetes.ts';
 import type { Problem, Result } from '../node/base/errors.ts';
+import type { Architecture } from './bundle/platform.ts';
 import type { PublicPrices } from './prices/table.ts';
 
 /**
@@ -212,6 +213,8 @@ export interface Cloud {
   readonly tunnel?: (instance: Instance, port: number) => Promise<Result<Tunnel | null>>;
   /** Returns the addresses from which the region's hosts see this computer connect. Absent if no host exists before a launch. */
   readonly launcherAddresses?: (region: string) => Promise<Result<readonly string[]>>;
+  /** Returns the architectures of the hosts that the request may use. Absent if no host exists before a launch. */
+  readonly hostArchitectures?: (request: CloudLaunchRequest) => Promise<readonly Architecture[]>;
   /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
   readonly account?: (region: string) => Promise<Result<string>>;
   /** Returns how far the local clock is ahead of the provider's, based on the last response, or null before the first. */
@@ -273,7 +276,7 @@ export interface CloudType {
    * Derives the CPU architecture from the name of an instance type. Absent for existing hosts and for types whose names
    * do not indicate it.
    */
-  readonly architectureOf?: (machineType: string) => 'amd64' | 'arm64';
+  readonly architectureOf?: (machineType: string) => Architecture;
   /** Whether spot instances get an interruption notice that `join --watch-interruption NAME` can receive. */
   readonly hasInterruptionNotice?: boolean;
   /**

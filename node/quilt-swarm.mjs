@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// The bin entry. It is plain JavaScript that Node 18 can parse, because it runs before the runtime version is known. On
-// Node 24, the tested version, it imports the program into this process. On any other version it prefers the pinned
-// runtime (an optional dependency). A newer Node replaces itself with that runtime. An older one runs it as a child with
+// The bin entry. It is plain JavaScript that Node 18 can parse, because it runs before the runtime version is known. It
+// prefers the pinned runtime (an optional dependency), and on that version it imports the program into this process.
+// Any other Node from 24 up replaces itself with that runtime. An older one runs it as a child with
 // the same stdio and arguments, forwards signals, and exits with the child's status.
 //
 // It runs the bundle dist/quilt-swarm.mjs unless a source file is newer, in which case it runs node/main.ts. An edited
@@ -74,15 +74,15 @@ function findRuntime() {
 }
 
 /**
- * Replaces this process with the pinned runtime. Returns if that runtime is missing, has another version, or does not
+ * Replaces this process with the pinned runtime. Returns if that runtime is missing, is not Node 24, is this version, or does not
  * start on this system (as with musl) or with this process's Node options.
  */
 function switchToPinnedRuntime() {
   const runtimePath = findRuntime();
   // execve would close the IPC channel of a parent that has forked this process.
-  if (runtimePath === undefined || process.channel) return;
+  if (runtimePath === undefined || runtimePath === process.execPath || process.channel) return;
   const { stdout } = spawnSync(runtimePath, [...process.execArgv, '--version'], { encoding: 'utf8' });
-  if (!stdout?.startsWith(`v${testedMajor}.`)) return;
+  if (!stdout?.startsWith(`v${testedMajor}.`) || stdout.trim() === `v${process.versions.node}`) return;
   process.execve?.(runtimePath, [runtimePath, ...process.execArgv, selfPath, ...process.argv.slice(2)], { ...process.env });
 }
 
@@ -144,7 +144,7 @@ if (launchedBy !== undefined && process.channel) {
 }
 
 const major = Number.parseInt(process.versions.node, 10);
-if (major > testedMajor && process.env.QUILT_USE_HOST_NODE !== '1') switchToPinnedRuntime();
+if (major >= testedMajor && process.env.QUILT_USE_HOST_NODE !== '1') switchToPinnedRuntime();
 
 const useBundle = isBundleCurrent();
 if (!useBundle && !hasSources) {

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { err } from '../node/adapters/terminal.ts';
+import { hasProcfs } from '../node/base/programs/process-status.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const program = join(rootPath, 'node', 'quilt-swarm.mjs');
@@ -37,7 +38,7 @@ async function exitCodeOf(child: ChildProcess): Promise<number> {
 
 /** Returns the running processes whose command line contains the text, or null on a system without /proc. */
 function findProcesses(text: string): string[] | null {
-  if (process.platform !== 'linux') return null;
+  if (!hasProcfs()) return null;
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return pids.flatMap((pid) => {
     try {

@@ -9,14 +9,15 @@ import { shellJoin } from '../../node/base/shell-quote.ts';
 import { bundleName, type ProgramBundle } from './program-bundle.ts';
 
 /**
- * `platform` is the output of `uname -sm` where the bundle runs. The script has its own URL in $0, and flags for `join` in $@.
+ * `platforms` are the outputs of `uname -sm` where the bundle runs. The script has its own URL in $0, and flags for `join` in $@.
  * It has no final newline, because the command substitution that reads it would drop one.
  */
-export const joinScript = (bundle: ProgramBundle, platform: string): string => `url=\${0%/*}/${shellJoin(bundleName(bundle))}
+export const joinScript = (bundle: ProgramBundle, ...platforms: string[]): string => `url=\${0%/*}/${shellJoin(bundleName(bundle))}
 refuse() { echo "quilt-swarm: $*" >&2; exit ${EXIT.badConfiguration}; }
-platform=${shellJoin(platform)}
-[ "$(uname -sm)" = "$platform" ] ||
-  refuse "the program at $url is for $platform, but this machine is $(uname -sm): install quilt-swarm here and run its join command"
+platforms=${shellJoin(platforms.join(' or '))}
+case $(uname -sm) in ${platforms.map((platform) => shellJoin(platform)).join('|')}) ;; *)
+  refuse "the program at $url is for $platforms, but this machine is $(uname -sm): start the seed with --arch, or install quilt-swarm here"
+esac
 if [ ! -w . ]; then scratch=$(mktemp -d) && cd "$scratch" && echo "working in $scratch" >&2; fi
 program=$(mktemp -d "$PWD/.quilt-program.XXXXXX") || refuse "cannot write to $PWD: run this in another folder"
 # The node replaces this shell, so that it receives signals directly. A watcher deletes the program after it has exited.

@@ -1,8 +1,9 @@
-// Adds the packed Node's license and version to a program bundle. The build writes the notices and the SBOM into dist/
+// Describes the packed Node and addons in a program bundle. The build writes the notices and the SBOM into dist/
 // (tools/notices), but it may have run on another machine, with another version of Node.
 
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { addonPackagesOf, HOST_PLATFORM, type Runtime } from './platform.ts';
 
 export const NOTICES_FILE = 'THIRD-PARTY-NOTICES.txt';
 export const SBOM_FILE = 'sbom.cdx.json';
@@ -26,17 +27,34 @@ export function describeRuntime(runtimePath: string): Record<'version' | 'licens
   return { version: manifestPath && JSON.parse(readFileSync(manifestPath, 'utf8')).version, licensePath };
 }
 
-export function addRuntimeNotices(runtimePath: string, bundleFolder: string): void {
-  const { version, licensePath } = describeRuntime(runtimePath);
-  if (licensePath !== undefined) copyFileSync(licensePath, join(bundleFolder, 'runtime', 'LICENSE'));
-  const sbomPath = join(bundleFolder, 'dist', SBOM_FILE);
-  if (version === undefined || !existsSync(sbomPath)) return;
+const ADDON_PURL = /^pkg:npm\/%40(koromix|node-datachannel)\/([^@]+)@/;
 
+/** An item of a list in the SBOM: a reference, a component, or the dependencies of one. */
+type SbomItem = string | { readonly purl?: string; readonly ref?: string };
+
+/** Replaces each item about an addon of the build's platform with one for each packed platform. They have the same version and license. */
+function withPackedAddons(items: readonly SbomItem[], runtimes: readonly Runtime[]): SbomItem[] {
+  const packed = runtimes.flatMap(({ platform }) => addonPackagesOf(platform));
+  const texts = items.flatMap((item) => {
+    const text = JSON.stringify(item);
+    const [, scope, builtName] = ADDON_PURL.exec(typeof item === 'string' ? item : (item.purl ?? item.ref ?? '')) ?? [];
+    if (builtName === undefined) return [text];
+    return packed.filter((name) => name.startsWith(`@${scope}/`)).map((name) => text.replaceAll(builtName, basename(name)));
+  });
+  return [...new Set(texts)].map((text) => JSON.parse(text));
+}
+
+/** Adapts the SBOM of the build to the runtimes of a bundle. */
+export function sbomFor(builtSbom: string, runtimes: readonly Runtime[]): string {
+  const version = runtimes.map(({ path }) => describeRuntime(path).version).findLast((each) => each !== undefined);
+  if (version === undefined) return builtSbom;
   const node = nodeIdentity(version);
+  const hasOtherPlatforms = runtimes.some(({ platform }) => platform !== HOST_PLATFORM);
   // JSON.parse visits the fields of a component before the component.
-  const sbom = JSON.parse(readFileSync(sbomPath, 'utf8'), (_key, value) => {
+  const sbom = JSON.parse(builtSbom, (_key, value) => {
     if (typeof value === 'string') return value.startsWith(NODE_PURL_PREFIX) ? node.purl : value;
+    if (Array.isArray(value) && hasOtherPlatforms) return withPackedAddons(value, runtimes);
     return value?.purl === node.purl ? { ...value, ...node } : value;
   });
-  writeFileSync(sbomPath, `${JSON.stringify(sbom, null, 2)}\n`);
+  return `${JSON.stringify(sbom, null, 2)}\n`;
 }

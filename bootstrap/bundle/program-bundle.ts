@@ -1,4 +1,4 @@
-// Packs the program bundle for cloud instances: the build (dist/, including the console), the Node runtime
+// Packs the program bundle for cloud instances: the build (dist/, including the console), a Node runtime for each platform
 // (runtime.ts), and simulator builds that the operator names, each a folder or a git revision of one.
 //
 // The archive is reproducible (sorted, without times or owners), so its hash identifies the code that a run's instances
@@ -7,7 +7,6 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
-  constants,
   cpSync,
   createWriteStream,
   existsSync,
@@ -20,18 +19,18 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { copyFile, cp, rm } from 'node:fs/promises';
-import { createRequire } from 'node:module';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Readable, Transform } from 'node:stream';
+import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
 import { childEnvironment } from '../../node/adapters/environment.ts';
 import { DISK_FULL, fail, isDiskFull, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { packFolder, unpackInto } from '../../node/runtime/extras/tar-archive.ts';
-import { addRuntimeNotices } from './notices.ts';
+import { cacheFolder } from './cache-folder.ts';
+import { compress } from './compression.ts';
+import { type ProgramInit, programSections } from './program-files.ts';
 
 /** A simulator build or data that scenarios use under `extras/NAME`. */
 export interface BundleExtra {
@@ -41,11 +40,7 @@ export interface BundleExtra {
   readonly revision: string | null;
 }
 
-export interface PackProgramInit {
-  /** Output of `npm run build`. */
-  readonly distFolder: string;
-  /** The Node executable, for instances of the same platform as this computer. */
-  readonly runtimePath: string;
+export interface PackProgramInit extends ProgramInit {
   readonly extras: readonly BundleExtra[];
   readonly outPath: string;
 }
@@ -75,23 +70,17 @@ exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
 `;
 
 /** Fails with QUILT_BUNDLE_PART (a file is missing), QUILT_BUNDLE_TOOL (git failed) or QUILT_BUNDLE_OUT (the archive cannot be written). */
-export async function packProgram({ distFolder, runtimePath, extras, outPath }: PackProgramInit): Promise<Result<ProgramBundle>> {
-  const missing = missingParts(distFolder, runtimePath, extras);
+export async function packProgram(init: PackProgramInit): Promise<Result<ProgramBundle>> {
+  const missing = missingParts(init);
   if (missing.length > 0) return fail(...missing);
   const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
   try {
-    // Instances receive user code already compiled, so they need not download the compiler.
-    await cp(distFolder, join(staging, 'dist'), { recursive: true, filter: (path) => !/\/node_modules\/@?esbuild$/.test(path) });
-    await addMediaAddons(distFolder, join(staging, 'dist'));
     writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
-    mkdirSync(join(staging, 'runtime'));
-    await copyFile(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
-    addRuntimeNotices(runtimePath, staging);
-    for (const extra of extras) {
+    for (const extra of init.extras) {
       const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
       if (problem !== null) return fail(problem);
     }
-    return await writeArchive(staging, outPath);
+    return await writeArchive(archiveOf(init, staging), init.outPath);
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
@@ -121,10 +110,10 @@ const notFolderProblem = (path: string): Problem => ({
   hint: 'put the file into a folder',
 });
 
-function missingParts(distFolder: string, runtimePath: string, extras: readonly BundleExtra[]): Problem[] {
+function missingParts({ distFolder, runtimes, extras }: PackProgramInit): Problem[] {
   const parts = [
     { path: join(distFolder, 'quilt-swarm.mjs'), hint: 'create it with npm run build' },
-    { path: runtimePath, hint: 'specify the Node executable for the instances' },
+    ...runtimes.map(({ path }) => ({ path, hint: 'delete its package from the cache, or reinstall quilt-swarm' })),
   ];
   return [
     ...parts.filter(({ path }) => !existsSync(path)).map(({ path, hint }) => missingPathProblem(path, hint)),
@@ -146,20 +135,6 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
       .map(({ folder }) => missingPathProblem(folder, 'correct the folder after --with NAME=')),
     ...duplicates.map(({ name }): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `two extras are named ${name}`, hint: 'rename one' })),
   ];
-}
-
-/**
- * Adds this platform's native addons, without which media costs twice the CPU and WebRTC fails. `npm run build` puts
- * them into dist/, but npm installs them next to the package, where a copy of dist/ would miss them.
- */
-async function addMediaAddons(distFolder: string, stagedDistFolder: string): Promise<void> {
-  const platformArch = `${process.platform}-${process.arch}`;
-  for (const name of [`@koromix/koffi-${platformArch}`, `@node-datachannel/${platformArch}-gnu`]) {
-    const to = join(stagedDistFolder, 'node_modules', name);
-    const searchPaths = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
-    const from = searchPaths.map((searchPath) => join(searchPath, name)).find((path) => existsSync(path));
-    if (from !== undefined && !existsSync(to)) await cp(from, to, { recursive: true, dereference: true });
-  }
 }
 
 const REASON_LENGTH_MAX = 500;
@@ -187,37 +162,14 @@ async function stageExtra({ folder, revision }: BundleExtra, to: string): Promis
   }
 }
 
-const GZIP_MEMBER_BYTES = 4 * 1024 * 1024;
-/** The size of Node's thread pool. */
-const GZIP_CONCURRENCY = 4;
-
-/** Cuts a stream at fixed offsets, so that the pieces do not depend on how it was read. */
-async function* piecesOf(stream: Readable): AsyncGenerator<Buffer> {
-  let [piece, filled] = [Buffer.allocUnsafe(GZIP_MEMBER_BYTES), 0];
-  for await (const bytes of stream as AsyncIterable<Buffer>) {
-    for (let offset = 0; offset < bytes.length; ) {
-      const copied = bytes.copy(piece, filled, offset);
-      offset += copied;
-      filled += copied;
-      if (filled < piece.length) continue;
-      yield piece;
-      [piece, filled] = [Buffer.allocUnsafe(GZIP_MEMBER_BYTES), 0];
-    }
-  }
-  if (filled > 0) yield piece.subarray(0, filled);
+/** The staged files end the archive. They are not cached, because the user's folders may be large or confidential. */
+async function* archiveOf(program: ProgramInit, staging: string): AsyncGenerator<Buffer> {
+  const cache = cacheFolder('compressed');
+  for (const section of programSections(program)) yield* compress(section, cache);
+  yield* compress(await packFolder(staging), null);
 }
 
-/**
- * Compresses on several cores: a gzip file may be a series of members (RFC 1952, 2.2). Their headers have no timestamp, so
- * the output is reproducible. Level 6 would take three times as long to save a tenth of the size, while the user waits.
- */
-const compress = (stream: Readable): Readable =>
-  Readable.from(piecesOf(stream), { highWaterMark: 1 }).map(
-    (piece: Buffer) => promisify(gzip)(piece, { level: 1, chunkSize: GZIP_MEMBER_BYTES }),
-    { concurrency: GZIP_CONCURRENCY },
-  );
-
-async function writeArchive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
+async function writeArchive(archive: AsyncIterable<Buffer>, outPath: string): Promise<Result<ProgramBundle>> {
   mkdirSync(dirname(resolve(outPath)), { recursive: true });
   const partialPath = `${outPath}.part`;
   const hash = createHash('sha256');
@@ -230,7 +182,7 @@ async function writeArchive(staging: string, outPath: string): Promise<Result<Pr
     },
   });
   try {
-    await pipeline(compress(await packFolder(staging)), hashingStream, createWriteStream(partialPath, { mode: 0o644 }));
+    await pipeline(archive, hashingStream, createWriteStream(partialPath, { mode: 0o644 }));
   } catch (error) {
     rmSync(partialPath, { force: true });
     return fail({

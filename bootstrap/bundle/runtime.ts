@@ -1,4 +1,4 @@
-// Chooses the Node executable that goes into the program bundle. Only that one file is packed, so it must be a
+// Chooses the Node executables that go into the program bundle. Only one file is packed for each platform, so it must be a
 // self-contained glibc build: the Node of conda-forge, Homebrew and most distributions is a stub that loads shared
 // libraries, and instances that received it would boot and never join.
 
@@ -6,7 +6,47 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { fail, ok, type Result } from '../../node/base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
+import { obtainPackage } from './npm-package.ts';
+import pinnedPackages from './pinned-packages.json' with { type: 'json' };
+import { HOST_PLATFORM, type Platform, type Runtime } from './platform.ts';
+
+/**
+ * Returns a runtime for each platform: the installed one for this computer's, and the pinned packages for any other. Their
+ * hashes are copied from the lockfile, which an installed package lacks. Fails as `chooseRuntime` and `obtainPackage` do.
+ */
+export async function obtainRuntimes(
+  platforms: readonly Platform[],
+  onProgress: (sentence: string) => void,
+  isLocalOnly = false,
+): Promise<Result<Runtime[]>> {
+  const runtimes: Runtime[] = [];
+  for (const platform of platforms.toSorted()) {
+    const runtime = platform === HOST_PLATFORM ? hostRuntime(isLocalOnly) : await foreignRuntime(platform, onProgress);
+    if (!runtime.ok) return runtime;
+    runtimes.push(runtime.value);
+  }
+  return ok(runtimes);
+}
+
+function hostRuntime(isLocalOnly: boolean): Result<Runtime> {
+  const path = chooseRuntime(isLocalOnly);
+  return path.ok ? ok({ platform: HOST_PLATFORM, path: path.value }) : path;
+}
+
+async function foreignRuntime(platform: Platform, onProgress: (sentence: string) => void): Promise<Result<Runtime>> {
+  const folders = new Map<string, string>();
+  const problems: Problem[] = [];
+  const obtaining = pinnedPackages
+    .filter(({ name }) => name.includes(platform))
+    .map(async (pinned) => ({ name: pinned.name, folder: await obtainPackage(pinned, onProgress) }));
+  for (const { name, folder } of await Promise.all(obtaining)) {
+    if (folder.ok) folders.set(name, folder.value);
+    else problems.push(...folder.problems);
+  }
+  if (problems.length > 0) return fail(...problems);
+  return ok({ platform, path: join(folders.get(`node-${platform}`) as string, 'bin', 'node'), addons: folders });
+}
 
 export interface InstalledRuntimes {
   /** The official build from this package's optional dependencies, or null if it is not installed. */
@@ -18,7 +58,7 @@ export interface InstalledRuntimes {
 const RUNTIME_MAJOR_MIN = 24;
 
 /**
- * Returns the path of the runtime to pack, or QUILT_BUNDLE_RUNTIME. `isLocalOnly` means that the bundle runs only on
+ * Returns the path of this computer's runtime, or QUILT_BUNDLE_RUNTIME. `isLocalOnly` means that the bundle runs only on
  * this computer, where a musl build may be the only one that starts.
  */
 export function chooseRuntime(isLocalOnly = false, { pinned, current }: InstalledRuntimes = installedRuntimes()): Result<string> {

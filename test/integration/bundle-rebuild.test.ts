@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { HOST_PLATFORM } from '../../bootstrap/bundle/platform.ts';
 import { packProgram } from '../../bootstrap/bundle/program-bundle.ts';
 import { builtProgram } from '../../node/app/built-program.ts';
 import { createMemoryFolder } from '../support/memory-folder.ts';
@@ -22,7 +23,7 @@ it('the program bundle contains the console page and is identical after a rebuil
     expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
     const packing = await packProgram({
       distFolder: built.value,
-      runtimePath: pathOf('runtime'),
+      runtimes: [{ platform: HOST_PLATFORM, path: pathOf('runtime') }],
       extras: [],
       outPath: pathOf(`${name}.tar.gz`),
     });

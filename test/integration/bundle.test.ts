@@ -9,6 +9,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
@@ -19,6 +20,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { HOST_PLATFORM } from '../../bootstrap/bundle/platform.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/bundle/program-bundle.ts';
 import { serveBundle } from '../../bootstrap/bundle/server.ts';
 import { lowerTestPriority } from '../support/test-priority.ts';
@@ -28,6 +30,7 @@ let folder: string;
 const pathOf = (...names: string[]): string => join(folder, ...names);
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-pack-'));
+  vi.stubEnv('XDG_CACHE_HOME', pathOf('cache'));
   mkdirSync(pathOf('dist', 'prebuilds'), { recursive: true });
   writeFileSync(pathOf('dist', 'quilt-swarm.mjs'), 'the node\n');
   writeFileSync(pathOf('dist', 'worker.mjs'), 'the worker\n');
@@ -38,7 +41,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 const pack = (name: string, extras: readonly string[] = []) =>
   packProgram({
     distFolder: pathOf('dist'),
-    runtimePath: pathOf('runtime'),
+    runtimes: [{ platform: HOST_PLATFORM, path: pathOf('runtime') }],
     extras: extras.map((text) => {
       const extra = parseExtra(text);
       if (!extra.ok) throw new Error(text);
@@ -73,6 +76,38 @@ describe('the program bundle', () => {
     writeFileSync(pathOf('runtime'), runtime);
     const { path } = await packed('large.tar.gz');
     expect(spawnSync('tar', ['-xzOf', path, './runtime/node'], { maxBuffer: 2 * runtime.length }).stdout.equals(runtime)).toBe(true);
+  });
+
+  it('is the same with a damaged cache and without one, and the cache is bounded', async () => {
+    const { sha256 } = await packed('one.tar.gz');
+    const cache = pathOf('cache', 'quilt-swarm', 'compressed');
+    expect(readdirSync(cache)).toHaveLength(2);
+    for (const name of [...readdirSync(cache), ...Array(200).keys()]) writeFileSync(join(cache, `${name}`), randomBytes(99));
+    expect((await packed('two.tar.gz')).sha256).toBe(sha256);
+    expect(readdirSync(cache).length).toBeLessThanOrEqual(128);
+    vi.stubEnv('XDG_CACHE_HOME', pathOf('runtime'));
+    expect((await packed('three.tar.gz')).sha256).toBe(sha256);
+  });
+
+  it("has the addons of each platform, and starts the machine's runtime", async () => {
+    const runtimes = (['linux-x64', 'linux-arm64'] as const).map((platform) => {
+      mkdirSync(pathOf(platform));
+      writeFileSync(pathOf(platform, 'file'), `#!/bin/sh\necho ${platform} "$2"\n`);
+      return { platform, path: pathOf(platform, 'file'), addons: new Map([[`@koromix/koffi-${platform}`, pathOf(platform)]]) };
+    });
+    await packProgram({ distFolder: pathOf('dist'), runtimes, extras: [], outPath: pathOf('mixed.tar.gz') });
+    mkdirSync(pathOf('there'));
+    expect(spawnSync('tar', ['-xzf', pathOf('mixed.tar.gz'), '-C', pathOf('there')]).status).toBe(0);
+    expect(readdirSync(pathOf('there/dist/node_modules/@koromix'))).toEqual(['koffi-linux-arm64', 'koffi-linux-x64']);
+    const startOn = (machine: string) => {
+      writeFileSync(pathOf('uname'), `#!/bin/sh\necho Linux ${machine}\n`, { mode: 0o755 });
+      return spawnSync(pathOf('there', 'quilt-swarm'), ['a b'], { encoding: 'utf8', env: { PATH: `${folder}:${process.env.PATH}` } });
+    };
+    expect(['x86_64', 'aarch64', 'vax'].map(startOn)).toMatchObject([
+      { stdout: 'linux-x64 a b\n' },
+      { stdout: 'linux-arm64 a b\n' },
+      { status: 1, stderr: expect.stringContaining('no runtime for Linux vax') },
+    ]);
   });
 
   it('unpacks to a working runtime and named extras', async (context) => {

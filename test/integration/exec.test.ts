@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { startProgram } from '../../node/base/programs/program.ts';
+import { linux } from '../support/prerequisites.ts';
 import {
   counterOf,
   hasJoined,
@@ -127,7 +128,7 @@ describe('examples', () => {
     expect(causesOf(harness)).toEqual([]);
   });
 
-  it('sipp_supervisor.py: calls, failures and individual response times', async (context) => {
+  it.skipIf(linux.isMissing)(linux.title('sipp_supervisor.py: calls, failures and individual response times'), async (context) => {
     usePrograms(context, 'python3', 'sipp');
     const uas = spawn('sipp', ['-sn', 'uas', '-i', '127.0.0.1', '-p', '15072', '-nostdin'], { stdio: 'ignore' });
     cleanups.push(() => uas.kill('SIGKILL'));
@@ -206,7 +207,7 @@ describe('a program that violates the protocol', () => {
   });
 });
 
-describe('process cleanup', () => {
+describe.skipIf(linux.isMissing)(linux.title('process cleanup'), () => {
   it("kills a program's children along with it", async () => {
     const harness = await start(program('sleep 987.1 & sleep 987.2'), { forMs: '60s' });
     harness.grant(60_000);
@@ -226,7 +227,7 @@ describe('process cleanup', () => {
   });
 });
 
-it('passes the environment to a program without putting it on a command line', async () => {
+it.skipIf(linux.isMissing)(linux.title('passes the environment to a program without putting it on a command line'), async () => {
   const script = 'echo "$API_TOKEN $PATH"; command -p cat /proc/$PPID/cmdline';
   const environment = { API_TOKEN: 'MARKER', PATH: '/own' };
   const program = startProgram({ command: ['/bin/sh', '-c', script], environment, folder: tmpdir(), logPath: '', logBytesMax: 0 });

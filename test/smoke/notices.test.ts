@@ -5,7 +5,8 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NOTICES_FILE, nodeIdentity, SBOM_FILE } from '../../bootstrap/bundle/notices.ts';
+import { NOTICES_FILE, nodeIdentity, SBOM_FILE, sbomFor } from '../../bootstrap/bundle/notices.ts';
+import { HOST_PLATFORM } from '../../bootstrap/bundle/platform.ts';
 import { packProgram } from '../../bootstrap/bundle/program-bundle.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { npmPurl, readPackage, readText } from '../../tools/notices/component.ts';
@@ -100,7 +101,12 @@ describe('the notices and the SBOM', () => {
     const smallDist = folderWith({ 'quilt-swarm.mjs': '' });
     for (const name of ['LICENSE', NOTICES_FILE, SBOM_FILE]) cpSync(join(distFolder, name), join(smallDist, name));
     const outPath = join(scratchPath, 'bundle.tar.gz');
-    await packProgram({ distFolder: smallDist, runtimePath: join(runtime, 'bin/node'), extras: [], outPath });
+    await packProgram({
+      distFolder: smallDist,
+      runtimes: [{ platform: HOST_PLATFORM, path: join(runtime, 'bin/node') }],
+      extras: [],
+      outPath,
+    });
     execFileSync('tar', ['-xzf', outPath, '-C', scratchPath]);
 
     expect(readText(scratchPath, 'dist/LICENSE')).toContain('Apache License');
@@ -109,5 +115,13 @@ describe('the notices and the SBOM', () => {
     const packedSbom: Sbom = JSON.parse(readText(scratchPath, 'dist', SBOM_FILE));
     expect(packedSbom.components.filter(({ name }) => name === 'node')).toMatchObject([nodeIdentity('24.0.1')]);
     expectConnected(packedSbom);
+  });
+
+  it('list the addons of each packed platform', () => {
+    const runtimes = (['linux-arm64', 'linux-x64'] as const).map((platform) => ({ platform, path: process.execPath }));
+    const mixed: Sbom = JSON.parse(sbomFor(readText(distFolder, SBOM_FILE), runtimes));
+    const addons = mixed.components.map(({ name }) => name).filter((name) => name.startsWith('@node-datachannel/'));
+    expect(addons).toEqual(['@node-datachannel/linux-arm64-gnu', '@node-datachannel/linux-x64-gnu']);
+    expectConnected(mixed);
   });
 });

@@ -4,13 +4,14 @@
 import { mkdtempSync, readFileSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hasProcfs } from '../../node/base/programs/process-status.ts';
 
 const MEMORY_PATH = '/dev/shm';
 const FREE_BYTES_MIN = 8e9;
 
 /** In most containers, the file system is small and cannot hold executables. */
 function isMemoryUsable(): boolean {
-  if (process.platform !== 'linux') return false;
+  if (!hasProcfs()) return false;
   const mount = readFileSync('/proc/mounts', 'utf8')
     .split('\n')
     .findLast((line) => line.includes(` ${MEMORY_PATH} tmpfs rw`));

@@ -6,6 +6,7 @@
 //   describe.skipIf(sipp.isMissing)(sipp.title('exec supervises SIPp'), () => { ... });
 
 import { isCi } from '../../node/adapters/environment.ts';
+import { hasProcfs } from '../../node/base/programs/process-status.ts';
 import { declarePrograms, isBare } from './program-gate.ts';
 
 /** CI must have each of these. tools/install-counterparts.ts installs those that Debian does not always include. */
@@ -112,4 +113,4 @@ export function needsCapability(probe: () => string, ...parts: SystemProgram[]):
 export const needsRoot = (...parts: SystemProgram[]): Prerequisite =>
   needsCapability(() => (process.getuid?.() === 0 && !isBare ? '' : 'needs root'), ...parts);
 
-export const linux: Prerequisite = needFor(process.platform === 'linux' ? '' : 'needs Linux');
+export const linux: Prerequisite = needFor(hasProcfs() ? '' : 'needs Linux with /proc');

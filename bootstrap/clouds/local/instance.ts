@@ -2,15 +2,17 @@
 // script must never power off the real computer, so the shutdown commands are shadowed in its PATH by mocks that only
 // kill the group.
 //
-// An instance is identified by its leader's PID and start time, so a reused PID is never signaled. Linux only, because
-// the start time comes from /proc.
+// An instance is identified by its leader's PID and start time, so a reused PID is never signaled. Without /proc, there is
+// no start time, and liveness-pipe.ts takes its place.
 
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { startTicksOf } from '../../../node/base/programs/process-status.ts';
+import { findExecutable } from '../../../node/base/programs/find-executable.ts';
+import { hasProcfs, isProcessAlive, startTicksOf } from '../../../node/base/programs/process-status.ts';
 import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
 import type { CloudLaunchRequest } from '../../cloud.ts';
+import { createLivenessPipe, isLivenessPipeHeld } from './liveness-pipe.ts';
 
 interface LocalInstanceState {
   readonly id: string;
@@ -20,7 +22,7 @@ interface LocalInstanceState {
   readonly region: string;
   readonly machineType: string;
   readonly pid: number;
-  /** Start time in clock ticks since boot. Empty if the process exited before it could be read. */
+  /** Start time in clock ticks since boot. Empty without /proc, or if the process exited before it could be read. */
   readonly startTicks: string;
 }
 
@@ -45,6 +47,9 @@ const MOCK_COMMANDS: Readonly<Record<string, string>> = {
   sync: 'exit 0',
 };
 
+/** macOS has no `timeout`. This one skips the options and the duration, and leaves the limit to the kill timer. */
+const MOCK_TIMEOUT = 'while :; do case $1 in -* | [0-9]*) shift ;; *) exec "$@" ;; esac; done';
+
 /** Kills whatever the script left running. `wait` is repeated because a forwarded signal interrupts it. */
 const SUPERVISOR_SCRIPT = `QUILT_MACHINE=$$; export QUILT_MACHINE
 /bin/sh ./boot.sh & script=$!
@@ -62,17 +67,19 @@ export function startLocalInstance(
   const folder = resolve(stateFolder, id);
   const bin = join(folder, 'bin');
   mkdirSync(bin, { recursive: true, mode: 0o700 });
-  for (const [name, body] of Object.entries(MOCK_COMMANDS)) writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`, { mode: 0o700 });
+  const mocks = findExecutable('timeout', systemPath) === undefined ? { ...MOCK_COMMANDS, timeout: MOCK_TIMEOUT } : MOCK_COMMANDS;
+  for (const [name, body] of Object.entries(mocks)) writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`, { mode: 0o700 });
   writeFileSync(join(folder, 'boot.sh'), request.userData, { mode: 0o700 });
   const output = openSync(join(folder, 'output.log'), 'a', 0o600);
+  const pipes = hasProcfs() ? [] : [createLivenessPipe(folder)];
   // The instance gets a clean environment, without the launcher's variables or credentials.
   const child = spawn('/bin/sh', ['-c', SUPERVISOR_SCRIPT], {
     cwd: folder,
     detached: true,
-    stdio: ['ignore', output, output],
+    stdio: ['ignore', output, output, ...pipes],
     env: { PATH: `${bin}:${systemPath}`, HOME: folder, LANG: 'C.UTF-8', QUILT_LOCAL_NODE: process.execPath },
   });
-  closeSync(output);
+  for (const descriptor of [output, ...pipes]) closeSync(descriptor);
   child.on('error', () => {
     // The shell did not start. The state below has no process, so the caller reports the failure.
   });
@@ -86,7 +93,11 @@ export function startLocalInstance(
   return toLocalInstance(state, folder);
 }
 
-const toLocalInstance = (state: LocalInstanceState, folder: string): LocalInstance => ({ ...state, folder, isAlive: () => isAlive(state) });
+const toLocalInstance = (state: LocalInstanceState, folder: string): LocalInstance => ({
+  ...state,
+  folder,
+  isAlive: () => isAlive(state, folder),
+});
 
 /** Misses instances whose state file was never written. Their kill timer terminates them. */
 export function readLocalInstances(stateFolder: string): LocalInstance[] {
@@ -116,9 +127,10 @@ export function deleteProgramFiles({ folder }: LocalInstance): void {
 }
 
 /** Also true if only the leader was killed: a group ID is not reused while the group has a process. */
-function isAlive(state: LocalInstanceState): boolean {
+function isAlive(state: LocalInstanceState, folder: string): boolean {
   const { pid, startTicks } = state;
-  if (pid <= 0 || startTicks === '') return false;
+  if (pid <= 0) return false;
+  if (startTicks === '') return isLivenessPipeHeld(folder);
   if (isLeaderAlive(state)) return true;
   // The PID was reused, so the group belongs to another process.
   if (startTicksOf(pid) !== '') return false;
@@ -131,5 +143,6 @@ function isAlive(state: LocalInstanceState): boolean {
   }
 }
 
-const isLeaderAlive = ({ pid, startTicks }: LocalInstanceState): boolean => startTicksOf(pid) === startTicks;
+const isLeaderAlive = ({ pid, startTicks }: LocalInstanceState): boolean =>
+  isProcessAlive(pid) && (startTicks === '' || startTicksOf(pid) === startTicks);
 const isNoSuchProcess = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ESRCH';

@@ -7,6 +7,7 @@
 
 import { fail, ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
+import { defaultArchitecture } from '../../bundle/platform.ts';
 import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, Instance, LaunchOutcome } from '../../cloud.ts';
 import { callHost, type HostResult } from './host-call.ts';
 import { checkDisk } from './host-disk.ts';
@@ -35,11 +36,13 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
   /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
   const findUsableHosts = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
     const candidates = candidatesFor(request, hostsOf(request.region));
-    const checked = await mapConcurrently([...candidates.keys()], async (host) => ({
-      host,
-      mismatch: (await checkPlatform(host)) ?? (await checkDisk(host, request, call)),
-    }));
-    for (const { host, mismatch } of checked) if (mismatch !== null) candidates.delete(host);
+    const checked = await mapConcurrently([...candidates.keys()], async (host) => {
+      const { architecture, mismatch } = await checkPlatform(host, request.arch);
+      return { host, isDefault: architecture === defaultArchitecture(), mismatch: mismatch ?? (await checkDisk(host, request, call)) };
+    });
+    // A second architecture costs a download, and programs in --with folders may not run on it.
+    const defaultSuffices = checked.filter(({ isDefault, mismatch }) => isDefault && mismatch === null).length >= request.count;
+    for (const { host, isDefault, mismatch } of checked) if (mismatch !== null || (defaultSuffices && !isDefault)) candidates.delete(host);
     return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
   };
   return {
@@ -79,6 +82,10 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
           ...result.lines.map((line) => notTerminatedError(host, line)),
         ]),
       };
+    },
+    async hostArchitectures(request) {
+      const { candidates } = await findUsableHosts(request);
+      return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));
     },
     async launcherAddresses(region) {
       if (!inventory.has(region)) return fail(unknownGroupError(region, inventory));
@@ -291,7 +298,7 @@ async function check(
   if (hosts.length === 0)
     return [{ name: region, isOk: false, detail: 'the inventory has no such group', remedy: 'add it to the file in QUILT_SSH_HOSTS' }];
   return mapConcurrently(hosts, async (host) => {
-    const [{ lines, error }, mismatch] = await Promise.all([call(host, prerequisitesScript(host.folder)), checkPlatform(host)]);
+    const [{ lines, error }, { mismatch }] = await Promise.all([call(host, prerequisitesScript(host.folder)), checkPlatform(host)]);
     const { name } = host;
     if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
     if (lines.length > 0) return { name, isOk: false, detail: lines.join(', '), remedy: 'install it on the host' };

@@ -3,22 +3,24 @@
 
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { machine, tmpdir, type } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { joinCommand, joinScript } from '../../../bootstrap/bundle/join-command.ts';
+import { unameOf } from '../../../bootstrap/bundle/platform.ts';
 import { packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
-import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { JOIN_SCRIPT_NAME } from '../../../bootstrap/bundle/server.ts';
 import { err, out } from '../../adapters/terminal.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { tcpPartsOf } from '../../base/multiaddr.ts';
 import { renderProblem } from '../../base/yaml/problems.ts';
 import { builtProgram } from '../built-program.ts';
+import { type ArchFlag, platformsOf } from '../options/arch-option.ts';
 import { programVersion } from '../program-version.ts';
 import { parseHost } from './host.ts';
 import { serveProgram } from './ports.ts';
 
-export interface ProgramOfferInit {
+export interface ProgramOfferInit extends ArchFlag {
   /** The seed's listen multiaddr. */
   readonly listen?: string;
   readonly bundlePort?: number;
@@ -34,24 +36,24 @@ export interface ProgramOffer {
 
 /** Serves the program until this process exits. Fails as `packProgram` and `serveProgram` do. */
 export async function offerProgram(
-  { listen, bundlePort, expectNodes }: ProgramOfferInit,
+  { listen, bundlePort, expectNodes, arch }: ProgramOfferInit,
   swarmKey: Uint8Array,
 ): Promise<Result<ProgramOffer>> {
-  const runtime = chooseRuntime();
-  if (!runtime.ok) return runtime;
+  const runtimes = await obtainRuntimes(platformsOf({ arch }), err);
+  if (!runtimes.ok) return runtimes;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-program-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const built = await builtProgram(folder);
   if (!built.ok) return built;
   const bundle = await packProgram({
     distFolder: built.value,
-    runtimePath: runtime.value,
+    runtimes: runtimes.value,
     extras: [],
     outPath: join(folder, 'program.tar.gz'),
   });
   if (!bundle.ok) return bundle;
-  const platform = `${type()} ${machine()}`;
-  const script = joinScript(bundle.value, platform);
+  const platforms = runtimes.value.map(({ platform }) => unameOf(platform));
+  const script = joinScript(bundle.value, ...platforms);
   // A restarted seed serves the same URL, so that the line of its first start still works.
   const token = createHmac('sha256', swarmKey).update('quilt join command').digest('hex').slice(0, 16);
   // Without --listen, the host is empty, which stands for all addresses of both IP families.
@@ -68,7 +70,7 @@ export async function offerProgram(
       const seed = tcpPartsOf(addresses[0] ?? '');
       const urlHost = parseHost(seed.host)?.urlHost ?? seed.host;
       err(
-        `run the next line on each ${platform} machine; TCP ports ${port} (download) and ${seed.port} (swarm) must be open at ${urlHost}`,
+        `run the next line on each ${platforms.join(' or ')} machine; TCP ports ${port} (download) and ${seed.port} (swarm) must be open at ${urlHost}`,
       );
       out(joinCommand(`http://${urlHost}:${port}/${token}/${JOIN_SCRIPT_NAME}`, script, ticket));
     },

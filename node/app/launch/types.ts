@@ -1,5 +1,6 @@
 // Types for the flags of `launch` and for its state before it creates anything.
 
+import type { Runtime } from '../../../bootstrap/bundle/platform.ts';
 import type { ExitName } from '../../base/errors.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
@@ -53,7 +54,7 @@ export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' |
   /** The flags as they were typed, before defaults for the ports were filled in. */
   readonly rawFlags: RawLaunchFlags;
   readonly runFolder: string;
-  readonly runtimePath: string;
+  readonly runtimes: readonly Runtime[];
   readonly extras: Extras;
   readonly gate: RunGate;
   readonly remoteScouts: RemoteScouts;

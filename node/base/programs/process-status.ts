@@ -3,6 +3,9 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
+/** macOS has no /proc, and neither have some sandboxes on Linux. */
+export const hasProcfs = (): boolean => existsSync('/proc/self/stat');
+
 /** Returns the fields of /proc/PID/stat from the third (the state), or none for a missing process. */
 export function statFieldsOf(pid: number): string[] {
   try {
@@ -25,13 +28,13 @@ export function startTicksOf(pid: number): string {
 
 /** Returns the process groups of a session (fields 5 and 6 of /proc/PID/stat), or none where there is no /proc. */
 export function processGroupsOf(sessionId: number): number[] {
-  const pids = existsSync('/proc/self/stat') ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
+  const pids = hasProcfs() ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
   return pids.map(statFieldsOf).flatMap(([, , groupId, session]) => (Number(session) === sessionId ? [Number(groupId)] : []));
 }
 
 export function isProcessAlive(pid: number): boolean {
   if (!(pid > 0)) return false;
-  if (existsSync('/proc/self/stat')) return startTicksOf(pid) !== '';
+  if (hasProcfs()) return startTicksOf(pid) !== '';
   try {
     return process.kill(pid, 0);
   } catch {

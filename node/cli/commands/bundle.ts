@@ -8,16 +8,17 @@ import { basename, join } from 'node:path';
 import { gunzipSync, constants as zlib } from 'node:zlib';
 import { Command } from 'commander';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
-import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { builtProgram } from '../../app/built-program.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { type ArchFlag, archOption, platformsOf } from '../../app/options/arch-option.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
 import { outputPathProblems } from '../../app/output-paths.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 
-interface Flags {
+interface Flags extends ArchFlag {
   readonly out: string;
   readonly with: readonly string[];
   readonly json?: boolean;
@@ -37,8 +38,8 @@ function isEarlierBundle(path: string): boolean {
 }
 
 async function bundle(flags: Flags): Promise<void> {
-  const runtime = chooseRuntime();
-  if (!runtime.ok) return finishWithProblems(runtime.problems);
+  const runtimes = await obtainRuntimes(platformsOf(flags), err);
+  if (!runtimes.ok) return finishWithProblems(runtimes.problems);
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
   const tempFolder = mkdtempSync(join(tmpdir(), 'quilt-build-'));
@@ -46,15 +47,15 @@ async function bundle(flags: Flags): Promise<void> {
     const folders = isEarlierBundle(flags.out) ? [] : extras.value.parts.map(({ folder }) => folder);
     const pathProblems = outputPathProblems(
       [{ label: `--out ${flags.out}`, path: flags.out }],
-      [runtime.value, entryPaths().node, ...folders],
+      [...runtimes.value.map(({ path }) => path), entryPaths().node, ...folders],
     );
     if (pathProblems.length > 0) return finishWithProblems(pathProblems);
     const built = await builtProgram(tempFolder);
     const packed = built.ok
-      ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
+      ? await packProgram({ distFolder: built.value, runtimes: runtimes.value, extras: extras.value.parts, outPath: flags.out })
       : built;
     if (!packed.ok) return finishWithProblems(packed.problems);
-    printBundle(packed.value, flags.json === true);
+    printBundle(packed.value, flags);
     if (flags.json !== true) printUsage(flags);
   } finally {
     extras.value.close();
@@ -62,9 +63,9 @@ async function bundle(flags: Flags): Promise<void> {
   }
 }
 
-function printBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
-  if (isJson) out(JSON.stringify({ path, sha256, sizeBytes }));
-  else print(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
+function printBundle({ path, sha256, sizeBytes }: ProgramBundle, flags: Flags): void {
+  if (flags.json) out(JSON.stringify({ path, sha256, sizeBytes }));
+  else print(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${platformsOf(flags).join(', ')}  sha256 ${sha256}`);
 }
 
 function printUsage(flags: Flags): void {
@@ -77,6 +78,7 @@ export function command(): Command {
   return new Command('bundle')
     .description('create a self-contained archive of quilt-swarm, Node.js and any --with folders')
     .option('--out <file>', 'path of the archive', 'quilt-swarm.tar.gz')
+    .addOption(archOption('the archive'))
     .addOption(withOption())
     .option('--json', 'print the path, hash and size as JSON')
     .action(bundle);

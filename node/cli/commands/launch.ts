@@ -10,7 +10,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
-import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { bundlePaths } from '../../../bootstrap/bundle/server.ts';
 import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
@@ -26,7 +26,7 @@ import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
 import { tooSmallProblem } from '../../app/launch/capacity.ts';
-import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
+import { openClouds } from '../../app/launch/clouds.ts';
 import {
   committeeRequests,
   joinCommittee,
@@ -52,7 +52,7 @@ import {
 } from '../../app/launch/layout.ts';
 import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { joinAddressOf } from '../../app/launch/network-layout.ts';
-import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
@@ -111,8 +111,6 @@ export async function launch(
   if (tooSmall !== null) return finishWithProblems([tooSmall], 'capacityNeverReached');
   const isRemote = hasRemoteInstances(requests);
   const hasCommittee = committeeOf(requests).length > 0;
-  const runtime = chooseRuntime(!isRemote);
-  if (!runtime.ok) return finishWithProblems(runtime.problems);
   const host = rawFlags.host === undefined && isRemote && !hasCommittee ? await detectHost(clouds.value, requests) : ok(rawFlags.host);
   if (!host.ok) return finishWithProblems(host.problems);
   const flags: LaunchFlags = { ...rawFlags, host: host.value, meshPort: rawFlags.meshPort ?? (isRemote || host.value ? MESH_PORT : 0) };
@@ -125,8 +123,10 @@ export async function launch(
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const providerProblems = await validateWithProviders(clouds.value, requests, flags);
+  const providerProblems = await validateParts(clouds.value.cloudOf, draftParts(requests, flags));
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
+  const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, draftParts(requests, flags)), err, !isRemote);
+  if (!runtimes.ok) return finishWithProblems(runtimes.problems);
   const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario, file);
   if (!remoteScouts.ok) return finishWithProblems(remoteScouts.problems);
   for (const note of roles.notes) err(note);
@@ -163,7 +163,7 @@ export async function launch(
       lifeMs: cost.lifeMs,
       committeeExtraMs: cost.committeeExtraMs,
       runFolder: started.value,
-      runtimePath: runtime.value,
+      runtimes: runtimes.value,
       extras,
       remoteScouts: remoteScouts.value,
     },
@@ -219,10 +219,11 @@ function warnUnsentHeaders(): void {
 
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
 async function packAndLaunch(launchContext: LaunchContext, isInterrupted: () => boolean): Promise<void> {
+  const { runtimes, extras } = launchContext;
   const outPath = join(launchContext.runFolder, 'program.tar.gz');
   const built = await builtProgram(launchContext.runFolder);
   const packed = built.ok
-    ? await packProgram({ distFolder: built.value, runtimePath: launchContext.runtimePath, extras: launchContext.extras.parts, outPath })
+    ? await packProgram({ distFolder: built.value, runtimes, isForInstances: true, extras: extras.parts, outPath })
     : built;
   if (!packed.ok) return finishWithProblems(packed.problems);
   if (isInterrupted()) {
@@ -391,19 +392,13 @@ const requestContext = ({ clouds, runId, flags, lifeMs, extras }: LaunchContext,
   extraJoinArgs: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactArgs(flags), ...outputArgs(flags)],
 });
 
-/** Validates the requests with the providers before the program is packed and the seed starts, and therefore without user data. */
-async function validateWithProviders(
-  clouds: OpenClouds,
-  requests: readonly InstanceRequest[],
-  flags: LaunchFlags,
-): Promise<readonly Problem[]> {
-  const parts = requests.map((request, index) => {
+/** Returns the requests as they are checked before the program is packed and the seed starts, and therefore without user data. */
+const draftParts = (requests: readonly InstanceRequest[], flags: LaunchFlags): FleetPart[] =>
+  requests.map((request, index) => {
     const launchRequest = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
     const bundlePort = request.isCommittee ? (flags.bundlePort ?? BUNDLE_PORT) : undefined;
     return { cloud: request.cloud, request: { ...launchRequest, bundlePort, joinsAt: joinAddressOf(requests, flags.host) } };
   });
-  return validateParts((name) => clouds.cloudOf(name), parts);
-}
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
 export function command(argv: readonly string[] = []): Command {

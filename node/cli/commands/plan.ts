@@ -90,7 +90,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
-  for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch from this computer would fail: ${message}`);
+  for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch would fail: ${message}`);
   const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
   if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
   const targets = targetsOf(scenario);

@@ -15,6 +15,7 @@ import { type GateFlags, gateOptions, type RunGate } from '../../app/history/gat
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { BUNDLE_PORT } from '../../app/launch/ports.ts';
 import { offerDuringRun, offerProgram } from '../../app/launch/program-offer.ts';
+import { type ArchFlag, archOption } from '../../app/options/arch-option.ts';
 import { openVerifiedStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
@@ -47,6 +48,7 @@ interface Flags extends RunFlags, GateFlags, HostsFlag, SwarmFlags {
   readonly scenario?: string;
   readonly maxCost?: number;
   readonly joinCommand?: true;
+  readonly arch?: ArchFlag['arch'];
   readonly bundlePort?: number;
 }
 
@@ -187,6 +189,7 @@ export function command(): Command {
         .argParser(wholeNumber(0, 65_535))
         .implies({ joinCommand: true }),
     )
+    .addOption(archOption('the download of --join-command').implies({ joinCommand: true }))
     .option('--data <folder>', 'data folder of this node; if its run is still in progress, the seed rejoins it')
     .addOption(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)').argParser(durationArgument))
     .addOption(joinWithinOption())

@@ -7,6 +7,7 @@ import { url as debuggerUrl } from 'node:inspector';
 import { availableParallelism, totalmem } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { beforeUserCode, positionInStack, type SourcePosition } from '../../api/user-code.ts';
+import { hasProcfs } from '../../base/programs/process-status.ts';
 
 export interface CodeProblem {
   readonly kind: 'blocked' | 'memory' | 'exit';
@@ -52,7 +53,7 @@ setInterval(() => {
   const beat = Atomics.load(beats, 0);
   missed = beat === lastBeat ? missed + 1 : 0;
   lastBeat = beat;
-  if (process.memoryUsage.rss() > bytesMax) interrupt('memory');
+  if (bytesMax !== null && process.memoryUsage.rss() > bytesMax) interrupt('memory');
   else if (missed >= checksMax)
     for (let delayMs = 0; delayMs < ${CHECK_MS}; delayMs += ${CHECK_MS / INTERRUPTS_PER_CHECK}) setTimeout(interrupt, delayMs, 'blocked');
 }, ${CHECK_MS});`;
@@ -99,7 +100,9 @@ function start({ blockedMsMax, memoryMbText, onProblem }: CodeWatchdogInit): voi
     Atomics.add(beats, 0, 1);
     position = null;
   }, CHECK_MS).unref();
-  const workerData = { beats, checksMax: blockedMsMax / CHECK_MS, bytesMax: process.memoryUsage.rss() + memoryMb * BYTES_PER_MB };
+  // On Linux, Node reads the size of the process from /proc.
+  const bytesMax = process.platform === 'linux' && !hasProcfs() ? null : process.memoryUsage.rss() + memoryMb * BYTES_PER_MB;
+  const workerData = { beats, checksMax: blockedMsMax / CHECK_MS, bytesMax };
   const thread = new Worker(THREAD_SOURCE, { eval: true, execArgv: [], workerData });
   // Without the thread, the node still kills a silent worker.
   thread.on('error', () => {}).unref();

@@ -129,8 +129,7 @@ describe('instance boot', () => {
   it('downloads with the local Node if there is neither curl nor wget, and otherwise says so at once', async () => {
     const sha256 = makeBundle(0);
     rmSync(pathTo('bin', 'curl'));
-    for (const name of 'sh mkdir date sha256sum wc rm tar gzip cat tail'.split(' '))
-      symlinkSync(findExecutable(name) as string, pathTo('bin', name));
+    for (const name of 'sh mkdir date wc rm tar gzip cat tail'.split(' ')) symlinkSync(findExecutable(name) as string, pathTo('bin', name));
     const bundle = { path: pathTo('bundle'), sha256, sizeBytes: statSync(pathTo('bundle')).size };
     const server = unwrap(await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: 'token', machines: 1 }));
     const config = bootConfig({ bundleSha256: sha256, bundleUrls: [`http://127.0.0.1:${server.port}${server.path}`] });

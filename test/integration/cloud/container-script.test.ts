@@ -18,7 +18,7 @@ it.skipIf(python.isMissing)(python.title('downloads with python3, logs, and exit
   const folder = mkdtempSync(join(tmpdir(), 'quilt-container-script-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const name of ['bin', 'runtime']) mkdirSync(join(folder, name));
-  for (const name of ['python3', 'mkdir', 'rm', 'wc', 'sha256sum', 'sleep']) {
+  for (const name of ['python3', 'mkdir', 'rm', 'wc', 'sleep']) {
     const path = execFileSync('/bin/sh', ['-c', `command -v ${name}`]);
     symlinkSync(path.toString().trim(), join(folder, 'bin', name));
   }

@@ -14,7 +14,7 @@ import { unwrap } from '../../support/unwrap.ts';
 
 const curl = needs('curl');
 
-async function offer({ platform = `${type()} ${machine()}`, scriptPrefix = '' } = {}) {
+async function offer({ platforms = ['Linux vax', `${type()} ${machine()}`], scriptPrefix = '' } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-line-'));
   const home = join(folder, 'a home');
   for (const path of [home, join(folder, 'runtime')]) mkdirSync(path);
@@ -24,7 +24,7 @@ async function offer({ platform = `${type()} ${machine()}`, scriptPrefix = '' } 
   execFileSync('tar', ['-czf', path, '-C', folder, 'quilt-swarm', 'runtime']);
   const bytes = readFileSync(path);
   const bundle = { path, sha256: sha256Hex(bytes), sizeBytes: bytes.length };
-  const script = joinScript(bundle, platform);
+  const script = joinScript(bundle, ...platforms);
   const server = unwrap(
     await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: 'token', machines: 1, joinScript: scriptPrefix + script }),
   );
@@ -63,7 +63,7 @@ describe.skipIf(curl.isMissing)(curl.title('the join command'), { timeout: 60_00
   });
 
   it('refuses another architecture before the download', async () => {
-    const { run, base, server } = await offer({ platform: 'Linux vax' });
+    const { run, base, server } = await offer({ platforms: ['Linux vax'] });
     expect(await run()).toEqual(refusal(`${base}\\S+ is for Linux vax, but this machine is`));
     expect(server.counters().bytes).toBe(0);
   });

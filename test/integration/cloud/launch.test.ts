@@ -12,9 +12,10 @@ import type { Cloud } from '../../../bootstrap/cloud.ts';
 import { bootScript } from '../../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
 import { readLocalInstances, signalLocalInstance } from '../../../bootstrap/clouds/local/instance.ts';
+import { isProcessAlive } from '../../../node/base/programs/process-status.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
-import { needs } from '../../support/prerequisites.ts';
+import { needs, needsCapability } from '../../support/prerequisites.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
@@ -30,7 +31,12 @@ beforeAll(() => linkProgram(programFolder), BUILD_MS_MAX);
 afterAll(() => rmSync(programFolder, { recursive: true, force: true }));
 let folder: string;
 let started: ChildProcess[];
+/** A command under which the program runs. */
+let wrapper: string[];
 let environment: Record<string, string>;
+
+const WITHOUT_PROC = join(import.meta.dirname, '../../../tools/lab/without-proc.sh');
+const namespaces = needsCapability(() => (spawnSync(WITHOUT_PROC, ['true']).status === 0 ? '' : 'needs a mount namespace'), 'unshare');
 
 let target: Server;
 
@@ -98,7 +104,8 @@ interface StartedProcess {
 }
 
 function startIn(cwd: string, args: readonly string[]): StartedProcess {
-  const child = spawn(process.execPath, [entry, ...args], {
+  const [command = '', ...words] = [...wrapper, process.execPath, entry, ...args];
+  const child = spawn(command, words, {
     cwd,
     env: { ...process.env, ...environment, XDG_STATE_HOME: join(folder, 'state'), QUILT_LOCAL_MACHINES: join(folder, 'machines') },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -121,6 +128,7 @@ beforeEach(async () => {
   await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));
   folder = mkdtempSync(join(tmpdir(), 'quilt-launch-'));
   started = [];
+  wrapper = [];
   environment = thinRuntimeEnvironment();
 });
 afterEach(async () => {
@@ -302,6 +310,19 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const message = `run ${runId}: nothing is left in local eu`;
     expect(await startIn(programFolder, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(message) });
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
+  });
+
+  it.skipIf(namespaces.isMissing)(namespaces.title('starts, finds and terminates its instances without /proc'), async () => {
+    wrapper = [WITHOUT_PROC];
+    writeFileSync(join(folder, 'long.yaml'), scenario(600));
+    const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '1');
+    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, START_MS_MAX);
+    expect(await countRunning(await openLocal()), output()).toBe(2);
+    child.kill('SIGKILL');
+    await ended;
+    const instances = readLocalInstances(join(folder, 'machines'));
+    expect(await start('reap', instances[0]?.runId ?? '').ended).toMatchObject({ code: 0 });
+    await until('the instances have exited', () => !instances.some(({ pid }) => isProcessAlive(pid)));
   });
 
   it('reports invalid arguments before starting anything', async () => {

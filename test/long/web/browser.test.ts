@@ -15,7 +15,7 @@ import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { endpointCompliance } from '../../compliance/endpoint.ts';
 import { createEndpointHarness } from '../../compliance/endpoint-harness.ts';
 import { type MisbehavingServer, startMisbehavingServer } from '../../compliance/misbehaving-server.ts';
-import { needs } from '../../support/prerequisites.ts';
+import { linux, needs } from '../../support/prerequisites.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
@@ -127,18 +127,21 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: SWARM_TIMEOUT_M
       .filter((line) => pattern.test(line))
       .map((line) => Number.parseInt(line, 10));
 
-  it('whose Chromium dies in a step counts as a generator error, and the next session gets a new Chromium', async () => {
-    const behavior = { url: `${origin}/form`, steps: [{ click: 'button' }, { wait: '#never' }], flags: [`--of-kit=${kit.folder}`] };
-    const harness = await createEndpointHarness(type, type.options.parse(behavior), [origin]);
-    onTestFinished(harness.close);
-    for (const count of [1, 2]) {
-      const { ended } = harness.run(1_000);
-      await until('it has clicked', () => beacons.length === count, SWARM_TIMEOUT_MS);
-      process.kill(pidsMatching(/^\d+ \S*chrom.*--of-kit/)[0]!, 'SIGKILL');
-      await ended;
-    }
-    expect(harness).toMatchObject({ failures: [], broken: Array(2).fill(expect.stringMatching(/^browser-crashed/)) });
-  });
+  it.skipIf(linux.isMissing)(
+    linux.title('whose Chromium dies in a step counts as a generator error, and the next session gets a new Chromium'),
+    async () => {
+      const behavior = { url: `${origin}/form`, steps: [{ click: 'button' }, { wait: '#never' }], flags: [`--of-kit=${kit.folder}`] };
+      const harness = await createEndpointHarness(type, type.options.parse(behavior), [origin]);
+      onTestFinished(harness.close);
+      for (const count of [1, 2]) {
+        const { ended } = harness.run(1_000);
+        await until('it has clicked', () => beacons.length === count, SWARM_TIMEOUT_MS);
+        process.kill(pidsMatching(/^\d+ \S*chrom.*--of-kit/)[0]!, 'SIGKILL');
+        await ended;
+      }
+      expect(harness).toMatchObject({ failures: [], broken: Array(2).fill(expect.stringMatching(/^browser-crashed/)) });
+    },
+  );
 
   function startRun(behavior: object, duration: string) {
     const group = {
@@ -166,7 +169,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: SWARM_TIMEOUT_M
     expect(beacons).toContain('real48');
   });
 
-  it('is gone after kill -9 of its worker, even when Chromium hangs', async () => {
+  it.skipIf(linux.isMissing)(linux.title('is gone after kill -9 of its worker, even when Chromium hangs'), async () => {
     startRun({ steps: [{ click: 'button' }] }, '60s');
     await until('the page has loaded', () => beacons.length > 0, SWARM_TIMEOUT_MS);
     const chromiums = pidsMatching(/^\d+ \S*chrom/);

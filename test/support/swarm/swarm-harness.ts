@@ -2,10 +2,11 @@
 // a user runs them, and status requests over the nodes' control sockets. All started processes are killed on close.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { processOf, trySignal } from '../../../node/faults/scout/processes.ts';
+import { hasProcfs, isProcessAlive } from '../../../node/base/programs/process-status.ts';
+import { processOf, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { sendControlRequest, socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
@@ -109,8 +110,15 @@ function summarizeStatus({ node: author, phase, sinceT0Ms, term, board, nodes }:
 /** Environment variable set for every started process, so that it can be found regardless of its name. */
 export const HARNESS_VARIABLE = 'QUILT_TEST_KIT';
 
+/** Without /proc, only the nodes can be found, by their PID files. */
+function nodesBelow(folder: string): string[] {
+  const nodes = globSync('**/pid', { cwd: folder }).map((path) => ({ path, pid: Number(readTextOrEmpty(join(folder, path))) }));
+  return nodes.filter(({ pid }) => isProcessAlive(pid)).map(({ pid, path }) => `${pid} ${dirname(path)}`);
+}
+
 /** Returns the processes started by the harness with this folder, or with the folder in their command line. */
 function processesWith(harnessFolder: string): string[] {
+  if (!hasProcfs()) return nodesBelow(harnessFolder);
   const found: string[] = [];
   for (const name of readdirSync('/proc')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;

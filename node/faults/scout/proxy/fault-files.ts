@@ -4,6 +4,7 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { hasProcfs } from '../../../base/programs/process-status.ts';
 import type { HostChange } from '../../fault.ts';
 import { type HostClock, messageOf } from '../host-runtime.ts';
 import { addressText, type ProxyDefinition, proxyText } from './definition.ts';
@@ -25,8 +26,7 @@ const HITS_SUFFIX = '.hits';
 const HITS_INTERVAL_MS = 50;
 
 /** Scouts can share a journal, but only one of them can listen on an address of a network namespace. */
-const keyOf = ({ listen }: ProxyDefinition): string =>
-  `${process.platform === 'linux' ? readlinkSync('/proc/self/ns/net') : ''} ${addressText(listen)}`;
+const keyOf = ({ listen }: ProxyDefinition): string => `${hasProcfs() ? readlinkSync('/proc/self/ns/net') : ''} ${addressText(listen)}`;
 
 export function proxyChange(
   name: string,

@@ -1,12 +1,13 @@
-// Tests that ssh hosts with a different OS or architecture get no load. The hosts are mocks that respond like `uname`.
+// Tests that ssh hosts with an unsupported OS or architecture get no load. The hosts are mocks that respond like `uname`.
 
 import { machine } from 'node:os';
 import { describe, expect, it } from 'vitest';
+import { defaultArchitecture } from '../../../../../bootstrap/bundle/platform.ts';
 import type { CloudLaunchRequest } from '../../../../../bootstrap/cloud.ts';
 import { PLATFORM_SCRIPT } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
 import { createSshCloud } from '../../../../../bootstrap/clouds/ssh/index.ts';
 
-const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: `Linux ${machine()}` };
+const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: 'Linux x86_64' };
 const hosts = Object.keys(PLATFORMS).map((name) => ({ name, host: name, user: null, port: 22, cores: null, labels: {}, folder: 'x' }));
 const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program) => {
   if (program === PLATFORM_SCRIPT) return { lines: [PLATFORMS[name] ?? ''], error: null };
@@ -46,4 +47,13 @@ describe('ssh hosts that cannot run the program', () => {
   it('are reported by doctor', async () => {
     expect((await cloud.check?.('lab'))?.map(({ isOk }) => isOk)).toEqual([false, false, true]);
   });
+});
+
+it('uses hosts of a second architecture if they are needed or requested', async () => {
+  const pool = ['aarch64', 'x86_64'].map((name) => ({ ...hosts[0]!, name }));
+  const mixed = createSshCloud(new Map([['lab', pool]]), async ({ name }) => ({ lines: [`Linux ${name}`], error: null }));
+  expect(await mixed.hostArchitectures?.(launchRequest(1))).toEqual([defaultArchitecture()]);
+  expect(await mixed.hostArchitectures?.(launchRequest(2))).toEqual(['arm64', 'amd64']);
+  expect(await mixed.hostArchitectures?.({ ...launchRequest(1), arch: 'arm64' })).toEqual(['arm64']);
+  expect(await mixed.validate({ ...launchRequest(2), arch: 'arm64' })).toMatchObject([{ code: 'QUILT_SSH_PLATFORM' }]);
 });
