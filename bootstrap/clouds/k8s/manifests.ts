@@ -1,6 +1,7 @@
 // The two objects of a launch request: an indexed Job, and a Secret with the boot script, which holds the ticket. The Job
 // has a deadline and a time to live, and owns its pods and the Secret, so Kubernetes removes everything without the launcher.
 
+import { defaultArchitecture } from '../../bundle/platform.ts';
 import { type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
 import { parsePodType } from '../../pod-request.ts';
 import type { Job } from './api.ts';
@@ -99,8 +100,8 @@ function podTemplateOf(request: JobRequest): { metadata: object; spec: Fields } 
       automountServiceAccountToken: false,
       enableServiceLinks: false,
       terminationGracePeriodSeconds: GRACE_S,
-      // The pods run this computer's Node binary.
-      nodeSelector: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': process.arch === 'x64' ? 'amd64' : process.arch },
+      // The program is packed for this architecture.
+      nodeSelector: { 'kubernetes.io/os': 'linux', 'kubernetes.io/arch': request.arch ?? defaultArchitecture() },
       topologySpreadConstraints: [{ ...peersIn('kubernetes.io/hostname'), maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway' }],
       // Zones are not a second constraint, because the scheduler ignores all constraints on nodes that lack the label of one.
       affinity: {
