@@ -116,7 +116,7 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
   it('continues a flap in the replacement of its container', async () => {
     start('extra');
     onTestFinished(() => void podman('rm', '--force', '--time=0', 'extra'));
-    const injection = await applied('flap', { down: '1s', up: '500ms', within: 'extra' });
+    const injection = await applied('flap', { down: '1s', up: '500ms', interfaces: 'lo', within: 'extra' });
     podman('rm', '--force', '--time=0', 'extra');
     start('extra');
     await until('the replacement has an outage', () => inside('extra', 'nft', 'list', 'tables').stdout.includes('quilt_'), 60_000);
