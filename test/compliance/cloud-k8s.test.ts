@@ -152,6 +152,12 @@ describe('a launch in Kubernetes', () => {
     return { cluster, cloud: opened.value };
   }
 
+  it.each(['amd64', 'arm64'] as const)('selects nodes by arch=%s', async (arch) => {
+    const { cluster, cloud } = await withPodSpec('{}');
+    await cloud.launch({ ...request, arch }, new AbortController().signal);
+    expect(cluster.objects.jobs).toMatchObject([{ spec: { template: { spec: { nodeSelector: { 'kubernetes.io/arch': arch } } } } }]);
+  });
+
   it('adds the fields of QUILT_K8S_POD_SPEC to its own', async () => {
     const { cluster, cloud } = await withPodSpec('{"nodeSelector":{"pool":"load"},"tolerations":[{"key":"load"}]}');
     await cloud.launch(request, new AbortController().signal);

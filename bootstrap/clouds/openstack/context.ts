@@ -88,6 +88,7 @@ interface ImageRow {
   /** File size in bytes. */
   readonly size?: number | null;
   readonly created_at?: string;
+  readonly architecture?: string;
 }
 
 export interface GlanceImage {
@@ -99,11 +100,13 @@ export interface GlanceImage {
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 /** Name patterns of images with cloud-init, in order of preference. Image names vary by provider. */
 const DEFAULT_IMAGES = [/ubuntu.*24\.04/i, /debian.*\b1[2-9]\b/i, /ubuntu.*22\.04/i, /noble|bookworm|trixie/i];
-const UNSUITABLE_IMAGE = /arm64|aarch64|kubernetes|minimal|gpu|nvidia|windows/i;
+const ARM_IMAGE = /arm64|aarch64/i;
+const UNSUITABLE_IMAGE = /kubernetes|minimal|gpu|nvidia|windows/i;
 
 export async function findImage(
   { api, provider, settings }: OpenStackContext,
   requested: string | null,
+  arch: CloudLaunchRequest['arch'] = 'amd64',
 ): Promise<OpenStackResult<GlanceImage>> {
   const wanted = requested ?? settings.image;
   const byName: Record<string, string> = wanted === null ? {} : { name: wanted };
@@ -117,14 +120,16 @@ export async function findImage(
   const rows = await api.list<ImageRow>({ service: 'image', path: '/images', query, action }, 'images');
   if (!rows.ok) return rows;
   const newestFirst = [...rows.value].sort((one, other) => (other.created_at ?? '').localeCompare(one.created_at ?? ''));
-  const usable = newestFirst.filter(({ name = '' }) => wanted !== null || !UNSUITABLE_IMAGE.test(name));
+  const isSuitable = ({ name = '', architecture = '' }: ImageRow): boolean =>
+    !UNSUITABLE_IMAGE.test(name) && ARM_IMAGE.test(`${name} ${architecture}`) === (arch === 'arm64');
+  const usable = newestFirst.filter((row) => wanted !== null || isSuitable(row));
   const found =
     wanted !== null
       ? usable[0]
       : DEFAULT_IMAGES.map((pattern) => usable.find(({ name = '' }) => pattern.test(name))).find((each) => each !== undefined);
   if (found !== undefined) return { ok: true, value: imageOf(found) };
   const candidates = [...new Set(newestFirst.map(({ name = '' }) => name))].slice(0, 10).join(', ');
-  const message = wanted === null ? 'found no current Debian or Ubuntu image' : `no image '${wanted}'`;
+  const message = wanted === null ? `found no current Debian or Ubuntu image for ${arch}` : `no image '${wanted}'`;
   return {
     ok: false,
     error: openStackError(
@@ -149,7 +154,7 @@ export async function resolveLaunchResources(
 ): Promise<OpenStackResult<LaunchResources & { readonly floatingNetwork: string | null }>> {
   const [flavors, image, networks] = await Promise.all([
     findFlavors(context, request.machineTypes),
-    findImage(context, request.image),
+    findImage(context, request.image, request.arch),
     findNetworks(context),
   ]);
   if (!flavors.ok) return flavors;

@@ -18,6 +18,7 @@ import { policyViolationOf } from '../../../node/faults/scout/fault-policy.ts';
 import { FaultProxy } from '../../../node/faults/scout/proxy/fault-proxy.ts';
 import { faultType } from '../../../node/faults/types/proxy.ts';
 import { faultOf, inject, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { linux } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
 const HOST = '127.0.0.1';
@@ -132,7 +133,7 @@ it('counts no hits until an upstream that has only been unreachable is reached',
   expect([await ask(open()), await refusedHits()]).toEqual(['ping', 1]);
 });
 
-it('applies, counts and heals faults through the journal', async () => {
+it.skipIf(linux.isMissing)(linux.title('applies, counts and heals faults through the journal'), async () => {
   const { listen, upstream } = await startUpstream();
   const journal = mkdtempSync(join(tmpdir(), 'quilt-proxy-'));
   const proxies = { store: { listen: listen.port, upstream: `${HOST}:${upstream.port}` } };

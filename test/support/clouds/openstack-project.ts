@@ -68,7 +68,9 @@ export const FLAVORS = [
   { id: 'general1-4', name: '4 GB General Purpose v1', vcpus: 4, ram: 4096, disk: 80 },
 ];
 export const IMAGE_ID = '6a1f8b1e-2f7d-4f0c-9b52-0a1fd3f1c001';
+export const ARM_IMAGE_ID = '6a1f8b1e-2f7d-4f0c-9b52-0a1fd3f1c005';
 export const IMAGES = [
+  { id: ARM_IMAGE_ID, name: 'Debian 12', architecture: 'aarch64', created_at: '2026-04-01T00:00:00Z' },
   { id: '6a1f8b1e-2f7d-4f0c-9b52-0a1fd3f1c003', name: 'Windows Server 2022', created_at: '2026-03-01T00:00:00Z' },
   { id: IMAGE_ID, name: 'Debian 12 (Bookworm)', created_at: '2026-02-01T00:00:00Z' },
   { id: '6a1f8b1e-2f7d-4f0c-9b52-0a1fd3f1c002', name: 'Debian 12 (Bookworm)', created_at: '2025-02-01T00:00:00Z' },

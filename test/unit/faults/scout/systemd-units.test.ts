@@ -9,7 +9,7 @@ import type { HostProbe } from '../../../../node/faults/fault.ts';
 import { findProcesses, isInUnit } from '../../../../node/faults/scout/processes.ts';
 import { unitStopBlocker } from '../../../../node/faults/scout/systemd-units.ts';
 import { undoAll } from '../../../../node/faults/scout/undo.ts';
-import { needsRoot } from '../../../support/prerequisites.ts';
+import { linux, needsAll, needsRoot } from '../../../support/prerequisites.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-units-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -46,7 +46,7 @@ it('a unit that recovers only briefly is reported as stuck', async () => {
   expect((await undoAll([{ what: 'db', make: [], undo: [], isGone: { noFile }, lookAgainMs: 500 }], runtime)).is).toBe('stuck');
 });
 
-const root = needsRoot();
+const root = needsAll(linux, needsRoot());
 it.skipIf(root.isMissing)(root.title("a user's symlink to root's pid file matches no process"), () => {
   const child = spawn('sleep', ['60']);
   onTestFinished(() => void child.kill());

@@ -15,7 +15,7 @@ import {
   regionOf,
   typeOfKind,
 } from '../../../../support/clouds/openstack-harness.ts';
-import { IMAGE_ID, type Json, novaError, OpenStackError } from '../../../../support/clouds/openstack-project.ts';
+import { ARM_IMAGE_ID, IMAGE_ID, type Json, novaError, OpenStackError } from '../../../../support/clouds/openstack-project.ts';
 
 const neverAborted = new AbortController().signal;
 let fake: FakeOpenStack;
@@ -66,6 +66,11 @@ describe('an instance', () => {
     expect(instances.length).toBe(1);
     expect(postedServer()).toMatchObject({ block_device_mapping_v2: [{ uuid: IMAGE_ID, delete_on_termination: true, volume_size: 20 }] });
     expect(postedServer()).not.toHaveProperty('imageRef');
+  });
+
+  it('gets an Arm image with arch=arm64', async () => {
+    await launch({ count: 1, arch: 'arm64' });
+    expect(postedServer()).toMatchObject({ imageRef: ARM_IMAGE_ID });
   });
 
   it('boots from a volume large enough for its image, even if the image has no minimum disk size', async () => {
