@@ -3,6 +3,7 @@
 
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { KEY_ID } from '../../support/clouds/ec2.ts';
 import { type Ec2Harness, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
@@ -66,7 +67,7 @@ describe('AWS', () => {
     const harness = await createSwarmHarness();
     onTestFinished(() => harness.close());
     ec2.account.routeTables.set(SUBNET, [nat]);
-    ec2.fake.dateBy(Date.now);
+    ec2.fake.dateBy(wallNowMs);
     const login = { AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'not-a-secret', AWS_EC2_METADATA_DISABLED: 'true' };
     Object.assign(harness.environment, login, { AWS_ENDPOINT_URL: ec2.fake.url, QUILT_AWS_SUBNET: SUBNET });
     const file = harness.scenario('private', { holdS: 1 });
