@@ -9,6 +9,7 @@
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
 import { GB_BYTES } from '../node/results/aggregate/spending.ts';
+import { plural } from '../node/stats/units.ts';
 import type { Market } from './cloud.ts';
 import type { PriceTable } from './prices/table.ts';
 import { addressUsd, diskUsdPerHour, egressBytes, hoursUsd } from './prices.ts';
@@ -138,7 +139,8 @@ export function unmetRequirements(parts: readonly MixPart[], requirements: MixRe
   if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) violations.push('no negative counts');
   if (sum(coresOf) < requirements.cores) violations.push(`${requirements.cores} cores`);
   if (sum(endpointsOf) < requirements.endpoints) violations.push(`${requirements.endpoints} endpoints`);
-  if (sum(({ machines }) => machines) > requirements.machinesMax) violations.push(`at most ${requirements.machinesMax} instances`);
+  if (sum(({ machines }) => machines) > requirements.machinesMax)
+    violations.push(`at most ${plural(requirements.machinesMax, 'instance')}`);
   if (parts.some(({ offer, machines, endpoints }) => endpoints > offer.endpointsMax * machines))
     violations.push('endpoint capacity per instance');
   const spot = parts.filter(({ offer }) => offer.market === 'spot');
@@ -231,7 +233,7 @@ function infeasibleProblem(offers: readonly MixOffer[], { machinesMax, areas }: 
   );
   const message =
     areaWithoutOffers === undefined
-      ? `no mix of ${offers.length} offers meets the requirements with at most ${machinesMax} instances`
+      ? `no mix of ${offers.length} offers meets the requirements with at most ${plural(machinesMax, 'instance')}`
       : `no instance type is available in ${areaWithoutOffers.name} (${areaWithoutOffers.regions.join(', ')})`;
   return {
     code: 'QUILT_MIX_NONE',

@@ -5,6 +5,7 @@
 // limits the whole teardown. Anything left is reported and stays in the record for `reap`.
 
 import type { Problem } from '../node/base/errors.ts';
+import { plural } from '../node/stats/units.ts';
 import type { Cloud, CloudError, InstanceFilter } from './cloud.ts';
 import { isAlive } from './cloud.ts';
 import { cloudOf, type FleetComponents, type FleetRecord, type FleetRegion } from './fleet-record.ts';
@@ -128,6 +129,6 @@ const isFatal = (problems: readonly (Problem & Partial<CloudError>)[]): boolean 
 
 function reasonOf({ alive, problems: [first] }: PollResult, lateMs: number): string {
   if (first !== undefined) return first.message;
-  if (alive > 0) return `${alive} instances are shutting down`;
+  if (alive > 0) return `${plural(alive, 'instance')} ${alive === 1 ? 'is' : 'are'} shutting down`;
   return `its launch was interrupted, and an instance may be listed late: polling for ${Math.ceil(Math.max(0, lateMs) / 60_000)} more minutes`;
 }
