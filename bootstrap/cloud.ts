@@ -61,6 +61,8 @@ export interface CloudLaunchRequest extends InstancePolicy {
   /** In order of preference: the first is the requested type, and the next is tried when one has no capacity. */
   readonly machineTypes: readonly string[];
   readonly count: number;
+  /** True if the run may start without some of these instances, so a foreseeable shortfall need not refuse the request. */
+  readonly mayBePartial?: boolean;
   /** The provider's image name. Null selects the default, a current Debian or Ubuntu with cloud-init. */
   readonly image: string | null;
   /** Text of cloud-init user data, before any encoding. */
@@ -181,6 +183,9 @@ export interface Tunnel {
   lastError(): string | null;
 }
 
+/** A whole boot, with the kernel's messages, has about half as many lines. */
+export const BOOT_LOG_LINES_MAX = 2000;
+
 export interface Cloud {
   /** True if `list` is strongly consistent, so a single empty list proves that no instance remains. */
   readonly hasConsistentList?: boolean;
@@ -201,6 +206,8 @@ export interface Cloud {
    * never reports reasons.
    */
   readonly terminationReasons?: (region: string, ids: readonly string[]) => Promise<Result<ReadonlyMap<string, string>>>;
+  /** Returns the end of an instance's serial console, or of its boot script's output. The text may contain secrets. */
+  readonly bootLog?: (instance: Pick<Instance, 'id' | 'region' | 'runId'>) => Promise<Result<string>>;
   /** Lists the addresses, groups and disks of all quilt-swarm runs in the region. Absent if the provider only has instances. */
   readonly listNetworkResources?: (region: string) => Promise<Result<readonly NetworkResource[]>>;
   /**

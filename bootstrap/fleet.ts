@@ -36,6 +36,8 @@ export interface FleetOptions {
   readonly unsuitableReason?: (instances: readonly Instance[]) => string | null;
   /** Appended to the hint when too few instances start. */
   readonly hint?: string;
+  /** Called when too few instances have started, while they can still be inspected. It must not reject. */
+  readonly beforeRollback?: (record: FleetRecord) => Promise<void>;
   /** Called every second while requests are pending. Returns whether to continue without waiting for them. */
   readonly mayProceed?: (open: readonly FleetPart[], instances: readonly Instance[]) => boolean;
 }
@@ -49,7 +51,7 @@ export async function launchFleet(
   parts: readonly FleetPart[],
   instancesMin: number,
   signal: AbortSignal,
-  { earlier, unsuitableReason, hint, mayProceed }: FleetOptions = {},
+  { earlier, unsuitableReason, hint, mayProceed, beforeRollback }: FleetOptions = {},
 ): Promise<Result<Fleet>> {
   const terminateEarlier = async (): Promise<readonly Problem[]> => (earlier === undefined ? [] : terminateFleet(components, earlier));
   const rethrow = async (error: unknown): Promise<never> => {
@@ -57,13 +59,9 @@ export async function launchFleet(
     throw error;
   };
   const baseRecord = fleetRecordOf(parts);
-  const validationErrors = await validateParts((name) => cloudOf(components, name), parts).catch(rethrow);
+  const validationErrors = await checkParts(components, parts).catch(rethrow);
   const runIdProblems = earlier === undefined ? await checkRunIdUnused(components, baseRecord) : [];
-  const clockProblems = baseRecord.places.flatMap(
-    (fleetRegion) => checkClockSkew(fleetRegion, cloudOf(components, fleetRegion.cloud)) ?? [],
-  );
-  if (validationErrors.length + runIdProblems.length + clockProblems.length > 0)
-    return fail(...validationErrors, ...runIdProblems, ...clockProblems, ...(await terminateEarlier()));
+  if (validationErrors.length + runIdProblems.length > 0) return fail(...validationErrors, ...runIdProblems, ...(await terminateEarlier()));
   const earlierRegions = earlier?.places ?? [];
   const newRegions = baseRecord.places.filter(
     ({ cloud, region }) => !earlierRegions.some((each) => each.cloud === cloud && each.region === region),
@@ -94,6 +92,7 @@ export async function launchFleet(
   const { record: launched, instances, errors } = await submitted.answered;
   const shortfall = instances.length < instancesMin ? `needs ${instancesMin}` : (unsuitableReason?.(instances) ?? null);
   if (!signal.aborted && shortfall === null) return ok({ record: launched, instances, errors });
+  if (!signal.aborted) await beforeRollback?.(launched);
   const teardownProblems = await terminateFleet(components, launched);
   const isRolledBack = teardownProblems.length === 0;
   const problem = signal.aborted
@@ -130,6 +129,14 @@ function submitRequests(components: FleetComponents, parts: readonly FleetPart[]
     return { record: launched, instances: outcomes.flatMap((each) => each.instances), errors: outcomes.flatMap((each) => each.errors) };
   });
   return { open, instances, answered, cancel: () => cancellation.abort() };
+}
+
+/** Returns the providers' objections to the requests and to this computer's clock. */
+export async function checkParts(components: Pick<FleetComponents, 'clouds'>, parts: readonly FleetPart[]): Promise<Problem[]> {
+  const errors = await validateParts((name) => cloudOf(components, name), parts);
+  const clockProblems = fleetRecordOf(parts).places.flatMap((place) => checkClockSkew(place, cloudOf(components, place.cloud)) ?? []);
+  // One policy refuses the committee and the load instances in the same words.
+  return [...new Map(errors.map((error) => [error.message, error])).values(), ...clockProblems];
 }
 
 /** Validates all requests concurrently. Each provider also gets its earlier requests, because they share its quotas. */

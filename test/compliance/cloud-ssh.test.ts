@@ -168,6 +168,23 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
     }));
 
+  it('has the boot log of an instance', () =>
+    withCloud(async (cloud) => {
+      const userData = '#!/bin/sh\nmkdir machine; echo early; echo "the ticket expired" >machine/boot.log; sleep 100\n';
+      const { instances } = await cloud.launch(launchRequest({ userData }), neverAborted);
+      await until('the log is complete', async () => {
+        const log = await cloud.bootLog?.(instances[0]!);
+        return log?.ok === true && log.value === 'early\nthe ticket expired';
+      });
+    }));
+
+  it('refuses hosts by whose clock the run has expired, unless the run may start without them', () =>
+    withCloud(async (cloud) => {
+      const [error] = await cloud.validate(launchRequest({ expiresWallMs: 1 }));
+      expect(error).toMatchObject({ message: expect.stringContaining('the clock of'), hint: expect.stringContaining('NTP') });
+      expect(await cloud.validate(launchRequest({ expiresWallMs: 1, mayBePartial: true }))).toEqual([]);
+    }));
+
   it('chooses by cores and label', () =>
     withCloud(async (cloud) => {
       expect(await cloud.validate(launchRequest({ machineTypes: ['c3'], count: 3 }))).toMatchObject([{ code: 'QUILT_SSH_ORDER' }]);

@@ -13,6 +13,7 @@ const INTRODUCTION = [
   cloud, it gets a second security group or firewall rule in each of its regions, with a name that ends in \`-committee\`. Larger disks are
   requested together with their instances.`,
   'Uploads of artifacts to S3, and volumes with a customer-managed key, need [further policies](../operate/cloud.md).',
+  'The permissions for some checks and for boot logs are [optional](../operate/launch-checks.md#optional-permissions).',
 ];
 
 async function providerBlocks(name: string): Promise<string[]> {

@@ -157,6 +157,8 @@ export interface Ec2Actions {
     input: Paged & { readonly InstanceIds?: readonly string[]; readonly Filters?: readonly Ec2Filter[] };
     output: Page & { readonly Reservations?: readonly { readonly Instances?: readonly Ec2Instance[] | undefined }[] | undefined };
   };
+  /** `Output` is Base64. */
+  GetConsoleOutput: { input: { readonly InstanceId: string; readonly Latest?: boolean }; output: { readonly Output?: string | undefined } };
   TerminateInstances: {
     input: { readonly InstanceIds: readonly string[] };
     output: { readonly TerminatingInstances?: readonly { readonly InstanceId?: string | undefined }[] | undefined };

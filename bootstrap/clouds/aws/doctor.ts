@@ -4,12 +4,12 @@
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
+import { dryRunAddress, dryRunGroup } from './dry-run.ts';
 import { NO_DEFAULT_VPC, SUBNET_HINT } from './errors.ts';
-import { ec2TagsOf, runTagFilters } from './listing.ts';
+import { runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findEc2Network } from './network.ts';
 import { renderPolicy } from './permissions.ts';
 import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
-import { groupNameOf } from './security-group.ts';
 import { accountAttributes, elasticIpQuota } from './validate.ts';
 
 const NO_VPC = 'none';
@@ -62,26 +62,13 @@ async function checkPermissions(call: CallEc2, region: string, foundNetwork: Fou
   const { vpcId, subnets } = foundNetwork.ok ? foundNetwork.value : DEFAULT_NETWORK;
   const [placement] = ec2PlacementsOf(request, subnets);
   if (placement === undefined) throw new Error('the sample launch request has no placement');
-  const tags = ec2TagsOf(request);
   const actionResults: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
     withActionName(
       'RunInstances',
       call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true }),
     ),
-    withActionName(
-      'CreateSecurityGroup',
-      call('CreateSecurityGroup', {
-        GroupName: groupNameOf(request),
-        Description: 'a dry run',
-        ...(vpcId === null ? {} : { VpcId: vpcId }),
-        DryRun: true,
-        TagSpecifications: [{ ResourceType: 'security-group', Tags: tags }],
-      }),
-    ),
-    withActionName(
-      'AllocateAddress',
-      call('AllocateAddress', { Domain: 'vpc', DryRun: true, TagSpecifications: [{ ResourceType: 'elastic-ip', Tags: tags }] }),
-    ),
+    withActionName('CreateSecurityGroup', dryRunGroup(call, request, vpcId)),
+    withActionName('AllocateAddress', dryRunAddress(call, request)),
     withActionName('DescribeInstances', call('DescribeInstances', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
     withActionName('DescribeVolumes', call('DescribeVolumes', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
     withActionName('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: runTagFilters(request.runId), MaxResults: 5 })),

@@ -227,7 +227,7 @@ const NO_PROFILE_HINT =
 
 /** No user policy can override an organization's explicit deny. */
 const DENIED_HINT =
-  'a policy explicitly denies this: usually an organization policy that requires tags (QUILT_AWS_TAGS=NAME=VALUE,...) or restricts regions or instance types';
+  'a policy explicitly denies this: usually an organization policy that requires tags (QUILT_AWS_TAGS=NAME=VALUE,...) or an approved image (,image=ami-... in --on), or restricts regions or instance types';
 const NOT_EC2_HINT = 'another server responded instead of EC2: check for a proxy or firewall, and check AWS_ENDPOINT_URL_EC2';
 /** Matches the SDK's messages for a response that is not in the API's format. */
 const NOT_EC2_RESPONSE = /\$response|Deserialization error/;

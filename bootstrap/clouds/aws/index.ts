@@ -15,9 +15,12 @@ import {
   type LaunchPlan,
   openPortsOf,
 } from '../../cloud.ts';
+import { createNotePrinter } from '../../validation-notes.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
+import { fetchConsoleOutput } from './console-output.ts';
 import { checkEc2Region } from './doctor.ts';
+import { dryRunLaunch } from './dry-run.ts';
 import { toEc2Error } from './errors.ts';
 import { fetchAwsAccountId } from './identity.ts';
 import { launchEc2Instances } from './launch.ts';
@@ -55,6 +58,7 @@ export interface AwsCloudInit extends CloudComponents {
 }
 
 export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetIds = [], ...components }: AwsCloudInit): Cloud {
+  const printNote = createNotePrinter(components);
   const callers = new Map<string, CallEc2>();
   const aheadMs = new Map<string, number>();
   const callerFor = (region: string): CallEc2 => {
@@ -72,12 +76,12 @@ export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetId
       if (templateErrors.length > 0) return templateErrors;
       const network = await findEc2Network(call, request.region, subnetIds);
       if (!network.ok) return [network.error];
-      const networkErrors = await validateEc2Network(call, request, network.value, components);
+      const networkErrors = await validateEc2Network(call, request, network.value, { onProgress: printNote });
       if (networkErrors.length > 0) return networkErrors;
       const errors = await validateEc2Request(call, request, network.value, earlier);
       if (errors.length > 0) return errors;
       const volume = await rootVolumeFor(call, request, settings);
-      return volume.ok ? [] : [volume.error];
+      return volume.ok ? dryRunLaunch({ call, request, network: network.value, rootVolume: volume.value }, printNote) : [volume.error];
     },
     plan: (request) => planOf(request, settings, subnetIds),
     async launch(request, signal) {
@@ -96,6 +100,7 @@ export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetId
       const reasons = await terminationReasons(callerFor(region), ids);
       return reasons.ok ? ok(reasons.value) : fail(reasons.error);
     },
+    bootLog: ({ id, region }) => fetchConsoleOutput(callerFor(region), id),
     listNetworkResources: (region) => listAwsNetworkResources(callerFor(region)),
     terminate: ({ region, runId }, ids, untilWallMs) =>
       terminateRun({ call: callerFor(region), region, runId, ids, ...components, ...(untilWallMs === undefined ? {} : { untilWallMs }) }),

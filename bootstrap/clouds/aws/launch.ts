@@ -17,6 +17,7 @@ import type { AwsNetwork } from './network.ts';
 import { batchesOf, buildRunInstancesInput, clientTokenOf, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
 import { ensureSecurityGroup } from './security-group.ts';
 import { terminateInstances } from './terminate.ts';
+import { fetchOfferedZones } from './validate.ts';
 
 export interface Ec2LaunchOptions extends Pick<CloudComponents, 'wallNowMs' | 'sleep'> {
   readonly call: CallEc2;
@@ -46,7 +47,7 @@ export async function launchEc2Instances(init: Ec2LaunchOptions): Promise<Launch
   const existing = listed.value.filter((instance) => instance.orderId === launchRequest.orderId && isAlive(instance));
 
   const progress: Progress = { exhausted: new Set(), errors: [], isStopped: false, isAmbiguous: false };
-  const placements = ec2PlacementsOf(launchRequest, network.subnets);
+  const placements = await withOfferedZones(init, ec2PlacementsOf(launchRequest, network.subnets));
   const isComplete = existing.length >= launchRequest.count;
   const launched = isComplete
     ? []
@@ -65,6 +66,24 @@ export async function launchEc2Instances(init: Ec2LaunchOptions): Promise<Launch
   const termination = signal.aborted ? { errors: [] } : await terminateInstances(call, addressOutcome.withoutAddress);
   const kept = signal.aborted ? instances : addressOutcome.instances;
   return outcomeOf(launchRequest, kept, { ...progress, errors: [...progress.errors, ...addressOutcome.errors, ...termination.errors] });
+}
+
+/** EC2 fills a call from the one zone that it chooses, so the remainder is requested in each zone that offers the type. */
+async function withOfferedZones(
+  { call, request }: Ec2LaunchOptions,
+  placements: readonly Ec2Placement[],
+): Promise<readonly Ec2Placement[]> {
+  if (placements.some(({ zone }) => zone !== null)) return placements;
+  const offered = await fetchOfferedZones(call, request.machineTypes);
+  if (!offered.ok) return placements;
+  // Local Zones, such as us-west-2-lax-1a, are in other cities and have other prices.
+  const zonesOf = (machineType: string) => (offered.value.get(machineType) ?? []).filter((zone) => zone.slice(0, -1) === request.region);
+  return placements.flatMap((placement) => [
+    placement,
+    ...zonesOf(placement.machineType)
+      .sort()
+      .map((zone) => ({ ...placement, zone, isImplicit: true })),
+  ]);
 }
 
 const uniqueById = (instances: readonly Instance[]): Instance[] => [...new Map(instances.map((each) => [each.id, each])).values()];
@@ -134,7 +153,8 @@ export function placementsExcludedBy(
   placement: Ec2Placement,
   placements: readonly Ec2Placement[],
 ): readonly Ec2Placement[] {
-  if (cause === 'capacity') return [placement];
+  const isUnusableZone = placement.isImplicit === true && (cause === 'invalid' || cause === 'permission');
+  if (cause === 'capacity' || isUnusableZone) return [placement];
   // A quota applies to all zones of a region.
   if (cause === 'quota')
     return placements.filter(({ market, machineType }) => market === placement.market && machineType === placement.machineType);

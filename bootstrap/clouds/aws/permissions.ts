@@ -33,6 +33,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:CreateTags', scope: 'during-create', why: 'tags resources on creation' },
   { action: 'ssm:GetParameters', scope: 'public-parameters', why: 'finds the current image' },
   { action: 'ec2:DescribeInstances', scope: 'any', why: 'lists the instances of a run' },
+  { action: 'ec2:GetConsoleOutput', scope: 'tagged', why: 'saves the boot logs of a failed launch' },
   { action: 'ec2:TerminateInstances', scope: 'tagged', why: 'terminates instances' },
   { action: 'ec2:CreateSecurityGroup', scope: 'any', why: 'one group for the load instances of a run, and one for its committee' },
   { action: 'ec2:DescribeSecurityGroups', scope: 'any', why: 'finds the group of a run' },

@@ -24,6 +24,8 @@ export interface Ec2Placement {
   readonly zone: string | null;
   /** If absent, the zone's default subnet is used. */
   readonly subnetId?: string;
+  /** True for a zone that the user did not name, which may lack a default subnet or be forbidden. */
+  readonly isImplicit?: boolean;
 }
 
 /** Returns all allowed placements in order of preference. An empty `subnets` means the default subnets. */

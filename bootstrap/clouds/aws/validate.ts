@@ -1,13 +1,11 @@
-// Validates a launch request before anything is billed: first offline, then the zones, instance types, image and
-// Elastic IP quota, and finally a dry run of the actual request, which checks permissions and parameters. A dry run
-// does not check capacity or the vCPU quota; those errors appear at launch and trigger the fallback.
+// Validates a launch request before anything is billed: first offline, then the zones, instance types, image and free
+// addresses. The dry runs of dry-run.ts follow.
 
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
 import { isRegion } from './partitions.ts';
-import { buildRunInstancesInput, ec2ImageOf, ec2PlacementsOf } from './run-instances.ts';
 
 /** EC2 allows 16 KB before Base64 encoding. */
 export const EC2_USER_DATA_BYTES_MAX = 16_384;
@@ -69,8 +67,7 @@ export async function validateEc2Request(
     checkImage(call, launchRequest),
     checkAddressQuota(call, launchRequest, earlier),
   ]);
-  const errors = checks.flat();
-  return errors.length > 0 ? errors : dryRun(call, launchRequest, network);
+  return [...checks.flat(), ...checkSubnetSpace(launchRequest, network, earlier)];
 }
 
 async function checkInstanceTypes(
@@ -92,7 +89,7 @@ async function checkInstanceTypes(
 }
 
 /** Returns the zones that offer each instance type. */
-async function fetchOfferedZones(
+export async function fetchOfferedZones(
   call: CallEc2,
   machineTypes: readonly string[],
 ): Promise<Ec2Result<ReadonlyMap<string, readonly string[]>>> {
@@ -159,14 +156,11 @@ export async function accountAttributes(call: CallEc2): Promise<Ec2Result<Readon
   return { ok: true, value: new Map(rows) };
 }
 
-/** Dry-runs one instance at the first placement. EC2 reports success as the error DryRunOperation. */
-async function dryRun(call: CallEc2, launchRequest: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
-  const [placement] = ec2PlacementsOf(launchRequest, subnets);
-  if (placement === undefined) return [];
-  const request = buildRunInstancesInput(launchRequest, placement, null, `dry-run-${launchRequest.runId.slice(0, 40)}`, 1);
-  const result = await call('RunInstances', { ...request, DryRun: true });
-  if (!result.ok && result.error.providerCode === 'DryRunOperation') return [];
-  if (result.ok) return [];
-  const image = ec2ImageOf(launchRequest.image, placement.machineType);
-  return [{ ...result.error, message: `${result.error.message} (dry run of one ${placement.machineType} with ${image})` }];
+/** The default subnets have thousands of addresses, and are not checked. */
+function checkSubnetSpace(request: CloudLaunchRequest, { subnets }: AwsNetwork, earlier: readonly CloudLaunchRequest[]): CloudError[] {
+  const needed = earlier.filter(({ region }) => region === request.region).reduce((sum, { count }) => sum + count, request.count);
+  const free = subnets.reduce((sum, subnet) => sum + subnet.free, 0);
+  if (subnets.length === 0 || request.mayBePartial || needed <= free) return [];
+  const message = `the launch needs ${needed} addresses in ${subnets.map(({ id }) => id).join(', ')}, but only ${free} are free`;
+  return [invalid(message, 'add subnets to QUILT_AWS_SUBNET, or launch fewer, larger instances')];
 }

@@ -22,7 +22,10 @@ export interface Operation {
 
 export interface GceCallOptions {
   readonly method?: 'GET' | 'POST' | 'DELETE';
-  /** Path relative to /compute/v1/. */
+  /** Another Google API, without which the launch can continue. The call gets one short attempt. */
+  readonly advisoryService?: 'orgpolicy' | 'cloudresourcemanager';
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Path relative to /compute/v1/, or to the root of `advisoryService`. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
@@ -80,6 +83,7 @@ const THROTTLED_ATTEMPTS_MAX = { GET: 14, POST: 60, DELETE: 60 };
 const backoffMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
 const THROTTLE_REPORT_INTERVAL_MS = 60_000;
 const CALL_MS_MAX = 60_000;
+const ADVISORY_CALL_MS_MAX = 10_000;
 const POLL_MS = 2_000;
 const POLL_MS_MAX = 5_000;
 /**
@@ -91,6 +95,20 @@ const POLLS_MAX = 150;
 const FAILED_POLLS_MAX = 5;
 const PAGE_SIZE = '500';
 const PAGES_MAX = 200;
+
+/** Google's other APIs differ in the first word of the host name. Any other endpoint receives all calls. */
+function urlOf(endpoint: string, { advisoryService, path, query = {} }: GceCallOptions): URL {
+  const url = new URL(advisoryService === undefined ? `/compute/v1/${path}` : `/${path}`, endpoint);
+  if (advisoryService !== undefined) url.hostname = url.hostname.replace(/^compute(?=.*\.googleapis\.com$)/, advisoryService);
+  for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+  return url;
+}
+
+const headersOf = ({ headers, body }: GceCallOptions, token: string): Record<string, string> => ({
+  ...headers,
+  authorization: `Bearer ${token}`,
+  ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+});
 
 export function createComputeApi(
   endpoint: string,
@@ -118,14 +136,12 @@ export function createComputeApi(
       if (unreachable !== undefined) return { error: { status: null, reason: 'network', message: unreachable.message } };
       return { fatalError: gceCredentialsError(options.action, token.problems) };
     }
-    const url = new URL(`/compute/v1/${options.path}`, endpoint);
-    for (const [name, value] of Object.entries(options.query ?? {})) url.searchParams.set(name, value);
     try {
-      const response = await fetch(url, {
+      const response = await fetch(urlOf(endpoint, options), {
         method: options.method ?? 'GET',
         redirect: 'error',
-        signal: AbortSignal.timeout(CALL_MS_MAX),
-        headers: { authorization: `Bearer ${token.value}`, ...(options.body === undefined ? {} : { 'content-type': 'application/json' }) },
+        signal: AbortSignal.timeout(options.advisoryService === undefined ? CALL_MS_MAX : ADVISORY_CALL_MS_MAX),
+        headers: headersOf(options, token.value),
         ...(options.body === undefined ? {} : { body: JSON.stringify(options.body) }),
       });
       const text = await response.text();
@@ -162,6 +178,7 @@ export function createComputeApi(
         attempts.failed >= ATTEMPTS_MAX ||
         attempts.throttled >= THROTTLED_ATTEMPTS_MAX[method] ||
         isOutOfTime ||
+        options.advisoryService !== undefined ||
         !isTransientGceError(cause, outcome.error)
       )
         return { ok: false, error };

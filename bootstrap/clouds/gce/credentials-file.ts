@@ -11,9 +11,8 @@ import { readFileSync } from 'node:fs';
 import type { AuthClient } from 'google-auth-library';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 
-const SCOPE = 'https://www.googleapis.com/auth/compute';
-/** Scope of the source credentials for impersonation, because generating a token is not a Compute Engine call. */
-const SOURCE_SCOPE = 'https://www.googleapis.com/auth/cloud-platform';
+/** Reading organization policies and impersonating have no narrower scope. The account's roles limit what a token can do. */
+const SCOPE = 'https://www.googleapis.com/auth/cloud-platform';
 const CALL_MS_MAX = 20_000;
 /** Includes the library's retries. */
 const EXCHANGE_MS_MAX = 60_000;
@@ -118,7 +117,7 @@ async function exchangeToken(library: Library, file: CredentialsFile, path: stri
     deadline.addEventListener('abort', () => reject(new Error(`no response within ${EXCHANGE_MS_MAX / 1000} s`)));
   });
   try {
-    return ok(await Promise.race([fetchToken(library, file, SCOPE), timeout]));
+    return ok(await Promise.race([fetchToken(library, file), timeout]));
   } catch (error) {
     const { message, status } = error as Error & { readonly status?: number };
     const isTransient = status === undefined ? NETWORK_ERROR.test(message) : isTransientStatus(status);
@@ -133,32 +132,28 @@ async function exchangeToken(library: Library, file: CredentialsFile, path: stri
 const NETWORK_ERROR = /^request to|^fetch failed|^no response|time(d )?out|aborted/;
 const NETWORK_HINT = "check this computer's network connection";
 
-async function fetchToken(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
-  if (file.type === 'impersonated_service_account') return impersonate(library, file, scope);
-  const client = createAuthClient(library, file, scope);
+async function fetchToken(library: Library, file: CredentialsFile): Promise<AccessToken> {
+  if (file.type === 'impersonated_service_account') return impersonate(library, file);
+  const client = createAuthClient(library, file);
   const { token } = await client.getAccessToken();
   if (typeof token !== 'string' || token === '') throw new Error('the response has no token');
   return { token, untilMs: client.credentials.expiry_date ?? null };
 }
 
 /** Creates a new client each time, because the caller caches the token and must be able to discard it. */
-function createAuthClient(
-  library: Library,
-  file: CredentialsFile,
-  scope: string,
-): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
+function createAuthClient(library: Library, file: CredentialsFile): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
   const { JWT, UserRefreshClient, ExternalAccountAuthorizedUserClient, AwsClient, PluggableAuthClient, IdentityPoolClient } = library;
   const transporterOptions = { timeout: CALL_MS_MAX, redirect: 'error' as const };
   const text = (name: string): string => stringField(file, name) ?? '';
   if (file.type === 'service_account') {
     const key = { email: text('client_email'), key: text('private_key'), keyId: text('private_key_id') };
-    return withTokenUri(new JWT({ ...key, scopes: [scope], transporterOptions }), file);
+    return withTokenUri(new JWT({ ...key, scopes: [SCOPE], transporterOptions }), file);
   }
   if (file.type === 'authorized_user') {
     const login = { clientId: text('client_id'), clientSecret: text('client_secret'), refreshToken: text('refresh_token') };
     return withTokenUri(new UserRefreshClient({ ...login, transporterOptions }), file);
   }
-  const options = { ...file, scopes: [scope], transporterOptions };
+  const options = { ...file, scopes: [SCOPE], transporterOptions };
   type Options<T extends abstract new (options: never) => unknown> = ConstructorParameters<T>[0];
   if (file.type === 'external_account_authorized_user')
     return new ExternalAccountAuthorizedUserClient(options as unknown as Options<typeof ExternalAccountAuthorizedUserClient>);
@@ -177,14 +172,14 @@ function withTokenUri<T extends AuthClient>(client: T, file: CredentialsFile): T
 }
 
 /** cloud.google.com, "Create short-lived credentials for a service account": projects.serviceAccounts.generateAccessToken. */
-async function impersonate(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
-  const { token } = await fetchToken(library, file.source_credentials as CredentialsFile, SOURCE_SCOPE);
+async function impersonate(library: Library, file: CredentialsFile): Promise<AccessToken> {
+  const { token } = await fetchToken(library, file.source_credentials as CredentialsFile);
   const response = await fetch(stringField(file, 'service_account_impersonation_url') ?? '', {
     method: 'POST',
     redirect: 'error',
     signal: AbortSignal.timeout(CALL_MS_MAX),
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-    body: JSON.stringify({ scope: [scope], lifetime: TOKEN_LIFETIME, delegates: file.delegates }),
+    body: JSON.stringify({ scope: [SCOPE], lifetime: TOKEN_LIFETIME, delegates: file.delegates }),
   });
   const text = await response.text();
   if (isTransientStatus(response.status)) throw Object.assign(new Error(`status ${response.status}`), { status: response.status });

@@ -55,6 +55,21 @@ const HINTS: Readonly<Record<CloudErrorCause, string>> = {
   vendor: 'check the Google Cloud status page, and try again',
 };
 
+/** The remedies for organization policies, by constraint. */
+export const CONSTRAINT_REMEDIES: Readonly<Record<string, string>> = {
+  'compute.vmExternalIpAccess': 'add ,address=none to --on',
+  'compute.requireShieldedVm': 'add ,secure-boot to --on, with an image that supports it',
+  'compute.trustedImageProjects': 'add an approved image with cloud-init to --on, as in ,image=projects/PROJECT/global/images/NAME',
+  'gcp.resourceLocations': 'choose a region that your organization allows',
+};
+
+function constraintRemedyOf({ message }: GceApiError): string | undefined {
+  const [, constraint] = /constraints\/(\w+(?:\.\w+)+)/i.exec(message) ?? [];
+  return (
+    constraint && (CONSTRAINT_REMEDIES[constraint] ?? `ask an administrator for an exception from the organization policy ${constraint}`)
+  );
+}
+
 /** A resource with this name exists. The caller must fetch it to see whether it is the requested one. */
 export const ALREADY_EXISTS = 'QUILT_GCE_EXISTS';
 const isAlreadyExistsError = ({ reason }: GceApiError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(reason);
@@ -64,7 +79,7 @@ export function toGceError(action: string, error: GceApiError): CloudError {
   const cause = gceErrorCause(error);
   const detail = [error.reason, error.message].filter((each) => each !== '').join(': ');
   const code = isAlreadyExistsError(error) ? ALREADY_EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
-  return { code, message: `gce: ${action}: ${detail.slice(0, 500)}`, hint: HINTS[cause], cause };
+  return { code, message: `gce: ${action}: ${detail.slice(0, 500)}`, hint: constraintRemedyOf(error) ?? HINTS[cause], cause };
 }
 
 /** Whether the error concerns `onHostMaintenance`, whose valid value depends on the machine type and size. */

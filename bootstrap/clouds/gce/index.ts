@@ -25,6 +25,7 @@ import { watchInstances } from './instance-watch.ts';
 import { launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
 import { renderRole } from './permissions.ts';
+import { createGcePolicyCheck, type GcePolicyCheck } from './policies.ts';
 import {
   checkGceRegion,
   GCE_USER_DATA_BYTES_MAX,
@@ -35,12 +36,13 @@ import {
 } from './validate.ts';
 import { validateGceNetwork } from './validate-network.ts';
 
-function createGceCloud(context: GceContext): Cloud {
+function createGceCloud(context: GceContext, checkPolicies: GcePolicyCheck): Cloud {
   return {
     async validate(request, earlier = []) {
       const offlineErrors = validateGceRequestOffline(request);
       const errors = offlineErrors.length > 0 ? offlineErrors : await validateGceRequest(context, request, earlier);
-      return errors.length > 0 ? errors : validateGceNetwork(context, request);
+      if (errors.length > 0) return errors;
+      return (await Promise.all([checkPolicies(request), validateGceNetwork(context, request)])).flat();
     },
     plan: (request) => planOf(context, request),
     async launch(request, signal) {
@@ -58,6 +60,12 @@ function createGceCloud(context: GceContext): Cloud {
       // may exist.
       const isPartialListUsable = runId !== null && listedInstances.some(({ instance }) => isAlive(instance));
       return incompleteError === null || isPartialListUsable ? ok(listedInstances.map(({ instance }) => instance)) : fail(incompleteError);
+    },
+    async bootLog({ id }) {
+      const [zone, name] = id.split('/');
+      const path = `${context.projectPath}/zones/${zone}/instances/${name}/serialPort`;
+      const output = await context.api.call<{ readonly contents?: string }>({ path, action: 'read the serial port' });
+      return output.ok ? ok(output.value.contents ?? '') : fail(output.error);
     },
     listNetworkResources: (region) => listGceNetworkResources(context, region),
     terminate: (filter, ids, untilWallMs) => terminate(context, filter, ids, untilWallMs),
@@ -140,6 +148,6 @@ export const cloudType: CloudType = {
   accountVariables: ['QUILT_GCE_PROJECT', 'GOOGLE_CLOUD_PROJECT'],
   async create(components) {
     const context = await openGceContext(components);
-    return context.ok ? ok(createGceCloud(context.value)) : context;
+    return context.ok ? ok(createGceCloud(context.value, createGcePolicyCheck(context.value, components))) : context;
   },
 };

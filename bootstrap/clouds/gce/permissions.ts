@@ -33,6 +33,11 @@ export const methodPermissions: readonly MethodPermissions[] = [
   },
   { method: 'Instances.Get', permissions: ['compute.instances.get'], why: 'finds an instance after a lost response' },
   { method: 'Instances.AggregatedList', permissions: ['compute.instances.list'], why: 'lists the instances of a run' },
+  {
+    method: 'Instances.GetSerialPortOutput',
+    permissions: ['compute.instances.getSerialPortOutput'],
+    why: 'saves the boot logs of a failed launch',
+  },
   { method: 'Instances.Delete', permissions: ['compute.instances.delete'], why: 'deletes instances' },
   {
     method: 'Firewalls.Insert',

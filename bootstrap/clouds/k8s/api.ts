@@ -14,6 +14,14 @@ export const CALLS = {
   listEvents: { verb: 'list', group: '', resource: 'events' },
 } as const;
 
+/** Calls that only check or explain a launch, which works without their permissions. Pods are created only as dry runs. */
+const OPTIONAL_CALLS = {
+  createPod: { verb: 'create', group: '', resource: 'pods' },
+  readLog: { verb: 'get', group: '', resource: 'pods/log' },
+  listQuotas: { verb: 'list', group: '', resource: 'resourcequotas' },
+} as const;
+const ALL_CALLS = { ...CALLS, ...OPTIONAL_CALLS };
+
 export interface Permission {
   readonly verb: string;
   readonly group: string;
@@ -23,9 +31,10 @@ export interface Permission {
 /** A WebSocket upgrade is a GET request, for which newer API servers also require `create`. */
 export const PORT_FORWARDING: readonly Permission[] = ['get', 'create'].map((verb) => ({ verb, group: '', resource: 'pods/portforward' }));
 export const PERMISSIONS: readonly Permission[] = [...Object.values(CALLS), ...PORT_FORWARDING];
+export const ROLE_PERMISSIONS: readonly Permission[] = [...PERMISSIONS, ...Object.values(OPTIONAL_CALLS)];
 
 export function minimumRole(): string {
-  const rules = [...Map.groupBy(PERMISSIONS, ({ resource }) => resource)].map(
+  const rules = [...Map.groupBy(ROLE_PERMISSIONS, ({ resource }) => resource)].map(
     ([resource, calls]) =>
       `  - apiGroups: ["${calls[0]?.group}"]\n    resources: [${resource}]\n    verbs: [${calls.map(({ verb }) => verb).join(', ')}]`,
   );
@@ -49,7 +58,7 @@ export interface Condition {
 
 export interface Job {
   readonly metadata: Metadata;
-  readonly spec: { readonly completions: number };
+  readonly spec: { readonly completions: number; readonly template?: { readonly metadata?: object; readonly spec?: object } };
   readonly status?: { readonly conditions?: readonly Condition[]; readonly completedIndexes?: string; readonly failedIndexes?: string };
 }
 
@@ -111,15 +120,15 @@ export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly o
 
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 500;
-const METHODS = { create: 'POST', list: 'GET', delete: 'DELETE' } as const;
+const METHODS = { create: 'POST', get: 'GET', list: 'GET', delete: 'DELETE' } as const;
 
 export interface NamespaceApi {
   readonly client: KubernetesClient;
   readonly region: string;
   readonly namespace: string;
   /** `suffix` follows the path of the collection. Creating what exists and deleting what is gone succeed with null. */
-  call<T>(name: keyof typeof CALLS, suffix: string, body?: unknown): Promise<Outcome<T | null>>;
-  list<T>(name: `list${string}` & keyof typeof CALLS, query: Record<string, string>): Promise<Outcome<readonly T[]>>;
+  call<T>(name: keyof typeof ALL_CALLS, suffix: string, body?: unknown): Promise<Outcome<T | null>>;
+  list<T>(name: `list${string}` & keyof typeof ALL_CALLS, query: Record<string, string>): Promise<Outcome<readonly T[]>>;
   /** Asks the API server which of the permissions the user lacks, and returns an error that names them. */
   review(permissions: readonly Permission[]): Promise<readonly CloudError[]>;
 }
@@ -142,9 +151,10 @@ export function createNamespaceApi(
       await sleep(RETRY_MS * attempt * (1 + random()));
     }
   }
-  function call<T>(name: keyof typeof CALLS, suffix: string, body?: unknown): Promise<Outcome<T | null>> {
-    const { verb, group, resource } = CALLS[name];
-    return send<T>(METHODS[verb], `${group === '' ? '/api' : `/apis/${group}`}/v1/namespaces/${namespace}/${resource}${suffix}`, body);
+  function call<T>(name: keyof typeof ALL_CALLS, suffix: string, body?: unknown): Promise<Outcome<T | null>> {
+    const { verb, group, resource } = ALL_CALLS[name];
+    const [collection] = resource.split('/');
+    return send<T>(METHODS[verb], `${group === '' ? '/api' : `/apis/${group}`}/v1/namespaces/${namespace}/${collection}${suffix}`, body);
   }
   function reviewOne({ verb, group, resource: path }: Permission): Promise<Outcome<{ status: { allowed: boolean } } | null>> {
     const [resource, subresource] = path.split('/');
@@ -157,7 +167,7 @@ export function createNamespaceApi(
     region,
     namespace,
     call,
-    async list<T>(name: keyof typeof CALLS, query: Record<string, string>): Promise<Outcome<readonly T[]>> {
+    async list<T>(name: keyof typeof ALL_CALLS, query: Record<string, string>): Promise<Outcome<readonly T[]>> {
       const listed = await call<{ items?: T[] }>(name, `?${new URLSearchParams(query)}`);
       if (!listed.ok) return listed;
       if (Array.isArray(listed.value?.items)) return { ok: true, value: listed.value.items };

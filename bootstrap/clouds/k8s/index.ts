@@ -3,8 +3,10 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudError, CloudFinding, CloudLaunchRequest, CloudType, TerminateOutcome } from '../../cloud.ts';
-import { isAlive } from '../../cloud.ts';
+import { BOOT_LOG_LINES_MAX, isAlive } from '../../cloud.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from '../../pod-request.ts';
+import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
+import { checkQuotas, dryRunPod } from './admission.ts';
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
@@ -49,13 +51,44 @@ function validateRequest({ region, machineTypes, markets, address, count, userDa
   return rules.filter(([holds]) => !holds).map(([, message, hint]) => kubernetesError(region, 'invalid', message, hint));
 }
 
-/** Finds a missing namespace, unknown fields, and quotas and policies for Jobs. Those for pods show only in the launch. */
-async function dryRun(api: NamespaceApi, request: CloudLaunchRequest, components: CloudComponents): Promise<readonly CloudError[]> {
+/** Finds a missing namespace, unknown fields, and policies that forbid the Job or its pods. */
+async function dryRun(
+  api: NamespaceApi,
+  request: CloudLaunchRequest,
+  components: CloudComponents,
+  printNote = createNotePrinter(components),
+): Promise<readonly CloudError[]> {
   const job = toJobRequest(request, components);
   if (!job.ok) return job.problems;
   const manifest = jobManifest(job.value);
-  const created = await api.call('createJob', '?dryRun=All&fieldValidation=Strict', manifest);
-  return created.ok ? [] : created.problems;
+  const created = await api.call<Job>('createJob', '?dryRun=All&fieldValidation=Strict', manifest);
+  if (!created.ok) return created.problems;
+  return created.value === null ? [] : dryRunPod(api, created.value, printNote);
+}
+
+/** `earlier` holds the launch's preceding requests in this namespace. */
+async function validateInNamespace(
+  api: NamespaceApi,
+  request: CloudLaunchRequest,
+  earlier: readonly CloudLaunchRequest[],
+  components: CloudComponents,
+  printNote: PrintNote,
+): Promise<readonly CloudError[]> {
+  const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
+  const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
+  // The first request reports missing permissions for all.
+  if (denied.length > 0) return earlier.length === 0 ? denied : [];
+  const errors = await Promise.all([dryRun(api, request, components, printNote), checkQuotas(api, [...earlier, request], printNote)]);
+  return errors.flat();
+}
+
+async function readPodLog(api: NamespaceApi, runId: string, id: string): Promise<Result<string>> {
+  const listed = await listIndexes(api, runId);
+  if (!listed.ok) return listed;
+  const pod = listed.value.find(({ instance }) => instance.id === id)?.pod;
+  if (pod === undefined) return fail(kubernetesError(api.region, 'vendor', `${id} has no pod`));
+  const log = await api.call<string>('readLog', `/${pod.metadata.name}/log?container=node&tailLines=${BOOT_LOG_LINES_MAX}`);
+  return log.ok ? ok(log.value ?? '') : log;
 }
 
 /** Deletes each Job of the run that has no other live pods, and otherwise only the named pods. */
@@ -138,6 +171,7 @@ async function openNamespace(components: CloudComponents, region: string): Promi
 }
 
 function createKubernetesCloud(components: CloudComponents): Cloud {
+  const printNote = createNotePrinter(components);
   // A namespace is opened once, so that a change of the current context does not redirect a running launch.
   const opened = new Map<string, NamespaceApi>();
   async function inNamespace<T>(
@@ -158,18 +192,15 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
     hasConsistentList: true,
     async validate(request, earlier = []) {
       const invalid = validateRequest(request);
-      // Requests in one namespace would only repeat each other's errors.
-      if (invalid.length > 0 || earlier.some(({ region }) => region === request.region)) return invalid;
+      if (invalid.length > 0) return invalid;
+      const earlierHere = earlier.filter(({ region }) => region === request.region);
       return inNamespace(
         request.region,
         (errors) => errors,
-        async (api) => {
-          const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
-          const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
-          return denied.length > 0 ? denied : dryRun(api, request, components);
-        },
+        (api) => validateInNamespace(api, request, earlierHere, components, printNote),
       );
     },
+    bootLog: ({ id, region, runId }) => query(region, (api) => readPodLog(api, runId, id)),
     plan: (request) => ({ batches: [request.count], notes: [`the indexed Job ${jobNameOf(request)}, and a Secret that it owns`] }),
     launch: (request, signal) =>
       inNamespace(

@@ -3,7 +3,7 @@
 // same ways: with its node, at its kill timer, or on request. Regions are arbitrary labels, and the type cN has N
 // cores. Each instance has a state file, so that other processes can find it.
 
-import { existsSync, statfsSync } from 'node:fs';
+import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
@@ -51,6 +51,10 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
       } catch (error) {
         return fail({ code: 'QUILT_LOCAL_STATE', message: `cannot read ${folder}: ${(error as Error).message}` });
       }
+    },
+    async bootLog({ id }) {
+      const paths = ['output.log', 'machine/boot.log'].map((name) => resolve(folder, id, name)).filter(existsSync);
+      return ok(paths.map((path) => readFileSync(path, 'utf8')).join(''));
     },
     async terminate({ region, runId }, ids) {
       const instances = readLocalInstances(folder).filter(

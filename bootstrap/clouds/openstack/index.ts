@@ -17,6 +17,7 @@ import {
   openPortsOf,
 } from '../../cloud.ts';
 import { createOpenStackApi } from './api.ts';
+import { fetchServerConsole } from './console-output.ts';
 import { listServers, type OpenStackContext } from './context.ts';
 import { checkOpenStackRegion } from './doctor.ts';
 import { createKeystoneSessions, type KeystoneLogin, type KeystoneSessions } from './identity.ts';
@@ -59,6 +60,10 @@ function createCloud(provider: string, openRegion: OpenRegion): Cloud {
       if (!context.ok) return fail(...context.errors);
       const listed = await listServers(context.value, runId);
       return listed.ok ? ok(listed.value.map(({ instance }) => instance)) : fail(listed.error);
+    },
+    async bootLog({ id, region }) {
+      const context = openRegion(region);
+      return context.ok ? fetchServerConsole(context.value, id) : fail(...context.errors);
     },
     async listNetworkResources(region) {
       const context = openRegion(region);

@@ -6,6 +6,7 @@
 // commands are shadowed in the PATH by mocks that only kill the group. The kill timer runs outside that group. An
 // instance is identified by its leader's PID, start time and boot ID, so an unrelated process is never signaled.
 
+import { BOOT_LOG_LINES_MAX } from '../../cloud.ts';
 import { shellQuote } from '../../cloud-init.ts';
 import { OUTPUT_PREFIX } from './host-call.ts';
 import type { Host } from './inventory.ts';
@@ -162,6 +163,18 @@ export const terminateInstancesScript = (folder: string, runId: string, tags: re
 }
 main 2>/dev/null
 `;
+
+/** The script prints the end of an instance's output. */
+export const bootLogScript = (folder: string, folderName: string): string => `main() {
+  ${openFolder(folder)}
+  cd ${shellQuote(`./${folderName}`)} || exit 73
+  cat output.log machine/boot.log 2>/dev/null | tail -n ${BOOT_LOG_LINES_MAX} | sed 's/^/${OUTPUT_PREFIX}/'
+}
+main
+`;
+
+/** Prints the host's Unix time in seconds. */
+export const CLOCK_SCRIPT = `echo "${OUTPUT_PREFIX}$(date +%s)"\n`;
 
 /** The script prints `missing NAME` for each prerequisite that the host lacks. */
 export const prerequisitesScript = (folder: string): string => `main() {

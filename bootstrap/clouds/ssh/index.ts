@@ -12,7 +12,9 @@ import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, In
 import { callHost, type HostResult } from './host-call.ts';
 import { checkDisk } from './host-disk.ts';
 import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
+import { createReadinessCheck } from './host-readiness.ts';
 import {
+  bootLogScript,
   CLIENT_ADDRESS_SCRIPT,
   instanceFolderName,
   listInstancesScript,
@@ -33,12 +35,17 @@ type HostCall = (host: Host, script: string) => Promise<HostResult>;
 export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
+  const checkReadiness = createReadinessCheck(call);
   /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
   const findUsableHosts = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
     const candidates = candidatesFor(request, hostsOf(request.region));
     const checked = await mapConcurrently([...candidates.keys()], async (host) => {
       const { architecture, mismatch } = await checkPlatform(host, request.arch);
-      return { host, isDefault: architecture === defaultArchitecture(), mismatch: mismatch ?? (await checkDisk(host, request, call)) };
+      return {
+        host,
+        isDefault: architecture === defaultArchitecture(),
+        mismatch: mismatch ?? (await checkReadiness(host, request)) ?? (await checkDisk(host, request, call)),
+      };
     });
     // A second architecture costs a download, and programs in --with folders may not run on it.
     const defaultSuffices = checked.filter(({ isDefault, mismatch }) => isDefault && mismatch === null).length >= request.count;
@@ -86,6 +93,12 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
     async hostArchitectures(request) {
       const { candidates } = await findUsableHosts(request);
       return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));
+    },
+    async bootLog({ id, region }) {
+      const host = hostsOf(region).find(({ name }) => id.startsWith(`${name}/`));
+      if (host === undefined) return fail(unknownGroupError(region, inventory));
+      const { lines, error } = await call(host, bootLogScript(host.folder, id.slice(host.name.length + 1)));
+      return error === null ? ok(lines.join('\n')) : fail(error);
     },
     async launcherAddresses(region) {
       if (!inventory.has(region)) return fail(unknownGroupError(region, inventory));

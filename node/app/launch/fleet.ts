@@ -13,6 +13,7 @@ import { plural } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
+import { saveBootLogs } from './boot-logs.ts';
 import { capacityShortfall } from './capacity.ts';
 import { STRAGGLER_MS } from './committee.ts';
 import type { LaunchInterrupts } from './interrupts.ts';
@@ -53,11 +54,19 @@ function reportLaunchErrors({ errors }: Fleet, print: (text: string) => void): v
   for (const { message, hint } of errors) print(`the launch continues with fewer instances: ${message}${hint ? ` (${hint})` : ''}`);
 }
 
+/** A rollback usually follows a lack of capacity, so only the instances that have ended have anything to tell. */
+export const reportEndedInstances =
+  (context: LaunchContext, { signal }: LaunchInterrupts) =>
+  async (record: FleetRecord): Promise<void> => {
+    for (const line of await saveBootLogs(context, record, { isEndedOnly: true, signal })) err(line);
+  };
+
 /** Launches the committee. Once a majority exists, the other members get a limited time before their requests are canceled. */
 export async function launchCommittee(
   fleet: FleetComponents,
   parts: readonly FleetPart[],
   launchInterrupts: LaunchInterrupts,
+  beforeRollback?: FleetOptions['beforeRollback'],
 ): Promise<Result<Fleet>> {
   const instancesMin = majorityOf(parts.length);
   let untilMs = Number.POSITIVE_INFINITY;
@@ -65,7 +74,7 @@ export async function launchCommittee(
     if (instances.length >= instancesMin) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
     return fleet.wallNowMs() >= untilMs;
   };
-  const launched = await launchInstances(fleet, { parts, instancesMin, launchInterrupts, mayProceed });
+  const launched = await launchInstances(fleet, { parts, instancesMin, launchInterrupts, mayProceed, beforeRollback });
   const open = launched.ok ? launched.value.open : undefined;
   if (open === undefined) return launched;
   open.cancel();
@@ -178,6 +187,7 @@ function launchRunInstances(
     earlier,
     unsuitableReason: shortfallCheck(context, parts),
     hint: MIN_NODES_HINT,
+    beforeRollback: reportEndedInstances(context, launchInterrupts),
     mayProceed: mayStartRun(context, seed),
   });
 }
@@ -201,6 +211,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
   let joinWatch = null as ReturnType<typeof watchInstanceJoins> | null;
   let instanceCount = record.launched?.machines.length;
   let teardownProblems: readonly Problem[] = [];
+  let bootLogLines: readonly string[] = [];
   let cannotStart = false;
   /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
   let isWaiting = true;
@@ -256,6 +267,9 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     async end({ phase, interrupts }) {
       isWaiting = false;
       joinWatch?.end(phase, interrupts);
+      // When --join-within expires, the coordinator seals a run that has not started.
+      const hasStarted = phase !== 'forming' && node.status().sinceT0Ms !== null;
+      if (!hasStarted && interrupts === 0) bootLogLines = await saveBootLogs(context, record);
       // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
       // immediately.
       teardownProblems = await teardown.end(observer === null ? phase !== 'forming' : phase === 'sealed');
@@ -267,7 +281,7 @@ export async function runOnFleet(context: LaunchContext, options: FleetRunOption
     isWaiting = false;
     return terminateAndRethrow(teardown)(error);
   });
-  if (!cannotStart) for (const line of joinWatch?.lines() ?? []) err(line);
+  for (const line of [...bootLogLines, ...(cannotStart ? [] : (joinWatch?.lines() ?? []))]) err(line);
   if (teardownProblems.length > 0) return finishWithProblems(teardownProblems, exitAfterTeardown(exit, teardownProblems));
   finish(await context.gate(exit, runFolder));
 }

@@ -27,6 +27,7 @@ import { BUNDLE_PORT } from './ports.ts';
 export interface LaunchRequestFlags {
   readonly meshPort: number;
   readonly joinWithin?: number;
+  readonly minNodes?: unknown;
   readonly image?: string;
   readonly keepProgram?: boolean;
   readonly reserveAddresses?: boolean;
@@ -71,6 +72,7 @@ export function toCloudLaunchRequest(
     meshPort: flags.meshPort,
     wallMsMax: lifeMs,
     joinMsMax: flags.joinWithin,
+    ...(flags.minNodes === undefined ? {} : { mayBePartial: true }),
     ...(dataGB === undefined ? {} : { dataGB }),
   };
 }

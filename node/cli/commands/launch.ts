@@ -12,7 +12,7 @@ import { Command } from 'commander';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { obtainRuntimes } from '../../../bootstrap/bundle/runtime.ts';
 import { bundlePaths } from '../../../bootstrap/bundle/server.ts';
-import { validateParts } from '../../../bootstrap/fleet.ts';
+import { checkParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -25,6 +25,7 @@ import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts
 import { gateOptions } from '../../app/history/gate-flags.ts';
 import { runGateOf } from '../../app/history/run-gate.ts';
 import { missingRoles } from '../../app/launch/artifact-role.ts';
+import { saveBootLogs } from '../../app/launch/boot-logs.ts';
 import { tooSmallProblem } from '../../app/launch/capacity.ts';
 import { openClouds } from '../../app/launch/clouds.ts';
 import {
@@ -37,7 +38,7 @@ import {
 } from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch, limitsOf } from '../../app/launch/cost.ts';
 import { detectHost } from '../../app/launch/detect-host.ts';
-import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
+import { abandonLaunch, launchCommittee, reportEndedInstances, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackTargetWarnings, loopbackWarning } from '../../app/launch/host.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
 import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
@@ -123,19 +124,19 @@ export async function launch(
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openVerifiedStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const providerProblems = await validateParts(clouds.value.cloudOf, draftParts(requests, flags));
+  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
+  const drafts = draftParts(requests, flags, Math.max(flags.joinWithin, cost.lifeMs));
+  const providerProblems = await checkParts(clouds.value.fleet, drafts);
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
-  const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, draftParts(requests, flags)), err, !isRemote);
+  const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, drafts), err, !isRemote);
   if (!runtimes.ok) return finishWithProblems(runtimes.problems);
   const remoteScouts = await openRemoteScoutsBesideTicket(flags, prepared.value.scenario, file);
   if (!remoteScouts.ok) return finishWithProblems(remoteScouts.problems);
   for (const note of roles.notes) err(note);
-  const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
-  if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
+  if (flags.host?.isLoopback && hasCloudInstances(clouds.value, requests) && !hasCommittee) err(loopbackWarning(flags.host));
   if (isRemote) for (const warning of loopbackTargetWarnings(targetsOf(prepared.value.scenario))) err(warning);
   if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
-  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
   const costProblems = await confirmCost(cost, flags);
   if (costProblems.length > 0) return finishWithProblems(costProblems);
   const outputs = await openOutputs(flags, { keepsRun: true });
@@ -192,6 +193,9 @@ const COMMITTEE_PORTS: Problem = {
   message: 'the committee cannot be placed: its instances need two different ports, and neither may be 0',
   hint: 'change --mesh-port or --bundle-port, or leave both out',
 };
+
+const hasCloudInstances = (clouds: LaunchContext['clouds'], requests: readonly InstanceRequest[]): boolean =>
+  requests.some(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
 
 const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: LaunchFlags): boolean =>
   meshPort > 0 && bundlePort > 0 && meshPort !== bundlePort;
@@ -310,7 +314,12 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
   const launchInterrupts = handleLaunchInterrupts(clouds.fleet.sleep);
   const size = members.value.length;
   err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${launchContext.runId}`);
-  const launched = await launchCommittee(clouds.fleet, members.value, launchInterrupts);
+  const launched = await launchCommittee(
+    clouds.fleet,
+    members.value,
+    launchInterrupts,
+    reportEndedInstances(launchContext, launchInterrupts),
+  );
   if (!launched.ok) return abandonLaunch(null, launched.problems);
   const { record, instances } = launched.value;
   const run = { fleet: clouds.fleet, size, signal: launchInterrupts.signal };
@@ -348,7 +357,10 @@ async function launchWithCommittee(launchContext: LaunchContext, program: Progra
   const teardown = createLaunchTeardown(clouds.fleet, record);
   void launchInterrupts.abandoned.then(teardown.giveUp);
   const started = await startCommittee().catch(terminateAndRethrow(teardown));
-  if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await teardown.end(false))]);
+  if (!started.ok) {
+    for (const line of await saveBootLogs(launchContext, record, { signal: run.signal })) err(line);
+    return abandonLaunch(seed, [...started.problems, ...(await teardown.end(false))]);
+  }
   err('the committee is up; keep this machine online until the committee has taken over');
   await runOnFleet(launchContext, { ...started.value, launchInterrupts, server: null, earlier: record });
 }
@@ -393,9 +405,9 @@ const requestContext = ({ clouds, runId, flags, lifeMs, extras }: LaunchContext,
 });
 
 /** Returns the requests as they are checked before the program is packed and the seed starts, and therefore without user data. */
-const draftParts = (requests: readonly InstanceRequest[], flags: LaunchFlags): FleetPart[] =>
+const draftParts = (requests: readonly InstanceRequest[], flags: LaunchFlags, lifeMs: number): FleetPart[] =>
   requests.map((request, index) => {
-    const launchRequest = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
+    const launchRequest = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs, flags });
     const bundlePort = request.isCommittee ? (flags.bundlePort ?? BUNDLE_PORT) : undefined;
     return { cloud: request.cloud, request: { ...launchRequest, bundlePort, joinsAt: joinAddressOf(requests, flags.host) } };
   });

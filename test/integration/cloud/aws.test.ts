@@ -72,6 +72,13 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(instances.map(({ market }) => market).sort()).toEqual(['on-demand', 'spot', 'spot']);
     });
 
+    it('requests the remainder of a partial batch in each zone, past one without a default subnet', async () => {
+      for (const zone of ZONES) setCapacity('on-demand', LAB_TYPE, zone, 1);
+      const noSubnet = { action: 'RunInstances', times: 1, code: 'InvalidInput' };
+      harness.account.host = { start: () => void harness.fake.faults.push(noSubnet), end() {} };
+      expect((await launch()).instances.map(({ zone }) => zone)).toEqual(ZONES);
+    });
+
     it('tries only the zones that the operator allowed', async () => {
       for (const zone of ZONES) setCapacity('on-demand', LAB_TYPE, zone, 0);
       const { instances, errors } = await launch({ zones: [ZONE_A] });
@@ -196,6 +203,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(await templateCloud.checkRole?.(LAB_REGION)).toEqual([]);
       expect(await harness.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
       const { instances } = await launch({ address: 'reserved', markets: ['spot'] });
+      await harness.cloud.bootLog?.(instances[0]!);
       await harness.cloud.terminate(filter, [instances[0]?.id ?? '']);
       // Only an address that is still associated needs to be disassociated.
       for (const address of harness.account.addresses.values()) address.association ??= { id: 'eipassoc-1', instanceId: 'i-gone' };

@@ -14,6 +14,7 @@ import { hasAwsSdk, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../.
 import { startFakeGoogle } from '../../support/clouds/gce.ts';
 import { gceLaunchRequest, neverAborted, openGce } from '../../support/clouds/gce-harness.ts';
 import { createOpenStackHarness, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
+import { needs } from '../../support/prerequisites.ts';
 
 const COMMITTEE = { orderId: 'committee-0', count: 1, bundlePort: 4002, dataGB: 96 };
 const LOAD = { orderId: 'load-0', count: 1 };
@@ -124,7 +125,9 @@ describe('openstack', () => {
   });
 });
 
-it('ssh rejects a host with too little free space', async () => {
+const curl = needs('curl');
+
+it.skipIf(curl.isMissing)(curl.title('ssh rejects a host with too little free space'), async () => {
   const host = { name: 'one', host: 'one', user: null, port: 22, cores: null, labels: {}, folder: temporaryFolder() };
   const cloud = createSshCloud(new Map([['lab', [host]]]), async (_host, program) => {
     const { stdout } = spawnSync('sh', { input: program, encoding: 'utf8' });

@@ -3,6 +3,9 @@
 // quotas in total.
 
 import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudComponents, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
@@ -155,9 +158,11 @@ interface Run {
 }
 
 /** Launches three instances with --min-nodes 2. A running instance counts as a node, and `during` takes the place of the run. */
-async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promise<void> {
+async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promise<{ runFolder: string }> {
+  const runFolder = mkdtempSync(join(tmpdir(), 'quilt-partial-'));
+  onTestFinished(() => rmSync(runFolder, { recursive: true }));
   const { fleet, records } = createFleetOn(mock);
-  const swarm = { phase: 'forming' };
+  const swarm = { phase: 'forming', sinceT0Ms: null };
   const givenUp: NodeExit[] = [];
   let hasRun = false;
   const drive = async ({ managed }: DriveRunOptions) => {
@@ -167,11 +172,12 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     );
     await during({ swarm, records, givenUp });
     hasRun = true;
-    await managed?.end({ phase: 'forming', interrupts: 0 });
+    await managed?.end({ phase: swarm.phase === 'sealed' ? 'sealed' : 'forming', interrupts: 0 });
     return 'pass';
   };
   const context = {
-    prepared: { plan: { shards: [] }, scenario: { policies: {} } },
+    prepared: { plan: { shards: [] }, scenario: { policies: {}, secrets: { values: [] } } },
+    runFolder,
     flags: { joinWithin: 3_600_000, onCoordinatorLoss: 'reelect' },
     clouds: { fleet, typeOf: () => ({}) },
     requests: [{ ...mock.request, cloud: 'mock' }],
@@ -184,6 +190,7 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
   await runOnFleet(context as unknown as LaunchContext, init as unknown as FleetRunOptions);
   expect(hasRun).toBe(true);
   expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
+  return { runFolder };
 }
 
 describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))('--min-nodes on $name', ({ open }) => {
@@ -202,7 +209,7 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
   it('starts with a partially fulfilled request, and gives up when another instance fails to boot', async () => {
     const mock = await open();
     mock.allow(2);
-    await launchOn(mock, async ({ records, givenUp }) => {
+    const { runFolder } = await launchOn(mock, async ({ records, givenUp }) => {
       await until('the launch is recorded', () => records.get('run1')?.launched !== undefined);
       const ids = records.get('run1')?.launched?.machines.map(({ id }) => id) ?? [];
       expect([ids.length, givenUp]).toEqual([2, []]);
@@ -210,7 +217,18 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
       await until('the launch gives up', () => givenUp.length > 0);
       expect(givenUp).toMatchObject([{ exit: 'capacityNeverReached' }]);
     });
+    const folder = join(runFolder, 'boot-logs');
+    const logs = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'));
+    expect(logs).toEqual(Array(2).fill(expect.stringContaining('the console of')));
   });
+});
+
+it('keeps the boot logs when the coordinator ends the wait for instances', async () => {
+  const { runFolder } = await launchOn(await aws(), async ({ swarm, records }) => {
+    await until('the launch is recorded', () => records.get('run1')?.launched !== undefined);
+    swarm.phase = 'sealed';
+  });
+  expect(readdirSync(join(runFolder, 'boot-logs'))).toHaveLength(3);
 });
 
 it('a committee continues without a member whose launch request stays open, and records its instance', async () => {

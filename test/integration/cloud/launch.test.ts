@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSyn
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Cloud } from '../../../bootstrap/cloud.ts';
 import { bootScript } from '../../../bootstrap/cloud-init.ts';
@@ -323,6 +323,19 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const instances = readLocalInstances(join(folder, 'machines'));
     expect(await start('reap', instances[0]?.runId ?? '').ended).toMatchObject({ code: 0 });
     await until('the instances have exited', () => !instances.some(({ pid }) => isProcessAlive(pid)));
+  });
+
+  it('shows and keeps the boot log of a committee that fails to boot', async () => {
+    writeFileSync(join(folder, 'tar'), '#!/bin/sh\necho "tar: No space left for $(cat upload.key)"; exit 2\n', { mode: 0o755 });
+    writeFileSync(join(folder, 'full.yaml'), scenario(1));
+    environment.QUILT_SYSTEM_PATH = `${folder}:${process.env.PATH}`;
+    const { code, stderr } = await start('launch', 'full.yaml', '--on', 'local:eu:c1=1', '--committee', '1').ended;
+    expect(code, stderr).toBe(113);
+    expect(stderr).toMatch(/from the boot log of local .*tar: No space left.*cannot extract the bundle/s);
+    const logFolder = resolve(folder, /saved 1 boot log in (.*)/.exec(stderr)?.[1] ?? '');
+    const log = readFileSync(join(logFolder, readdirSync(logFolder)[0] ?? ''), 'utf8');
+    expect(log).toContain('No space left');
+    expect(log + stderr).not.toMatch(/[0-9a-f]{64}/);
   });
 
   it('reports invalid arguments before starting anything', async () => {

@@ -1,10 +1,16 @@
 // Runs the cloud compliance suite for Amazon EC2 against moto. If QUILT_TEST_AWS_REGION is set, it uses the endpoint and
 // credentials in the environment instead: LocalStack, or real AWS, which costs money.
+// Further tests, only against moto, launch as an IAM user with the printed policy and with the released one.
 
-import { afterAll, beforeAll, describe } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { cloudType } from '../../../bootstrap/clouds/aws/index.ts';
+import { renderPolicy } from '../../../bootstrap/clouds/aws/permissions.ts';
 import { type CloudHarness, cloudCompliance } from '../../compliance/cloud.ts';
 import { hasAwsSdk } from '../../support/clouds/ec2-harness.ts';
+import { gceLaunchRequest, neverAborted } from '../../support/clouds/gce-harness.ts';
 import { MOTO_REGION, type Moto, startMoto } from '../../support/peers/moto.ts';
 import { needFor, needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
@@ -12,6 +18,58 @@ import { until } from '../../support/until.ts';
 const region = process.env.QUILT_TEST_AWS_REGION;
 const server = region === undefined ? needs('moto_server') : needFor('');
 const serverName = region === undefined ? 'moto' : 'the endpoint of the environment';
+const RELEASED_POLICY = readFileSync(new URL('../../golden/released/e9befba5/aws-policy.json', import.meta.url), 'utf8');
+
+async function openWith(variables: Record<string, string | undefined>, onProgress?: (note: string) => void): Promise<Cloud> {
+  const opened = await cloudType.create({
+    environment: (name) => variables[name],
+    wallNowMs: () => 0,
+    random: () => 0.5,
+    sleep: (ms, signal) => setTimeout(ms, undefined, { signal }),
+    onProgress,
+  });
+  if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
+  return opened.value;
+}
+
+const requestWith = (changes: Partial<CloudLaunchRequest>): CloudLaunchRequest =>
+  gceLaunchRequest({ runId: 'iam', region: MOTO_REGION, machineTypes: ['t3.micro'], count: 1, bundlePort: 4002, ...changes });
+
+/** Validates, launches, reads a boot log and tears down. */
+async function launchAndTerminate(cloud: Cloud, request: CloudLaunchRequest) {
+  expect(await cloud.validate(request)).toEqual([]);
+  const { instances, errors } = await cloud.launch(request, neverAborted);
+  expect([instances.length, errors]).toEqual([request.count, []]);
+  const log = await cloud.bootLog?.(instances[0]!);
+  const ids = instances.map(({ id }) => id);
+  expect((await cloud.terminate(request, ids)).errors).toEqual([]);
+  expect(await cloud.list(request)).toMatchObject({ value: ids.map(() => ({ state: 'gone' })) });
+  const resources = await cloud.listNetworkResources?.(MOTO_REGION);
+  expect(resources?.ok && resources.value.filter(({ runId }) => runId === request.runId)).toEqual([]);
+  return { instances, log };
+}
+
+/** Creates a small subnet whose only way out is a NAT gateway, and a group that admits the swarm's ports. */
+async function createPrivateNetwork({ call }: Moto) {
+  const VpcId = (await call('ec2', 'CreateVpc', { CidrBlock: '10.1.0.0/16' }))('vpcId');
+  const SubnetId = (await call('ec2', 'CreateSubnet', { VpcId, CidrBlock: '10.1.0.0/28', AvailabilityZone: `${MOTO_REGION}a` }))(
+    'subnetId',
+  );
+  const RouteTableId = (await call('ec2', 'CreateRouteTable', { VpcId }))('routeTableId');
+  await call('ec2', 'AssociateRouteTable', { RouteTableId, SubnetId });
+  const NatGatewayId = (await call('ec2', 'CreateNatGateway', { SubnetId, ConnectivityType: 'private' }))('natGatewayId');
+  await call('ec2', 'CreateRoute', { RouteTableId, DestinationCidrBlock: '0.0.0.0/0', NatGatewayId });
+  const GroupId = (await call('ec2', 'CreateSecurityGroup', { VpcId, GroupName: 'approved', GroupDescription: 'approved' }))('groupId');
+  await call('ec2', 'AuthorizeSecurityGroupIngress', {
+    GroupId,
+    IpProtocol: 'tcp',
+    FromPort: '4001',
+    ToPort: '4002',
+    CidrIp: '10.0.0.0/8',
+  });
+  return { SubnetId, GroupId };
+}
+
 describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverName}`), () => {
   const TIMEOUT_MS = 110_000;
   let moto: Moto | undefined;
@@ -22,14 +80,7 @@ describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverNa
   cloudCompliance(cloudType, async (): Promise<CloudHarness> => {
     moto?.forgetClientTokens();
     const variables = region === undefined ? moto!.environment : process.env;
-    const opened = await cloudType.create({
-      environment: (name) => variables[name],
-      wallNowMs: () => 0,
-      random: () => 0.5,
-      sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-    });
-    if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
-    const cloud = opened.value;
+    const cloud = await openWith(variables);
     const regionName = region ?? MOTO_REGION;
     const liveInstances = async () => {
       const listed = await cloud.list({ region: regionName, runId: null });
@@ -47,5 +98,41 @@ describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverNa
         for (const { id, runId } of await liveInstances()) await cloud.terminate({ region: regionName, runId }, [id]);
       },
     };
+  });
+
+  describe.skipIf(region !== undefined)('with IAM enforced', { timeout: TIMEOUT_MS }, () => {
+    afterEach(() => moto?.stopEnforcing());
+
+    it('the printed policy is valid, and covers a launch over several zones with Elastic IP addresses and boot logs', async () => {
+      await moto!.call('iam', 'CreatePolicy', { PolicyName: 'printed', PolicyDocument: renderPolicy() });
+      const cloud = await openWith(await moto!.enforce(renderPolicy()));
+      // Without the proxy, moto launches one instance for each call.
+      const { instances, log } = await launchAndTerminate(cloud, requestWith({ runId: 'printed', count: 3, address: 'reserved' }));
+      expect(new Set(instances.map(({ zone }) => zone)).size).toBeGreaterThan(1);
+      expect(log).toMatchObject({ value: expect.stringContaining('Linux version') });
+    });
+
+    it('the released policy still launches, without the route check and boot logs', async () => {
+      const notes: string[] = [];
+      const cloud = await openWith({ ...moto!.environment, ...(await moto!.enforce(RELEASED_POLICY)) }, (note) => notes.push(note));
+      const { log } = await launchAndTerminate(cloud, requestWith({ runId: 'released' }));
+      expect(log).toMatchObject({ problems: [{ cause: 'permission' }] });
+      expect(notes).toContainEqual(expect.stringContaining('DescribeRouteTables'));
+    });
+
+    it('a user who may create no group is led to a launch in a private subnet with an existing one', async () => {
+      const { SubnetId, GroupId } = await createPrivateNetwork(moto!);
+      const user = await moto!.enforce(renderPolicy().replace('"ec2:CreateSecurityGroup",', ''));
+      const cloud = await openWith({ ...user, QUILT_AWS_SUBNET: SubnetId });
+      const hintsFor = async (changes: Partial<CloudLaunchRequest>) => (await cloud.validate(requestWith(changes))).map(({ hint }) => hint);
+      expect(await hintsFor({})).toEqual([expect.stringContaining('address=none')]);
+      expect(await hintsFor({ address: 'none' })).toEqual([expect.stringContaining(',firewall=')]);
+      const allowed = { address: 'none', firewalls: [GroupId] } as const;
+      expect(await hintsFor({ ...allowed, count: 12 })).toEqual([expect.stringContaining('add subnets')]);
+      const { instances } = await launchAndTerminate(cloud, requestWith(allowed));
+      expect(instances).toMatchObject([{ publicAddress: null, privateAddress: expect.stringMatching(/^10\.1\.0\./) }]);
+      await moto!.stopEnforcing();
+      expect((await moto!.call('ec2', 'DescribeSecurityGroups', { 'GroupId.1': GroupId }))('groupName')).toBe('approved');
+    });
   });
 });

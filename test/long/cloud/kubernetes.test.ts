@@ -151,10 +151,27 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
   });
 
   it.concurrent('reports a quota that admits only some of the pods', async () => {
-    const namespace = await cluster.addNamespace('quota');
+    const rules = documentedRules().filter(({ resources }) => !resources.includes('resourcequotas'));
+    const namespace = await cluster.addNamespace('quota', rules);
     await cluster.api.request('POST', namespace.pathOf('resourcequotas'), { metadata: { name: 'small' }, spec: { hard: { pods: 2 } } });
     const launcher = launch(namespace, 'c1m1=3', 3);
-    await expectRefusal(namespace, launcher, EXIT.capacityNeverReached, 'exceeded quota: small', 'raise the quota');
+    await expectRefusal(
+      namespace,
+      launcher,
+      EXIT.capacityNeverReached,
+      'the quotas were not checked',
+      'exceeded quota: small',
+      'raise the quota',
+    );
+  });
+
+  it.concurrent('refuses pods that a limit range or a quota forbids, before it creates a Job', async () => {
+    const namespace = await cluster.addNamespace('limited');
+    const limits = [{ type: 'Container', max: { cpu: 2 } }];
+    await cluster.api.request('POST', namespace.pathOf('limitranges'), { metadata: { name: 'small' }, spec: { limits } });
+    await cluster.api.request('POST', namespace.pathOf('resourcequotas'), { metadata: { name: 'small' }, spec: { hard: { pods: 2 } } });
+    const launcher = launch(namespace, 'c4m1=3', 3);
+    await expectRefusal(namespace, launcher, EXIT.badConfiguration, 'maximum cpu usage per Container is 2', 'the quota small allows 2');
   });
 
   it.concurrent('reports an image that cannot be pulled', async () => {

@@ -40,6 +40,13 @@ function describeInstances(region: Region, input: Input): Input {
   return { reservationSet: items.map((each) => ({ instancesSet: [wireInstance(region, each)] })), nextToken };
 }
 
+/** An instance that has ended has only the output that was posted at its shutdown. */
+function getConsoleOutput(region: Region, input: Input): Input {
+  const { id, endedMs } = region.instance(text(input, 'InstanceId'));
+  const hasOutput = endedMs === null || input.Latest !== 'true';
+  return { instanceId: id, output: hasOutput ? Buffer.from(`the console of ${id}\r\n`).toString('base64') : '' };
+}
+
 function terminateInstances(region: Region, input: Input): Input {
   const ids = texts(input, 'InstanceId');
   if (ids.length === 0) throw new Ec2Error('MissingParameter', 'The request must contain the parameter InstanceId');
@@ -273,6 +280,7 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
     createsResource: true,
   },
   DescribeInstances: { parameters: ['InstanceId', 'Filter', 'MaxResults', 'NextToken'], run: describeInstances },
+  GetConsoleOutput: { parameters: ['InstanceId', 'Latest'], run: getConsoleOutput },
   TerminateInstances: { parameters: ['InstanceId'], run: terminateInstances },
   CreateSecurityGroup: {
     parameters: ['GroupName', 'GroupDescription', 'VpcId', 'TagSpecification'],

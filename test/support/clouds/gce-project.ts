@@ -82,6 +82,9 @@ const alreadyExists = (name: string): GoogleError => new GoogleError(409, 'alrea
 export const gceNotFound = (what: string): GoogleError => new GoogleError(404, 'notFound', `The resource '${what}' was not found`);
 
 export class GoogleProject {
+  /** The rules of the effective organization policies by constraint, or null if the user may not read them. */
+  policies: Record<string, readonly object[]> | null = {};
+  readonly missingPermissions = new Set<string>();
   nowMs = 1_800_000_000_000;
   onTime: (nowMs: number) => void = () => {};
   readonly machines = new Map<string, FakeMachine>();

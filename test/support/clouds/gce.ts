@@ -73,6 +73,7 @@ class FakeComputeApi {
   url = '';
 
   api(request: Pick<IncomingMessage, 'method' | 'headers'>, url: URL, text: string): Json {
+    if (/^\/v\d\//.test(url.pathname) && this.logins.isAuthorized(request.headers.authorization)) return this.policyApi(url, text);
     const route = routeOf(request.method ?? '', url.pathname);
     if (route === null) {
       this.violations.push(`Google has no ${request.method} ${url.pathname}`);
@@ -108,6 +109,16 @@ class FakeComputeApi {
     return result;
   }
 
+  /** Serves the Resource Manager and Organization Policy APIs, which the schema does not cover. */
+  policyApi({ pathname }: URL, text: string): Json {
+    const { policies, missingPermissions } = this.project;
+    if (pathname === `/v1/projects/${PROJECT}:testIamPermissions`)
+      return { permissions: (JSON.parse(text).permissions as string[]).filter((each) => !missingPermissions.has(each)) };
+    const constraint = new RegExp(`^/v2/projects/${PROJECT}/policies/(.+):getEffectivePolicy$`).exec(pathname)?.[1];
+    if (policies === null) throw new GoogleError(403, 'forbidden', `Permission 'orgpolicy.policy.get' denied on ${pathname}`);
+    return { spec: { rules: policies[orNotFound(constraint, pathname)] ?? [] } };
+  }
+
   dispatch({ method, parameters }: Route, query: URLSearchParams, body: Json): Json {
     const { project } = this;
     const { zone = '', region = '', instance = '', address = '', firewall = '', operation = '', network = '' } = parameters;
@@ -121,6 +132,9 @@ class FakeComputeApi {
         return { ...project.deleteMachine(`${zone}/${instance}`) };
       case 'Instances.Get':
         return machineJson(orNotFound(project.machines.get(`${zone}/${instance}`), instance));
+      case 'Instances.GetSerialPortOutput':
+        orNotFound(project.machines.get(`${zone}/${instance}`), instance);
+        return { contents: `the console of ${zone}/${instance}\r\n` };
       case 'Instances.AggregatedList':
         return this.aggregated(query);
       case 'Addresses.Insert':

@@ -115,7 +115,7 @@ export class GoogleLogins {
       throw new GoogleError(403, 'forbidden', 'Request had insufficient authentication scopes.');
     this.#failIfInjected();
     const { scope, lifetime } = JSON.parse(text) as { scope?: readonly string[]; lifetime?: string };
-    if (scope?.length !== 1 || !scope[0]?.endsWith('/auth/compute') || lifetime !== '3600s') throw badRequest('INVALID_ARGUMENT');
+    if (scope?.length !== 1 || !scope[0]?.endsWith('/auth/cloud-platform') || lifetime !== '3600s') throw badRequest('INVALID_ARGUMENT');
     const { access_token: accessToken } = this.#issueToken(scope[0]);
     return JSON.stringify({ accessToken, expireTime: new Date(this.#nowMs() + TOKEN_S * 1000).toISOString() });
   }

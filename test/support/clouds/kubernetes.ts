@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
-import { type Job, type Metadata, PERMISSIONS, type Pod } from '../../../bootstrap/clouds/k8s/api.ts';
+import { type Job, type Metadata, type Pod, ROLE_PERMISSIONS } from '../../../bootstrap/clouds/k8s/api.ts';
 import { openKubernetesClient } from '../../../node/adapters/kubernetes-client.ts';
 
 export const CONTEXT = 'arn:aws:eks:eu-west-1:123456789012:cluster/me@load';
@@ -21,10 +21,16 @@ interface StoredObject {
 }
 
 export class FakeCluster {
-  readonly objects: Record<'jobs' | 'pods' | 'secrets' | 'events', StoredObject[]> = { jobs: [], pods: [], secrets: [], events: [] };
+  readonly objects: Record<'jobs' | 'pods' | 'secrets' | 'events' | 'resourcequotas', StoredObject[]> = {
+    resourcequotas: [],
+    jobs: [],
+    pods: [],
+    secrets: [],
+    events: [],
+  };
   /** The resources of successful creations, in order. */
   readonly created: string[] = [];
-  granted = PERMISSIONS;
+  granted = ROLE_PERMISSIONS;
   podStatus: Pod['status'] = { phase: 'Running', podIP: '10.0.0.1' };
   /** If set, Jobs get a FailedCreate event with this message in place of pods. */
   failedCreate: string | null = null;
@@ -44,10 +50,14 @@ export class FakeCluster {
       keyof FakeCluster['objects'],
       string?,
     ];
+    if (pathname.endsWith('/log') && this.#allows('get', 'pods/log')) return [200, `the log of ${name}`];
+    if (pathname.endsWith('/log')) return [403, { reason: 'Forbidden', message: 'User "me" cannot get resource "pods/log"' }];
     const verb = { GET: 'list', POST: 'create' }[method ?? ''] ?? 'delete';
     if (!this.#allows(verb, resource)) return [403, { reason: 'Forbidden', message: `User "me" cannot ${verb} resource "${resource}"` }];
     if (namespace !== 'load') return [404, { reason: 'NotFound', message: `namespaces "${namespace}" not found` }];
-    if (verb === 'create') return searchParams.has('dryRun') ? [201, {}] : this.#create(resource, JSON.parse(body));
+    if (verb === 'create' && resource === 'pods' && this.failedCreate !== null)
+      return [403, { reason: 'Forbidden', message: this.failedCreate }];
+    if (verb === 'create') return searchParams.has('dryRun') ? [201, JSON.parse(body)] : this.#create(resource, JSON.parse(body));
     if (verb === 'delete') return this.#delete(resource, name);
     const terms = (searchParams.get('labelSelector')?.split(',') ?? []).map((term) => term.split('='));
     const matches = ({ metadata: { labels = {} } }: StoredObject) =>

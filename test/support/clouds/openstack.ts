@@ -166,7 +166,7 @@ export class FakeOpenStack {
 
   compute(route: string, url: URL, body: Json): Json | null {
     const { project } = this;
-    const id = /\/servers\/([^/]+)(\/metadata)?$/.exec(route)?.[1] ?? '';
+    const id = /\/servers\/([^/]+)(\/metadata|\/action)?$/.exec(route)?.[1] ?? '';
     const query = url.searchParams;
     switch (id !== '' && id !== 'detail' ? route.replace(id, 'ID') : route) {
       case 'POST /servers': {
@@ -206,6 +206,9 @@ export class FakeOpenStack {
         };
         return { limits: { rate: [], absolute: { totalInstancesUsed: instances, totalCoresUsed: cores, totalRAMUsed: ram, ...maximums } } };
       }
+      case 'POST /servers/ID/action':
+        if (!('os-getConsoleOutput' in body)) throw novaError(400, 'badRequest', 'There is no such action');
+        return { output: `the console of ${project.serverOf(id).id}\n` };
       case 'GET /servers/ID/metadata':
         return { metadata: project.serverOf(id).metadata };
       case 'POST /servers/ID/metadata':

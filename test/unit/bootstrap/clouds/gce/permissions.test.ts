@@ -19,6 +19,7 @@ it('lists exactly the methods that are called', async () => {
     // On the second launch, all resources already exist and are only read.
     await cloud.launch(request, neverAborted);
     await cloud.launch(request, neverAborted);
+    await cloud.bootLog?.({ ...filter, id: [...google.project.machines.keys()][0] ?? '' });
     for (let polls = 0; polls < 3; polls++)
       await cloud.terminate(
         filter,
