@@ -48,7 +48,9 @@ seed=$!
 {
   read -r ticket
   emulated ./quilt-swarm join "$ticket" --data node --listen /ip4/127.0.0.1/tcp/4003 &
-  cat
+  tee summary.txt
 } <output
-wait "$seed"
-echo 'the arm64 node passed the scenario'
+# An emulated node may be slow enough to taint the run.
+wait "$seed" || [ $? = 116 ]
+grep -q '2 of 2 met' summary.txt
+echo 'the arm64 node met the thresholds'
