@@ -1,12 +1,12 @@
 #!/bin/sh
-# Usage: image.sh FOLDER [TARGET]
+# Usage: image.sh FOLDER [TARGET [LAYOUT]]
 # Builds the container image without a registry, and runs the example of docs/start/getting-started.md in it: as the image's
 # user, and as an unknown user on a read-only root file system. It needs root, debootstrap, podman, runc (crun does
 # not support hybrid cgroups) and slirp4netns.
-# The base images and all of Podman's storage are kept in FOLDER.
+# The base images and all of Podman's storage are kept in FOLDER. With LAYOUT, the image is not run, but saved in that folder.
 set -eu
 mkdir -p "$1"
-folder=$(realpath "$1") target=${2:-default}
+folder=$(realpath "$1") target=${2:-default} layout=${3:+$(realpath "$3")}
 cd "$(dirname "$0")/../.."
 
 # Everything runs in a network namespace of its own, which reaches the package registries without firewall rules.
@@ -44,6 +44,12 @@ fi
 podman build --pull=never --network host --target "$target" --tag "quilt-swarm:$target" \
   --build-arg BUILD_IMAGE=localhost/lab-node --build-arg BASE_IMAGE=localhost/lab-debian \
   --file bootstrap/Dockerfile --ignorefile bootstrap/Dockerfile.dockerignore .
+
+if [ -n "$layout" ]; then
+  podman save --format oci-dir --uncompressed --output "$layout" "quilt-swarm:$target"
+  podman image prune --force
+  exit
+fi
 
 # The container has only its own loopback, so the target runs in it too. Its resource limits are modest, because
 # the kernel may refuse those that Podman asks for by default.

@@ -19,37 +19,48 @@ export interface DebianRecipe {
 }
 
 const UNPACK_SCRIPT = fileURLToPath(new URL('debian.sh', import.meta.url));
+export const CACHE_FOLDER = join(environmentVariable('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'quilt-swarm');
 const MIRROR = 'http://deb.debian.org/debian/';
 
 /** Returns the mirror that this computer's apt uses if it is a Debian system, or else the default. */
-function mirror(): string {
+export function debianMirror(): string {
   const { stdout } = spawnSync('apt-get', ['indextargets', '--format', '$(REPO_URI) $(ORIGIN) $(LABEL)', 'Created-By: Packages'], {
     encoding: 'utf8',
   });
   return /^(\S+) Debian Debian$/m.exec(stdout ?? '')?.[1] ?? MIRROR;
 }
 
+/** Returns the folder for what is built from `inputs`, whether or not it exists. */
+export function cacheFolder(name: string, inputs: readonly (string | Buffer)[]): string {
+  const hash = createHash('sha256');
+  for (const input of inputs) hash.update(input);
+  return join(CACHE_FOLDER, `${name}-${hash.digest('hex').slice(0, 12)}`);
+}
+
+/** Returns `folder`. If it does not exist, `build` fills an empty folder, which then gets that name. */
+export function buildOnce(folder: string, build: (partialFolder: string) => void): string {
+  if (existsSync(folder)) return folder;
+  const partialFolder = `${folder}.part`;
+  rmSync(partialFolder, { recursive: true, force: true });
+  mkdirSync(partialFolder, { recursive: true });
+  build(partialFolder);
+  renameSync(partialFolder, folder);
+  return folder;
+}
+
 /** Returns the cache folder for a recipe, whether or not it exists. */
 export function debianFolder({ name, suite, packages, finish }: DebianRecipe): string {
-  const cache = join(environmentVariable('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'quilt-swarm');
-  const hash = createHash('sha256').update(packages.join()).update(readFileSync(UNPACK_SCRIPT));
-  if (finish !== undefined) hash.update(readFileSync(finish));
-  return join(cache, `${name}-${suite}-${hash.digest('hex').slice(0, 12)}`);
+  return cacheFolder(`${name}-${suite}`, [packages.join(), readFileSync(UNPACK_SCRIPT), finish === undefined ? '' : readFileSync(finish)]);
 }
 
 /** Returns the folder, and builds it if necessary. Throws with the end of the script's output on failure. */
 export function cachedDebian(recipe: DebianRecipe): string {
-  const folder = debianFolder(recipe);
-  if (existsSync(folder)) return folder;
-  const partialFolder = `${folder}.part`;
-  const run = (script: string, ...args: string[]): void => {
-    const { status, stdout, stderr } = spawnSync('sh', [script, partialFolder, ...args], { encoding: 'utf8' });
-    if (status !== 0) throw new Error(`cannot build the Debian image for ${recipe.name}:\n${`${stdout}${stderr}`.slice(-2000)}`);
-  };
-  rmSync(partialFolder, { recursive: true, force: true });
-  mkdirSync(partialFolder, { recursive: true });
-  run(UNPACK_SCRIPT, recipe.suite, mirror(), recipe.packages.join());
-  if (recipe.finish !== undefined) run(recipe.finish);
-  renameSync(partialFolder, folder);
-  return folder;
+  return buildOnce(debianFolder(recipe), (folder) => {
+    const run = (script: string, ...args: string[]): void => {
+      const { status, stdout, stderr } = spawnSync('sh', [script, folder, ...args], { encoding: 'utf8' });
+      if (status !== 0) throw new Error(`cannot build the Debian image for ${recipe.name}:\n${`${stdout}${stderr}`.slice(-2000)}`);
+    };
+    run(UNPACK_SCRIPT, recipe.suite, debianMirror(), recipe.packages.join());
+    if (recipe.finish !== undefined) run(recipe.finish);
+  });
 }

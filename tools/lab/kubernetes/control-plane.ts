@@ -14,6 +14,8 @@ import { type Api, connectApi, pollFor } from './api.ts';
 export const CONTROL_PLANE_PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'setpriv'] as const;
 /** The name of the only context in every kubeconfig file of the lab. */
 export const CONTEXT = 'lab';
+/** The address of the Service `kubernetes`. If the API server listens on its port 443, pods reach it without kube-proxy. */
+export const API_SERVICE_ADDRESS = '10.96.0.1';
 
 export interface ControlPlane {
   readonly folder: string;
@@ -47,8 +49,6 @@ const CONTROLLERS = [
   'nodelifecycle',
 ];
 const API_SERVER_FLAGS = {
-  'bind-address': '127.0.0.1',
-  'advertise-address': '127.0.0.1',
   'endpoint-reconciler-type': 'none',
   'authorization-mode': 'RBAC',
   'allow-privileged': true,
@@ -92,19 +92,19 @@ const succeeds = (request: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-export async function startControlPlane(): Promise<ControlPlane> {
+export async function startControlPlane(address = '127.0.0.1', port?: number): Promise<ControlPlane> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-kubernetes-'));
   const write = (name: string, content: string): string => {
     writeFileSync(join(folder, name), content, { mode: 0o600 });
     return join(folder, name);
   };
-  const [etcdPort, peerPort, apiPort] = [await freePort(), await freePort(), await freePort()];
-  const [etcd, server, token] = [`http://127.0.0.1:${etcdPort}`, `https://127.0.0.1:${apiPort}`, randomUUID()];
-  const { key, cert: ca } = selfSigned();
+  const [etcdPort, peerPort, apiPort] = [await freePort(), await freePort(), port ?? (await freePort())];
+  const [etcd, server, token] = [`http://127.0.0.1:${etcdPort}`, `https://${address}:${apiPort}`, randomUUID()];
+  const { key, cert: ca } = selfSigned(address);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const signingKey = write('accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }).toString());
   const kubeconfig = write('admin.kubeconfig', kubeconfigText(server, ca, token, 'default'));
-  const caFile = write('ca.crt', ca);
+  const [caFile, keyFile] = [write('ca.crt', ca), write('server.key', key)];
   const api = connectApi(server, ca, token);
   const children = new Map<string, ChildProcess>();
   const start = (program: string, flags: Record<string, unknown>): void => {
@@ -150,9 +150,13 @@ export async function startControlPlane(): Promise<ControlPlane> {
     start('kube-apiserver', {
       ...API_SERVER_FLAGS,
       'etcd-servers': etcd,
+      'bind-address': address,
+      'advertise-address': address,
       'secure-port': apiPort,
       'tls-cert-file': caFile,
-      'tls-private-key-file': write('server.key', key),
+      'tls-private-key-file': keyFile,
+      'kubelet-client-certificate': caFile,
+      'kubelet-client-key': keyFile,
       'token-auth-file': write('tokens.csv', `${token},admin,admin,system:masters\n`),
       'service-account-key-file': signingKey,
       'service-account-signing-key-file': signingKey,
