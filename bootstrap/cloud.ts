@@ -7,6 +7,7 @@
 // sequence, and prices.ts and the launch command for sizing.
 
 import type { KubernetesClient } from '../node/api/kubernetes.ts';
+import type { ProxyAgents } from '../node/api/outbound.ts';
 import type { Problem, Result } from '../node/base/errors.ts';
 import type { Architecture } from './bundle/platform.ts';
 import type { PublicPrices } from './prices/table.ts';
@@ -253,6 +254,8 @@ export interface CloudComponents {
   readonly onProgress?: (sentence: string) => void;
   /** Prompts for one line at the terminal. Returns null without a terminal. */
   readonly prompt?: (question: string) => Promise<string | null>;
+  /** Set behind a proxy, for libraries that do not use `fetch`. */
+  readonly agents?: ProxyAgents | undefined;
   /** Opens a client for a kubeconfig context, or for the default one. The k8s provider requires it. */
   readonly openKubernetes?: (context: string | undefined) => Promise<Result<KubernetesClient>>;
 }

@@ -14,6 +14,8 @@ export interface CommitteeBoot {
   /** The address and port on which the instance receives the program and later serves it. */
   readonly host: string;
   readonly port: number;
+  /** Receives the uploads instead of `port`. It may be the mesh port, because the node starts after them. */
+  readonly uploadPort?: number;
   /** The instance powers off if the uploads take longer. */
   readonly waitS: number;
 }
@@ -49,11 +51,17 @@ socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Receiver).serve
 `;
 
 /** Returns shell commands that store the program and the start message in the folder, or exit. The caller verifies the program's hash. */
-export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${shellJoin(uploadKey)} >${key}
+export const receiveSteps = ({
+  uploadKey,
+  host,
+  port,
+  uploadPort = port,
+  waitS,
+}: CommitteeBoot): string => `printf %s ${shellJoin(uploadKey)} >${key}
 cat >receive.py <<'END'
 ${RECEIVER_SCRIPT}END
-log 'waiting for the launcher on port ${port}'
-timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${shellJoin(host)} ${port} &
+log 'waiting for the launcher on port ${uploadPort}'
+timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${shellJoin(host)} ${uploadPort} &
 receiver=$!
 trap 'kill -TERM "$receiver"; exit 143' TERM INT HUP
 wait "$receiver" || { log "the launcher did not upload the program (code $?)"; exit 1; }

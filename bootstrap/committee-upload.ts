@@ -5,7 +5,10 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { request } from 'node:http';
+import type { Socket } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
+import { directConnector } from '../node/adapters/proxies/connector.ts';
+import { activeProxies } from '../node/adapters/proxies.ts';
 import type { ProgramBundle } from './bundle/program-bundle.ts';
 import { COMMITTEE_FILES } from './committee-boot.ts';
 
@@ -54,38 +57,42 @@ interface Upload {
   readonly name: string;
   readonly sizeBytes: number;
   readonly sha256: string;
-  readonly body: Readable;
+  readonly openBody: () => Readable;
 }
 
 /** Makes one attempt. Resolves to null if the instance stored the upload, and otherwise to the reason for the failure. */
 function put(
   { host, port, uploadKey }: UploadTarget,
-  { name, sizeBytes, sha256, body }: Upload,
+  { name, sizeBytes, sha256, openBody }: Upload,
   signal: AbortSignal,
 ): Promise<string | null> {
   const mac = hmacOf(uploadKey, `${name} ${sizeBytes} ${sha256}`).toString('hex');
   const headers = { 'content-length': sizeBytes, 'x-sha256': sha256, 'x-hmac': mac };
-  return new Promise((resolve) => {
-    // Bypass the global agent, so that the proxy for provider APIs is not used.
-    const httpRequest = request({ host, port, method: 'PUT', path: `/${name}`, headers, agent: false, timeout: IDLE_MS_MAX, signal });
-    httpRequest.on('response', ({ statusCode }) => {
-      resolve(statusCode === 204 ? null : `HTTP status ${statusCode}`);
-      httpRequest.destroy();
+  const send = (socket: Socket): Promise<null> =>
+    new Promise((resolve, reject) => {
+      const httpRequest = request({ host, port, method: 'PUT', path: `/${name}`, headers, createConnection: () => socket, signal });
+      httpRequest.on('response', ({ statusCode }) => {
+        if (statusCode === 204) resolve(null);
+        else reject(new Error(`HTTP status ${statusCode}`));
+        httpRequest.destroy();
+      });
+      httpRequest.setTimeout(IDLE_MS_MAX, () => httpRequest.destroy(new Error('the connection timed out')));
+      httpRequest.on('error', reject);
+      pipeline(openBody(), httpRequest, (error) => error && reject(error));
     });
-    httpRequest.on('timeout', () => httpRequest.destroy(new Error('the connection timed out')));
-    httpRequest.on('error', (error) => resolve(error.message));
-    pipeline(body, httpRequest, (error) => error && resolve(error.message));
-  });
+  const connector = activeProxies()?.connector ?? directConnector;
+  return connector({ host, port }, signal, send).catch(({ message }: Error) => message);
 }
 
 export const uploadProgram = (
   target: UploadTarget,
   { path, sizeBytes, sha256 }: ProgramBundle,
   signal: AbortSignal,
-): Promise<string | null> => put(target, { name: COMMITTEE_FILES.program, sizeBytes, sha256, body: createReadStream(path) }, signal);
+): Promise<string | null> =>
+  put(target, { name: COMMITTEE_FILES.program, sizeBytes, sha256, openBody: () => createReadStream(path) }, signal);
 
 export function uploadStart(target: UploadTarget, message: StartMessage, signal: AbortSignal): Promise<string | null> {
   const sealed = seal(target.uploadKey, message);
   const sha256 = createHash('sha256').update(sealed).digest('hex');
-  return put(target, { name: COMMITTEE_FILES.start, sizeBytes: sealed.length, sha256, body: Readable.from([sealed]) }, signal);
+  return put(target, { name: COMMITTEE_FILES.start, sizeBytes: sealed.length, sha256, openBody: () => Readable.from([sealed]) }, signal);
 }

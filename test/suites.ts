@@ -68,7 +68,7 @@ export const FIRST = [
   'test/integration/console/*.test.ts',
   'test/integration/results/{*-run,declarations}.test.ts',
   'test/smoke/package{,-archive}.test.ts',
-  'test/long/cloud/{three-providers,kubernetes}.test.ts',
+  'test/long/cloud/{three-providers,kubernetes,proxy}.test.ts',
   'test/long/swarm/any-node.test.ts',
   'test/long/k6/k6-{failures,equivalence}.test.ts',
   'test/long/faults/{outage-demo,enrolled-runs}.test.ts',

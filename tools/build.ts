@@ -161,7 +161,7 @@ const leanBuiltins: Plugin = {
 
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
 const NOT_FOR_SCOUTS =
-  /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|app\/compile\/|app\/plugins\/output-|endpoints\/|results\/sources\/)/;
+  /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|adapters\/proxies\/agents|app\/compile\/|app\/plugins\/output-|endpoints\/|results\/sources\/)/;
 
 const scoutExclusions: Plugin = {
   name: 'leaving-out',

@@ -29,6 +29,7 @@ const COUNTERPARTS: readonly Counterpart[] = [
   { programs: ['rabbitmq-server', 'amqp-publish'], debianPackage: 'rabbitmq-server amqp-tools' },
   { programs: ['ZooKeeper'], debianPackage: 'zookeeper', isInstalled: hasZooKeeper },
   { programs: ['haproxy'], debianPackage: 'haproxy' },
+  { programs: ['squid'], debianPackage: 'squid' },
   { programs: ["Kamailio's WebSocket module"], debianPackage: 'kamailio-websocket-modules', isInstalled: hasKamailioWebSocket },
   { programs: ['pg_ctlcluster'], debianPackage: 'postgresql' },
   { programs: ['podman', 'runc', 'busybox'], debianPackage: 'podman runc busybox-static' },

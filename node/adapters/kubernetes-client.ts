@@ -13,6 +13,7 @@ import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
 import { type ClientOptions, WebSocket } from 'ws';
 import { parse } from 'yaml';
 import type { KubernetesClient, KubernetesResponse } from '../api/kubernetes.ts';
+import type { ProxyAgents } from '../api/outbound.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { inheritedVariables } from '../base/programs/program.ts';
 
@@ -20,6 +21,8 @@ export interface KubernetesClientInit {
   readonly environment: (name: string) => string | undefined;
   /** Default: the current context, or this pod's service account if there is no kubeconfig. */
   readonly context?: string | undefined;
+  /** Used unless the cluster has a `proxy-url`. */
+  readonly agents?: ProxyAgents | undefined;
 }
 
 const REQUEST_MS_MAX = 30_000;
@@ -60,7 +63,7 @@ function loadKubeconfig(paths: readonly string[]): KubeConfig {
 }
 
 /** Reads KUBECONFIG or ~/.kube/config, and contacts nothing. Fails with QUILT_K8S_CONFIG. */
-export function openKubernetesClient({ environment, context }: KubernetesClientInit): Result<KubernetesClient> {
+export function openKubernetesClient({ environment, context, agents }: KubernetesClientInit): Result<KubernetesClient> {
   const home = environment('HOME');
   const paths = (environment('KUBECONFIG') || (home ? join(home, '.kube', 'config') : '')).split(delimiter).filter(Boolean);
   const source = paths.join(', ') || 'the kubeconfig';
@@ -84,8 +87,7 @@ export function openKubernetesClient({ environment, context }: KubernetesClientI
   const server = config.getCurrentCluster()?.server;
   if (server === undefined || !URL.canParse(server))
     return invalid(`the context '${name}' names no cluster with a valid server URL`, 'check it with kubectl config view');
-  connectPluginToTerminal(config);
-  const authenticated = createAuthenticator(config);
+  const authenticated = createRenewingAuthenticator(config, paths, agents);
   return ok({
     context: isInPod ? null : name,
     namespace: selected.namespace?.trim() || 'default',
@@ -127,12 +129,15 @@ const noResponse = (reason: string, error: unknown): KubernetesResponse<never> =
  * Credentials are applied to each call, so that tokens are renewed when they expire. Concurrent calls share one attempt,
  * because each would start the credential plugin, which may open a browser or ask a hardware key.
  */
-function createAuthenticator(config: KubeConfig) {
+function createAuthenticator(config: KubeConfig, agents: ProxyAgents | undefined) {
+  connectPluginToTerminal(config);
+  const { server = '', proxyUrl } = config.getCurrentCluster() ?? {};
+  const proxyAgent = proxyUrl ? undefined : agents?.[server.startsWith('https:') ? 'httpsAgent' : 'httpAgent'];
   let pending: Promise<RequestOptions> | undefined;
   const apply = async (): Promise<RequestOptions> => {
     const options: RequestOptions = { headers: {} };
     await config.applyToHTTPSOptions(options).finally(() => (pending = undefined));
-    return options;
+    return { ...options, agent: proxyAgent ?? options.agent };
   };
   return <T>(call: (options: RequestOptions) => Promise<KubernetesResponse<T>>): Promise<KubernetesResponse<T>> => {
     pending ??= apply();
@@ -141,6 +146,43 @@ function createAuthenticator(config: KubeConfig) {
       (error) => noResponse('Unauthorized', error),
     );
   };
+}
+
+/** Changes when a file is rewritten. Pipes are left out, because they cannot be read twice. */
+const revisionOf = (paths: readonly string[]): string =>
+  paths
+    .filter((path) => existsSync(path))
+    .map((path) => statSync(path))
+    .map((stats) => (stats.isFile() ? `${stats.mtimeMs} ${stats.size}` : ''))
+    .join();
+
+/** Returns null unless the context still leads to the same server, because another cluster would list no pods of the run. */
+function reloadKubeconfig(original: KubeConfig, paths: readonly string[]): KubeConfig | null {
+  try {
+    const config = loadKubeconfig(paths);
+    config.setCurrentContext(original.currentContext);
+    return config.getCurrentCluster()?.server === original.getCurrentCluster()?.server ? config : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Repeats a rejected call if a new login has rewritten the kubeconfig. */
+function createRenewingAuthenticator(config: KubeConfig, paths: readonly string[], agents: ProxyAgents | undefined) {
+  let current = createAuthenticator(config, agents);
+  let revision = revisionOf(paths);
+  const authenticated: typeof current = async (call) => {
+    const used = current;
+    const response = await used(call);
+    if (response.ok || response.status.reason !== 'Unauthorized') return response;
+    if (revision !== revisionOf(paths)) {
+      revision = revisionOf(paths);
+      const reloaded = reloadKubeconfig(config, paths);
+      if (reloaded !== null) current = createAuthenticator(reloaded, agents);
+    }
+    return current === used ? response : current(call);
+  };
+  return authenticated;
 }
 
 async function readResponse<T>(response: IncomingMessage): Promise<KubernetesResponse<T>> {

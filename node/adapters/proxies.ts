@@ -1,18 +1,55 @@
-// Routes this process's HTTP requests through the proxy configured in the environment. Launchers use it to reach cloud
-// providers; generated load never does, and instances have a separate environment. It uses the built-in support of
-// Node.js, so it covers `fetch` in every cloud module.
+// The one place where an operator's command adopts the proxy and CA settings of its environment. That covers `fetch`, and
+// every other client gets its agents or its connector from here. Load runs in other processes, which never do this.
+// Every node imports this file, so the HTTP and TLS modules are loaded on demand.
 
-import http from 'node:http';
-import { proxySettings } from '../base/proxy-settings.ts';
+import type { Connector, ProxyAgents } from '../api/outbound.ts';
+import { ok, type Result } from '../base/errors.ts';
+import { isSocks, type ProxySettings, proxySettings } from '../base/proxy-settings.ts';
 
-let isConfigured = false;
+type Environment = (name: string) => string | undefined;
+type Warn = (text: string) => void;
 
-/** Idempotent. Returns false if a proxy is configured but this version of Node.js is too old to use it. */
-export function useProxies(environment: (name: string) => string | undefined): boolean {
-  const settings = isConfigured ? null : proxySettings(environment);
-  if (settings === null) return true;
-  if (typeof http.setGlobalProxyFromEnv !== 'function') return false;
-  http.setGlobalProxyFromEnv({ ...settings });
-  isConfigured = true;
-  return true;
+export interface Proxies {
+  readonly settings: ProxySettings;
+  readonly agents: ProxyAgents;
+  readonly connector: Connector;
+}
+
+let adoption: Promise<Result<null>> | undefined;
+let active: Proxies | undefined;
+
+/** Idempotent. Fails with QUILT_PROXY_ADDRESS. */
+export function useProxies(environment: Environment, warn: Warn): Promise<Result<null>> {
+  adoption ??= adopt(environment, warn);
+  return adoption;
+}
+
+export const hasAdoptedProxySettings = (): boolean => adoption !== undefined;
+
+/** Returns undefined before `useProxies`, and if no proxy is configured. Providers are bundled separately, so they must not call this. */
+export const activeProxies = (): Proxies | undefined => active;
+
+async function adopt(environment: Environment, warn: Warn): Promise<Result<null>> {
+  const parsed = proxySettings(environment);
+  if (!parsed.ok) return parsed;
+  const { trustConfiguredCas } = await import('../protocols/http/transport/process-cas.ts');
+  trustConfiguredCas(environment, warn);
+  const settings = parsed.value;
+  if (settings === null) return ok(null);
+  if (isSocks(settings.http) || isSocks(settings.https))
+    warn('warning: connections to AWS, Kubernetes and a committee do not use a SOCKS proxy: set an http:// proxy if they need one');
+  const [{ installAgents }, { createConnector }] = await Promise.all([import('./proxies/agents.ts'), import('./proxies/connector.ts')]);
+  active = { settings, agents: installAgents(settings), connector: createConnector(settings) };
+  return ok(null);
+}
+
+/** For commands that only join a mesh. An invalid setting is a warning, because it must not keep an operator from stopping a run. */
+export async function openConnector(environment: Environment, warn: Warn): Promise<Connector | undefined> {
+  const parsed = proxySettings(environment);
+  if (!parsed.ok) for (const { message, hint } of parsed.problems) warn(`warning: ${message}, so no proxy is used: ${hint}`);
+  if (!parsed.ok || parsed.value === null) return undefined;
+  if (parsed.value.https?.protocol === 'https:')
+    (await import('../protocols/http/transport/process-cas.ts')).trustConfiguredCas(environment, warn);
+  const { createConnector } = await import('./proxies/connector.ts');
+  return createConnector(parsed.value);
 }

@@ -3,6 +3,7 @@
 // response that is not S3 XML indicates a wrong endpoint rather than a broken store: this is the most common
 // misconfiguration, and the SDK reports it as a syntax error.
 
+import { untrustedCertificateHint } from '../base/proxy-settings.ts';
 import { type StoreCause, type StoreProblem, storeFailure } from '../results/artifacts/store.ts';
 
 /** The inspected fields of an SDK exception. All are optional, because any value can be thrown. */
@@ -58,6 +59,7 @@ const CAUSE_BY_NAME: Readonly<Record<string, StoreCause>> = {
   AuthorizationHeaderMalformed: 'wrong-endpoint',
   IllegalLocationConstraintException: 'wrong-endpoint',
   SyntaxError: 'wrong-endpoint',
+  ProxyError: 'unreachable',
   AbortError: 'aborted',
 };
 const UNREACHABLE_CODES =
@@ -101,7 +103,7 @@ export function s3ProblemOf(error: unknown, context: S3ProblemContext): StorePro
   const cause = s3CauseOf(error);
   const { name = 'Error', message = String(error) } = error as SdkError;
   const description = `s3://${context.bucket}: ${context.operation}: ${name}: ${(message.split('\n')[0] ?? '').slice(0, 300)}`;
-  return storeFailure(cause, description, s3HintFor(cause, context)).problems[0] as StoreProblem;
+  return storeFailure(cause, description, untrustedCertificateHint(message) ?? s3HintFor(cause, context)).problems[0] as StoreProblem;
 }
 
 export function s3HintFor(cause: StoreCause, { bucket, endpoint }: S3ProblemContext): string {

@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
+import type { ProxyAgents } from '../api/outbound.ts';
 import { validateKey } from '../results/artifacts/address.ts';
 import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/artifacts/files.ts';
 import { pacedChunks, type UploadPacer } from '../results/artifacts/pacer.ts';
@@ -29,7 +30,7 @@ import {
   storeFailure,
   storeOk,
 } from '../results/artifacts/store.ts';
-import { type S3ProblemContext, s3HintFor, s3ProblemOf } from './s3-problems.ts';
+import { type S3ProblemContext, s3CauseOf, s3HintFor, s3ProblemOf } from './s3-problems.ts';
 import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';
 
 export interface S3StoreInit {
@@ -41,6 +42,7 @@ export interface S3StoreInit {
    * default chain (profiles, instance roles).
    */
   readonly environment: (name: string) => string | undefined;
+  readonly agents?: ProxyAgents | undefined;
   readonly pacer?: UploadPacer;
   readonly partBytes?: number;
   /** Parts in flight for each file. Each is held in memory. */
@@ -242,6 +244,22 @@ export async function resolveLocalRegion(environment: (name: string) => string |
   }
 }
 
+/** The SDK keeps the keys of a profile forever, but the operator may have logged in again since they were read. */
+function renewRejectedCredentials({ config, middlewareStack }: S3Client): void {
+  middlewareStack.add(
+    (next) => async (args) => {
+      const keys = await config.credentials();
+      return next(args).catch(async (error) => {
+        if (s3CauseOf(error) !== 'credentials') throw error;
+        const renewed = await config.credentials({ forceRefresh: true }).catch(() => keys);
+        if (renewed.accessKeyId === keys.accessKeyId && renewed.sessionToken === keys.sessionToken) throw error;
+        return next(args);
+      });
+    },
+    { step: 'initialize', name: 'quiltRenewCredentials' },
+  );
+}
+
 function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: string | null): S3Client {
   const accessKeyId = environment('AWS_ACCESS_KEY_ID');
   const secretAccessKey = environment('AWS_SECRET_ACCESS_KEY');
@@ -249,6 +267,9 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     accessKeyId === undefined || secretAccessKey === undefined
       ? {}
       : { credentials: { accessKeyId, secretAccessKey, sessionToken: environment('AWS_SESSION_TOKEN') } };
+  const requestHandler = { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX, ...init.agents };
+  // The client passes these on to the SDK's credential chain, whose SSO clients do not inherit the request handler.
+  const chainOptions = { ignoreCache: true, clientConfig: { requestHandler } };
   let region: Promise<string> | undefined;
   const client = new S3Client({
     region() {
@@ -260,8 +281,12 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     maxAttempts: init.attemptsMax ?? ATTEMPTS_MAX,
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    requestHandler: { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX },
+    requestHandler,
+    ...chainOptions,
   });
+  renewRejectedCredentials(client);
+  // The agents also carry the calls of other clients.
+  if (init.agents !== undefined) client.destroy = () => {};
   if (pacer !== undefined) {
     // Runs innermost, after signing and inside the retry loop, so that each attempt gets a fresh body stream.
     client.middlewareStack.add(

@@ -54,6 +54,7 @@ export type SystemProgram =
   | 'runc'
   | 'setpriv'
   | 'sipp'
+  | 'squid'
   | 'ssh'
   | 'ssh-keygen'
   | 'sshd'

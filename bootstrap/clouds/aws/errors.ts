@@ -3,6 +3,7 @@
 // Query API. The table also covers Node's network errors and the SDK's credential errors. An unknown code is shown
 // unchanged.
 
+import { untrustedCertificateHint } from '../../../node/base/proxy-settings.ts';
 import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
 interface ErrorCodeRow {
@@ -197,6 +198,7 @@ export const ec2ErrorRows: readonly ErrorCodeRow[] = [
       'ENETUNREACH',
       'TimeoutError',
       'NetworkingError',
+      'ProxyError',
       'UND_ERR_SOCKET',
     ],
     cause: 'unreachable',
@@ -254,7 +256,9 @@ export function codeOfStateReason(code: string): string {
 
 /** Returns the AWS error code, or the system error code for a network error. */
 export function awsErrorCodeOf(error: unknown): string {
-  const { name = 'Error', code } = error as ErrorLike;
+  const { name = 'Error', code, message } = error as ErrorLike;
+  // The SSO client keeps only the text of a network error, and calls it a lack of credentials.
+  if (message?.startsWith('ProxyError:')) return 'ProxyError';
   return !rowByCode.has(name) && code !== undefined && rowByCode.has(code) ? code : name;
 }
 
@@ -272,7 +276,11 @@ export function toEc2Error(action: string, error: unknown, wallNowMs: number): E
   const cause = row?.cause ?? patternCause;
   const fallbackHint = /iamInstanceProfile/.test(message) ? NO_PROFILE_HINT : 'look up the code in "Error codes for the Amazon EC2 API"';
   const isNonEc2Response = NOT_EC2_RESPONSE.test(message);
-  const hint = isNonEc2Response ? NOT_EC2_HINT : /explicit deny/.test(message) ? DENIED_HINT : (row?.hint ?? patternHint ?? fallbackHint);
+  const hint = isNonEc2Response
+    ? NOT_EC2_HINT
+    : /explicit deny/.test(message)
+      ? DENIED_HINT
+      : (untrustedCertificateHint(message) ?? row?.hint ?? patternHint ?? fallbackHint);
   const base = { code: `QUILT_AWS_${cause.replace('-', '_').toUpperCase()}` as const, providerCode, cause, isTransient };
   const name = isTransient ? `HTTP ${status}` : providerCode;
   const text = `aws ${action}: ${name}: ${isNonEc2Response ? 'the response is not from EC2' : message.slice(0, 500)}`;

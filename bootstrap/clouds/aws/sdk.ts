@@ -4,12 +4,11 @@
 // third of a second and 140 MB to load, so it is loaded on demand.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { proxySettings } from '../../../node/base/proxy-settings.ts';
 import type { CloudComponents } from '../../cloud.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
 
-export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt'> {
+export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt' | 'agents'> {
   readonly region: string;
   /** A login from `openLogin`. By default the client creates one. */
   readonly login?: AwsLogin;
@@ -69,15 +68,14 @@ function keysFromEnvironment(environment: SdkInit['environment']): (AwsKeys & { 
   return { accessKeyId, secretAccessKey, ...(sessionToken === undefined ? {} : { sessionToken }) };
 }
 
-export function openLogin({ EC2Client }: AwsSdk, { environment, prompt, region }: SdkInit): AwsLogin {
+export function openLogin({ EC2Client }: AwsSdk, { environment, prompt, region, agents }: SdkInit): AwsLogin {
   const keys = keysFromEnvironment(environment);
   if (keys !== null) return createLogin(() => async () => keys);
-  const requestHandler = requestHandlerOptions(environment, REQUEST_TIMEOUT_MS);
+  const requestHandler = requestHandlerOptions(agents, REQUEST_TIMEOUT_MS);
   const mfaCodeProvider = (device: string): Promise<string> => promptMfaCode(device, prompt);
-  // The client passes the last two options on to the SDK's credential chain.
-  return createLogin(
-    (): AwsKeysProvider => new EC2Client({ region, requestHandler, mfaCodeProvider, ignoreCache: true }).config.credentials,
-  );
+  // The client passes these on to the SDK's credential chain, whose SSO clients do not inherit the request handler.
+  const chainOptions = { mfaCodeProvider, ignoreCache: true, clientConfig: { requestHandler } };
+  return createLogin((): AwsKeysProvider => new EC2Client({ region, requestHandler, ...chainOptions }).config.credentials);
 }
 
 async function promptMfaCode(device: string, prompt: CloudComponents['prompt']): Promise<string> {
@@ -88,15 +86,13 @@ async function promptMfaCode(device: string, prompt: CloudComponents['prompt']):
   });
 }
 
-function requestHandlerOptions(environment: SdkInit['environment'], responseMsMax: number): object {
-  const proxyEnv = proxySettings(environment);
-  const agent = proxyEnv === null ? null : { keepAlive: true, proxyEnv };
+function requestHandlerOptions(agents: SdkInit['agents'], responseMsMax: number): object {
   return {
     connectionTimeout: CONNECT_TIMEOUT_MS,
     requestTimeout: responseMsMax,
     // Without this, the SDK only warns about a slow request and waits forever.
     throwOnRequestTimeout: true,
-    ...(agent === null ? {} : { httpAgent: agent, httpsAgent: agent }),
+    ...agents,
   };
 }
 
@@ -106,7 +102,7 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
   const client = new sdk.EC2Client({
     region,
     maxAttempts: 1,
-    requestHandler: requestHandlerOptions(environment, responseMsMax),
+    requestHandler: requestHandlerOptions(init.agents, responseMsMax),
     ...(endpoint === undefined ? {} : { endpoint }),
     // This flag stops the SDK from caching the credentials itself.
     credentials: Object.assign(() => login.keys(), { memoized: true }),

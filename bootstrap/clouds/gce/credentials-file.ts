@@ -8,6 +8,7 @@
 
 import { createPrivateKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import type { AuthClient } from 'google-auth-library';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 
@@ -58,6 +59,20 @@ const stringField = (file: CredentialsFile, name: string): string | null => (typ
  * fail with QUILT_GCE_UNREACHABLE.
  */
 export async function openCredentialsFile(path: string): Promise<Result<GoogleCredentials>> {
+  const read = readCredentialsFile(path);
+  if (!read.ok) return read;
+  const file = read.value;
+  const project = stringField(file, 'project_id') ?? stringField(file, 'quota_project_id') ?? projectOfAccount(file);
+  try {
+    const library = await import('google-auth-library');
+    return ok({ project, exchange: createRenewingExchange(library, file, path) });
+  } catch (error) {
+    const message = `gce: cannot load google-auth-library: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_GCE_LIBRARY', message, hint: 'install the dependencies with npm ci' });
+  }
+}
+
+function readCredentialsFile(path: string): Result<CredentialsFile> {
   let file: unknown;
   try {
     file = JSON.parse(readFileSync(path, 'utf8'));
@@ -68,14 +83,20 @@ export async function openCredentialsFile(path: string): Promise<Result<GoogleCr
   }
   const reason = validateFile(file);
   if (reason !== null || !isRecord(file)) return credentialsFailure(`${path} is not a Google credentials file: ${reason}`, LOGIN_HINT);
-  const project = stringField(file, 'project_id') ?? stringField(file, 'quota_project_id') ?? projectOfAccount(file);
-  try {
-    const library = await import('google-auth-library');
-    return ok({ project, exchange: () => exchangeToken(library, file, path) });
-  } catch (error) {
-    const message = `gce: cannot load google-auth-library: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_GCE_LIBRARY', message, hint: 'install the dependencies with npm ci' });
-  }
+  return ok(file);
+}
+
+/** A login expires with the company's session, so the file is read again after a rejection. The project stays the same. */
+function createRenewingExchange(library: Library, firstFile: CredentialsFile, path: string): GoogleCredentials['exchange'] {
+  let file = firstFile;
+  return async () => {
+    const token = await exchangeToken(library, file, path);
+    if (token.ok || token.problems.some(({ code }) => code === GCE_UNREACHABLE)) return token;
+    const renewed = readCredentialsFile(path);
+    if (!renewed.ok || isDeepStrictEqual(renewed.value, file)) return token;
+    file = renewed.value;
+    return exchangeToken(library, file, path);
+  };
 }
 
 const LOGIN_HINT = 'run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS to a new file';
@@ -135,10 +156,24 @@ const NETWORK_HINT = "check this computer's network connection";
 async function fetchToken(library: Library, file: CredentialsFile): Promise<AccessToken> {
   if (file.type === 'impersonated_service_account') return impersonate(library, file);
   const client = createAuthClient(library, file);
+  applyProxySettings(client);
   const { token } = await client.getAccessToken();
   if (typeof token !== 'string' || token === '') throw new Error('the response has no token');
   return { token, untilMs: client.credentials.expiry_date ?? null };
 }
+
+/** The library reads the proxy variables by other rules. Its federated clients keep a second, private client for the exchange. */
+function applyProxySettings(client: AuthClient): void {
+  const { stsCredential = client } = client as { readonly stsCredential?: AuthClient };
+  // `fetch` follows the settings and ignores the agent, which only keeps the library from making its own.
+  for (const { transporter } of [client, stsCredential])
+    Object.assign(transporter.defaults, { fetchImplementation: fetchWithReason, agent: () => undefined });
+}
+
+const fetchWithReason: typeof fetch = (...request) =>
+  fetch(...request).catch((error: Error) => {
+    throw error.cause instanceof Error ? new Error(`${error.message}: ${error.cause.message}`) : error;
+  });
 
 /** Creates a new client each time, because the caller caches the token and must be able to discard it. */
 function createAuthClient(library: Library, file: CredentialsFile): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {

@@ -3,6 +3,7 @@
 // (cloud.google.com/compute/docs/troubleshooting). The message text is matched only where there is no specific code.
 
 import type { Problem } from '../../../node/base/errors.ts';
+import { untrustedCertificateHint } from '../../../node/base/proxy-settings.ts';
 import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
 export interface GceApiError {
@@ -79,7 +80,12 @@ export function toGceError(action: string, error: GceApiError): CloudError {
   const cause = gceErrorCause(error);
   const detail = [error.reason, error.message].filter((each) => each !== '').join(': ');
   const code = isAlreadyExistsError(error) ? ALREADY_EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
-  return { code, message: `gce: ${action}: ${detail.slice(0, 500)}`, hint: constraintRemedyOf(error) ?? HINTS[cause], cause };
+  return {
+    code,
+    message: `gce: ${action}: ${detail.slice(0, 500)}`,
+    hint: constraintRemedyOf(error) ?? untrustedCertificateHint(error.message) ?? HINTS[cause],
+    cause,
+  };
 }
 
 /** Whether the error concerns `onHostMaintenance`, whose valid value depends on the machine type and size. */

@@ -2,12 +2,9 @@
 // added for the whole process, because fetch has no per-call CA list. Instances also need it in order to delete
 // themselves (self-delete.ts).
 
-import { readFileSync } from 'node:fs';
-import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { trustCaFile } from '../../../node/protocols/http/transport/process-cas.ts';
 import type { CloudComponents } from '../../cloud.ts';
-
-const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** User data is limited. A longer file is the system's CA bundle, which instances already have. */
 const USER_DATA_PEM_CHARS_MAX = 6_000;
@@ -18,10 +15,7 @@ export function trustCaCertificate(environment: CloudComponents['environment']):
   if (path === '') return ok('');
   const hint = 'it must be the PEM file of the CA that signed the provider’s certificate';
   try {
-    const found = readFileSync(path, 'utf8').match(CERTIFICATES) ?? [];
-    if (found.length === 0) return fail({ code: 'QUILT_OS_CREDENTIALS', message: `OS_CACERT: ${path} has no certificate`, hint });
-    setDefaultCACertificates([...new Set([...getCACertificates('default'), ...found])]);
-    const pem = found.join('\n');
+    const pem = trustCaFile(path).join('\n');
     return ok(pem.length > USER_DATA_PEM_CHARS_MAX ? '' : pem);
   } catch (error) {
     return fail({ code: 'QUILT_OS_CREDENTIALS', message: `OS_CACERT: ${path} cannot be read: ${(error as Error).message}`, hint });

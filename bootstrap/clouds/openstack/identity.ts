@@ -3,6 +3,7 @@
 // about to expire or is rejected, and concurrent calls share one login. profiles.ts selects the credentials. A v2.0
 // catalog is converted to the v3 form.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { CloudComponents, CloudError } from '../../cloud.ts';
 import { type OpenStackApiError, parseOpenStackError, toOpenStackError } from './errors.ts';
 
@@ -54,14 +55,20 @@ export interface KeystoneSessions {
 const EXPIRY_MARGIN_MS = 60_000;
 const LOGIN_MS_MAX = 30_000;
 
-export function createKeystoneSessions(login: KeystoneLogin, { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>): KeystoneSessions {
+/** `readLogin` reads the credentials again, because the operator may replace them during a run. */
+export function createKeystoneSessions(
+  login: KeystoneLogin,
+  { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>,
+  readLogin: () => KeystoneLogin | null,
+): KeystoneSessions {
+  const logInAgain = createRenewingLogin(login, readLogin);
   let current: KeystoneSession | null = null;
   let pending: ReturnType<KeystoneSessions['get']> | null = null;
   return {
     login,
     async get() {
       if (current !== null && current.expiresWallMs - EXPIRY_MARGIN_MS > wallNowMs()) return { session: current };
-      pending ??= logIn(login).finally(() => {
+      pending ??= logInAgain().finally(() => {
         pending = null;
       });
       const outcome = await pending;
@@ -71,6 +78,28 @@ export function createKeystoneSessions(login: KeystoneLogin, { wallNowMs }: Pick
     invalidate(token) {
       if (current?.token === token) current = null;
     },
+  };
+}
+
+/** Keystone responds with 404 for a deleted application credential. */
+const REJECTED_STATUSES: readonly (number | null)[] = [401, 404];
+
+function createRenewingLogin(firstLogin: KeystoneLogin, readLogin: () => KeystoneLogin | null): KeystoneSessions['get'] {
+  let login = firstLogin;
+  let projectId: string | undefined;
+  return async () => {
+    const outcome = await logIn(login);
+    if ('session' in outcome) projectId = outcome.session.projectId;
+    if ('session' in outcome || !REJECTED_STATUSES.includes(outcome.error.status)) return outcome;
+    const renewed = readLogin();
+    if (renewed?.url !== login.url || isDeepStrictEqual(renewed, login)) return outcome;
+    const renewedOutcome = await logIn(renewed);
+    if ('error' in renewedOutcome) return renewedOutcome;
+    projectId ??= renewedOutcome.session.projectId;
+    // Another project would list no instances of the run, which would look like a complete teardown.
+    if (renewedOutcome.session.projectId !== projectId) return outcome;
+    login = renewed;
+    return renewedOutcome;
   };
 }
 

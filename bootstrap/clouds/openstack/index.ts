@@ -112,12 +112,22 @@ function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: bo
   return { batches: Array.from({ length: count }, () => 1), notes };
 }
 
-function createRegionOpener(provider: string, settingsOf: SettingsForRegion, components: CloudComponents): OpenRegion {
+function createRegionOpener(
+  provider: string,
+  settingsOf: SettingsForRegion,
+  components: CloudComponents,
+  readSettings: () => Result<SettingsForRegion>,
+): OpenRegion {
   const contexts = new Map<string, OpenStackContext>();
   // Regions of one provider share a login.
   const sessions = new Map<string, KeystoneSessions>();
-  const sessionsOf = (login: KeystoneLogin): KeystoneSessions => {
-    const cached = sessions.get(login.url) ?? createKeystoneSessions(login, components);
+  const sessionsOf = (login: KeystoneLogin, region: string): KeystoneSessions => {
+    const readLogin = (): KeystoneLogin | null => {
+      const current = readSettings();
+      const settings = current.ok ? current.value(region) : current;
+      return settings.ok ? settings.value.login : null;
+    };
+    const cached = sessions.get(login.url) ?? createKeystoneSessions(login, components, readLogin);
     sessions.set(login.url, cached);
     return cached;
   };
@@ -129,7 +139,7 @@ function createRegionOpener(provider: string, settingsOf: SettingsForRegion, com
     const api = createOpenStackApi({
       provider,
       region,
-      sessions: sessionsOf(settings.value.login),
+      sessions: sessionsOf(settings.value.login, region),
       interface: settings.value.interface,
       components,
     });
@@ -156,8 +166,9 @@ function defineCloudType(
     ...(name === 'openstack' ? { minimumPermissions: renderAccessRules } : {}),
     accountVariables: name === 'openstack' ? ['OS_CLOUD', 'OS_AUTH_URL', 'OS_PROJECT_ID', 'OS_PROJECT_NAME'] : ['RACKSPACE_PROJECT_NAME'],
     async create(components) {
-      const settingsOf = settingsFrom(components.environment);
-      return settingsOf.ok ? ok(createCloud(name, createRegionOpener(name, settingsOf.value, components))) : settingsOf;
+      const readSettings = () => settingsFrom(components.environment);
+      const settingsOf = readSettings();
+      return settingsOf.ok ? ok(createCloud(name, createRegionOpener(name, settingsOf.value, components, readSettings))) : settingsOf;
     },
   };
 }

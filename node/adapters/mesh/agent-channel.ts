@@ -7,15 +7,16 @@ import { connect, isIP, type Socket } from 'node:net';
 import { yamux } from '@chainsafe/libp2p-yamux';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
-import { tcp } from '@libp2p/tcp';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
+import type { Connector } from '../../api/outbound.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { describeError, parsePeer } from './dial.ts';
 import { createFrameDecoder, encodeFrame } from './frames.ts';
 import { noiseEncrypter } from './noise.ts';
 import { requestOnStream } from './request.ts';
+import { tcpTransport } from './tcp.ts';
 
 const REQUEST_PROTOCOL = '/quilt-agent/1/request';
 const TUNNEL_PROTOCOL = '/quilt-agent/1/tunnel';
@@ -42,12 +43,12 @@ function decodeJson(bytes: Uint8Array): unknown {
   }
 }
 
-const createEndpoint = (key: KeyPair, listen: string[], admits: (peer: string) => boolean): Promise<Libp2p> =>
+const createEndpoint = (key: KeyPair, listen: string[], admits: (peer: string) => boolean, connector?: Connector): Promise<Libp2p> =>
   createLibp2p({
     start: false,
     privateKey: privateKeyFromRaw(Buffer.concat([key.seed, key.publicKey])),
     addresses: { listen },
-    transports: [tcp()],
+    transports: [tcpTransport({}, connector)],
     connectionEncrypters: [noiseEncrypter],
     streamMuxers: [yamux()],
     connectionGater: { denyInboundEncryptedConnection: (peer) => !admits(peer.toString()) },
@@ -153,8 +154,8 @@ function dialFailure(error: unknown, isClosedByPeer: boolean): Result<never> {
   return fail({ code: 'QUILT_HOST_UNREACHABLE', message: `cannot be reached (${reason})`, hint });
 }
 
-export async function openAgentDialer(key: KeyPair): Promise<AgentDialer> {
-  const endpoint = await createEndpoint(key, [], () => false);
+export async function openAgentDialer(key: KeyPair, connector?: Connector): Promise<AgentDialer> {
+  const endpoint = await createEndpoint(key, [], () => false, connector);
   const tunnelTargets = new WeakMap<Connection, ListenAddress>();
   await endpoint.handle(TUNNEL_PROTOCOL, (stream, connection) => {
     const target = tunnelTargets.get(connection);

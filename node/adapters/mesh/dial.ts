@@ -137,7 +137,8 @@ export function dialProblem(addresses: readonly string[], failures: readonly Dia
   const others = addresses.filter((address) => address !== main.address).map(describeAddress);
   const alsoTried = others.length > 0 ? `; also tried ${others.join(', ')}` : '';
   const cause = causeOf(main);
-  return { ...cause, message: `${cause.message} (${describeAddress(main.address)}${alsoTried})` };
+  const proxyReason = main.error instanceof Error && 'proxyReason' in main.error ? `, and ${main.error.proxyReason}` : '';
+  return { ...cause, message: `${cause.message} (${describeAddress(main.address)}${alsoTried})${proxyReason}` };
 }
 
 function causeOf(failure: DialFailure): Problem {

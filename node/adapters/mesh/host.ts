@@ -16,7 +16,6 @@
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Identify } from '@libp2p/identify';
 import type { ComponentLogger, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
-import { tcp } from '@libp2p/tcp';
 import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../base/binary/ed25519.ts';
 import { acceptService } from './accept.ts';
@@ -28,6 +27,7 @@ import { explicitAddressesOf } from './listen.ts';
 import { streamMuxer } from './muxer.ts';
 import { noiseEncrypter } from './noise.ts';
 import { swarmKeyProtector } from './swarm-key.ts';
+import { tcpTransport } from './tcp.ts';
 import { type Transports, transportsService } from './transports.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
@@ -58,11 +58,14 @@ export async function createHost(
     addresses: { listen: explicitAddressesOf(init.listen), announce: [...(init.announce ?? [])] },
     transports: [
       // A burst of joining nodes waits in the kernel's accept queue instead of being reset.
-      tcp({
-        backlog: limits.connectionsMax,
-        inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
-        outboundSocketInactivityTimeout: limits.silenceMsMax * 2,
-      }),
+      tcpTransport(
+        {
+          backlog: limits.connectionsMax,
+          inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
+          outboundSocketInactivityTimeout: limits.silenceMsMax * 2,
+        },
+        init.connector,
+      ),
       relayTransport(limits),
     ],
     connectionProtector: swarmKeyProtector(init.swarmKey),

@@ -3,6 +3,7 @@
 // in order while the stream lasts, and `request` returns one response or one problem. Expected failures are returned as
 // values.
 
+import type { Connector } from '../../api/outbound.ts';
 import type { Problem, Result } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
 
@@ -88,6 +89,8 @@ export interface MeshInit {
   readonly seeds: readonly string[];
   /** Multiaddrs with /p2p/ID at which these peers are always dialed, because the addresses that they announce are out of reach. */
   readonly tunnels?: readonly string[] | undefined;
+  /** Opens the outgoing connections of an operator who may be behind a proxy. */
+  readonly connector?: Connector | undefined;
   /** Whether to act as a circuit relay for nodes that cannot be dialed. Every node that may become a voter does. */
   readonly relay?: boolean;
   /** Makes a node that only dials announce its relays. A node that listens finds out by dial-back whether it needs them. */

@@ -13,6 +13,7 @@ import type { Mesh, MeshListen } from '../../adapters/mesh/types.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
+import type { Connector } from '../../api/outbound.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { bootId } from '../../base/programs/boot-id.ts';
 import { isSignedCommand } from '../../core/codec/command-signing.ts';
@@ -72,6 +73,7 @@ export interface ComposeInit {
   readonly seeds: readonly string[];
   /** See MeshInit. */
   readonly tunnels?: readonly string[];
+  readonly connector?: Connector | undefined;
   readonly dataFolder: string;
   /** Receives the log entries, and the report if this node coordinates. */
   readonly runFolder: string;
@@ -143,6 +145,16 @@ const machineIdIn = (swarmId: string): string =>
 const workerSpawnerFor = (dataFolder: string): SpawnWorker =>
   createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
 
+const meshSettingsOf = (init: ComposeInit) => ({
+  listen: init.listen,
+  announce: init.announce,
+  seeds: init.seeds,
+  tunnels: init.tunnels,
+  connector: init.connector,
+  relay: init.role === 'witness' || membershipConfigOf(init).voter,
+  relayed: init.isRelayed === true,
+});
+
 export async function composeNode(init: ComposeInit): Promise<Result<ComposedNode>> {
   const { swarm, dataFolder } = init;
   const folderProblem = tryInFolder(dataFolder, () => makeFolder(join(dataFolder, 'work'), 0o700));
@@ -169,12 +181,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     privateKey: self.seed,
     swarmKey: swarm.swarmKey,
     swarmId: swarm.swarmId,
-    listen: init.listen,
-    announce: init.announce,
-    seeds: init.seeds,
-    tunnels: init.tunnels,
-    relay: init.role === 'witness' || membershipConfigOf(init).voter,
-    relayed: init.isRelayed === true,
+    ...meshSettingsOf(init),
     handlers,
   });
   if (!mesh.ok) {

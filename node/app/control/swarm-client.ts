@@ -3,8 +3,11 @@
 
 import type { Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
 import type { Mesh } from '../../adapters/mesh/types.ts';
+import { openConnector } from '../../adapters/proxies.ts';
+import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { hostPortOf, isRelayedAddress } from '../../base/multiaddr.ts';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
@@ -197,6 +200,7 @@ export async function openSwarmClient(
     swarmId: ticket.swarmId,
     listen: [],
     seeds: [],
+    connector: await openConnector(environmentVariable, err),
     handlers: { gossip: ignore, message: ignore, peerUp: ignore, peerDown: ignore, request },
   });
   if (!mesh.ok) return mesh;

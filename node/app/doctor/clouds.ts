@@ -60,7 +60,12 @@ async function checkCloud(cloud: string, region: string): Promise<CloudReport> {
     // Local instances run on this computer and pods are reached through the API server, so no ports need to be open.
     return { cloud, region, findings: cloud === 'local' || isPodRequest({ cloud }) ? findings : [...findings, await portsFinding()] };
   }
-  const findings = opened.problems.map(({ message, hint = '' }) => ({ name: 'credentials', isOk: false, detail: message, remedy: hint }));
+  const findings = opened.problems.map(({ code, message, hint = '' }) => ({
+    name: code === 'QUILT_PROXY_ADDRESS' ? 'proxy' : 'credentials',
+    isOk: false,
+    detail: message,
+    remedy: hint,
+  }));
   return { cloud, region, findings };
 }
 

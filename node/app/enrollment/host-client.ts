@@ -3,6 +3,7 @@
 
 import { loadIdentity } from '../../adapters/identity.ts';
 import { type AgentConnection, type AgentDialer, openAgentDialer } from '../../adapters/mesh/agent-channel.ts';
+import { activeProxies } from '../../adapters/proxies.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import type { HostLabels } from '../faults/scout-host.ts';
@@ -99,7 +100,7 @@ export async function openHostClients(folder: string, hosts: readonly EnrolledHo
     const hint = 'restore the file with mode 0600, or delete it, run quilt-swarm hosts add and give the new key to every agent';
     return fail(...key.problems.map((problem) => ({ ...problem, hint })));
   }
-  const dialer = await openAgentDialer(key.value);
+  const dialer = await openAgentDialer(key.value, activeProxies()?.connector);
   const operator = key.value.nodeId;
   return ok({ operator, clients: hosts.map((host) => new HostClient(host, dialer, folder, operator)), close: dialer.close });
 }

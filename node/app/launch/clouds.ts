@@ -12,7 +12,7 @@ import { currentLauncher } from '../../../bootstrap/launcher.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
-import { useProxies } from '../../adapters/proxies.ts';
+import { activeProxies, useProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
@@ -61,15 +61,9 @@ const components: CloudComponents = {
   prompt: promptLine,
   async openKubernetes(context) {
     const { openKubernetesClient } = await import('../../adapters/kubernetes-client.ts');
-    return openKubernetesClient({ environment: environmentVariable, context });
+    return openKubernetesClient({ environment: environmentVariable, context, agents: activeProxies()?.agents });
   },
 };
-
-/** Sets up proxies. Must be called before any request to a provider. */
-export function enableProviderProxies(): void {
-  if (!useProxies(environmentVariable))
-    err('a proxy is set in the environment, but this Node cannot use it, so providers are called directly (Node 24.14 supports it)');
-}
 
 /** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
 function componentsFor(type: CloudType, { whereabouts = {}, places = [] }: LaunchEnvironment): CloudComponents {
@@ -77,7 +71,7 @@ function componentsFor(type: CloudType, { whereabouts = {}, places = [] }: Launc
   const environment = (name: string): string | undefined =>
     (inventoryVariableNames.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
   const regions = places.filter(({ cloud }) => cloud === type.name).map(({ region }) => region);
-  return { ...components, environment, regions };
+  return { ...components, environment, agents: activeProxies()?.agents, regions };
 }
 
 const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string> =>
@@ -100,7 +94,8 @@ function checkAccountVariables(type: CloudType, { account = {} }: LaunchEnvironm
 
 /** Reports the problems of all providers together. `launchEnvironment` comes from the launch record whose instances are being looked up. */
 export async function openClouds(names: readonly string[], launchEnvironment: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
-  enableProviderProxies();
+  const proxies = await useProxies(environmentVariable, err);
+  if (!proxies.ok) return proxies;
   const types = new Map<string, CloudType>();
   const clouds = new Map<string, Cloud>();
   const problems: Problem[] = [];

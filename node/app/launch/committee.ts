@@ -17,11 +17,12 @@ import { type LaunchHost, parseHost } from './host.ts';
 import { instanceCountOf } from './layout.ts';
 import { consoleCommands } from './missing-instances.ts';
 import { BUNDLE_PORT, freeLoopbackPorts } from './ports.ts';
-import { commonBoot, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest, userDataOf } from './requests.ts';
+import { commonBoot, type LaunchRequestContext, LOOPBACK, proxiedPortOf, toCloudLaunchRequest, userDataOf } from './requests.ts';
 
 /** Each member is a separate launch request, because it has its own keys. */
 export interface CommitteeMember extends FleetPart {
   readonly uploadKey: string;
+  readonly uploadPort: number;
   readonly identity: Identity;
 }
 
@@ -57,12 +58,14 @@ export async function committeeRequests(
   const members: CommitteeMember[] = [];
   for (const [index, request] of requests.entries()) {
     const isLocal = request.cloud === 'local';
-    const [meshPort = 0, port = 0] = isLocal ? localPorts.splice(0, 2) : [context.flags.meshPort, bundlePort];
+    const proxiedPort = proxiedPortOf(request, context.flags);
+    const [meshPort = 0, port = 0] = isLocal ? localPorts.splice(0, 2) : [proxiedPort ?? context.flags.meshPort, bundlePort];
+    const uploadPort = proxiedPort ?? port;
     const host = isLocal ? LOOPBACK : '0.0.0.0';
     const uploadKey = randomBytes(32).toString('hex');
     const userData = userDataOf(context.clouds.typeOf(request.cloud), {
       ...commonBoot(context, request, `/ip4/${host}/tcp/${meshPort}`),
-      committee: { uploadKey, host, port, waitS: Math.ceil((waitMs + JOIN_MS_MAX) / 1000) },
+      committee: { uploadKey, host, port, uploadPort, waitS: Math.ceil((waitMs + JOIN_MS_MAX) / 1000) },
     });
     if (!userData.ok) return userData;
     const launchRequest = {
@@ -70,7 +73,7 @@ export async function committeeRequests(
       meshPort,
       bundlePort: port,
     };
-    members.push({ cloud: request.cloud, request: launchRequest, uploadKey, identity: makeIdentity() });
+    members.push({ cloud: request.cloud, request: launchRequest, uploadKey, uploadPort, identity: makeIdentity() });
   }
   return ok(members);
 }
@@ -135,9 +138,9 @@ async function runStepForMajority<Each extends CommitteeMember, Value>(
   return ok(members.flatMap((member) => values.get(member) ?? []));
 }
 
-const targetOf = ({ host, request, uploadKey, tunnels }: ReadyMember) => ({
+const targetOf = ({ host, uploadPort, uploadKey, tunnels }: ReadyMember) => ({
   host: tunnels !== null ? LOOPBACK : host.urlHost.replace(/^\[|\]$/g, ''),
-  port: tunnels?.bundle.port ?? request.bundlePort ?? 0,
+  port: tunnels?.bundle.port ?? uploadPort,
   uploadKey,
 });
 
@@ -169,10 +172,10 @@ async function currentInstance(cloud: Cloud, instance: Instance): Promise<Instan
   return (listed.ok ? listed.value.find(({ id }) => id === instance.id) : undefined) ?? instance;
 }
 
-const connectionHint = (members: readonly CommitteeMember[], port: 'meshPort' | 'bundlePort'): string =>
+const connectionHint = (members: readonly CommitteeMember[], port: number | undefined): string =>
   members.every(isPodRequest)
-    ? `this machine must be able to reach TCP port ${members[0]?.request[port]} of the pods: by port forwarding, or directly inside the cluster`
-    : `this machine must be able to connect to TCP port ${members[0]?.request[port]} of the instances`;
+    ? `this machine must be able to reach TCP port ${port} of the pods: by port forwarding, or directly inside the cluster`
+    : `this machine must be able to connect to TCP port ${port} of the instances`;
 
 /** Uploads the program to each member whose instance was created, as soon as it has booted. Fails with QUILT_LAUNCH_SHORT. */
 export function uploadToCommittee(
@@ -185,7 +188,7 @@ export function uploadToCommittee(
   );
   const consoles = consoleCommands(created.map(({ cloud, instance }) => ({ ...instance, cloud })));
   const hints = [
-    connectionHint(members, 'bundlePort'),
+    connectionHint(members, members[0]?.uploadPort),
     'a slow upload needs a longer --join-within',
     ...(members.every(isPodRequest)
       ? []
@@ -244,7 +247,7 @@ export function joinCommittee(
   const started = new Set<ReadyMember>();
   return runStepForMajority<ReadyMember, ReadyMember>(run, members, {
     outcome: 'joined the swarm',
-    hint: connectionHint(members, 'meshPort'),
+    hint: connectionHint(members, members[0]?.request.meshPort),
     limitMs: JOIN_MS_MAX,
     async attempt(member, signal) {
       const { identity, host } = member;

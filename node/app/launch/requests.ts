@@ -15,7 +15,7 @@ import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { isHostList, SSH } from '../../../bootstrap/host-list.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { addressModeOf, type InstanceRequest } from '../../../bootstrap/launch-request.ts';
-import { isOneCluster } from '../../../bootstrap/pod-request.ts';
+import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { MESH_PORT } from '../options/listen-option.ts';
@@ -26,6 +26,8 @@ import { BUNDLE_PORT } from './ports.ts';
 
 export interface LaunchRequestFlags {
   readonly meshPort: number;
+  /** See `LaunchFlags`. */
+  readonly proxiedPort?: number | undefined;
   readonly joinWithin?: number;
   readonly minNodes?: unknown;
   readonly image?: string;
@@ -49,6 +51,13 @@ export interface LaunchRequestInit {
   readonly flags: LaunchRequestFlags;
 }
 
+/** Only cloud instances run as root, which a port below 1024 requires. */
+export const isCloudCommittee = (request: InstanceRequest): boolean =>
+  request.isCommittee === true && !['local', SSH].includes(request.cloud) && !isPodRequest(request);
+
+export const proxiedPortOf = (request: InstanceRequest, { proxiedPort }: LaunchRequestFlags): number | undefined =>
+  isCloudCommittee(request) ? proxiedPort : undefined;
+
 /** `name` distinguishes the requests of a run at one provider. */
 export function toCloudLaunchRequest(
   request: InstanceRequest,
@@ -69,7 +78,7 @@ export function toCloudLaunchRequest(
     image: settings?.image ?? flags.image ?? null,
     userData,
     address: addressModeOf(request, flags.reserveAddresses),
-    meshPort: flags.meshPort,
+    meshPort: proxiedPortOf(request, flags) ?? flags.meshPort,
     wallMsMax: lifeMs,
     joinMsMax: flags.joinWithin,
     ...(flags.minNodes === undefined ? {} : { mayBePartial: true }),

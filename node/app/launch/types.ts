@@ -36,6 +36,8 @@ export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, Host
 
 export interface LaunchFlags extends RawLaunchFlags {
   readonly meshPort: number;
+  /** Behind a proxy, the one port on which the committee's cloud instances receive the program and then run their nodes. */
+  readonly proxiedPort?: number | undefined;
 }
 
 /** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */

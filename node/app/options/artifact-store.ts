@@ -8,6 +8,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { createDirStore } from '../../adapters/dir-store.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
+import { activeProxies } from '../../adapters/proxies.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { parseStoreAddress } from '../../results/artifacts/address.ts';
 import { createPacer } from '../../results/artifacts/pacer.ts';
@@ -143,5 +144,5 @@ export async function openArtifactStore({ address, environment, clock, rateBps }
   }
   const { bucket, prefix } = parsed.value;
   const { createS3Store } = await import('../../adapters/s3-store.ts');
-  return ok(createS3Store({ bucket, prefix, environment, pacer }));
+  return ok(createS3Store({ bucket, prefix, environment, pacer, agents: activeProxies()?.agents }));
 }

@@ -4,6 +4,8 @@
 import { once } from 'node:events';
 import { readSync } from 'node:fs';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { useProxies } from '../../adapters/proxies.ts';
 import type { MetricKind, Output, Sample } from '../../api/plugin.ts';
 import { pluginProblem } from '../../api/plugin-exports.ts';
 import { EXIT } from '../../base/errors.ts';
@@ -56,7 +58,9 @@ export async function run(): Promise<number> {
   // Ctrl-C reaches the whole process group, but the run still has samples and a summary to send.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
   const disconnected = once(process, 'disconnect');
-  const [{ start }] = (await once(process, 'message')) as [{ start: OutputStart }];
+  const [{ start, usesProxies }] = (await once(process, 'message')) as [{ start: OutputStart; usesProxies: boolean }];
+  // The parent has already reported any problem with the settings.
+  if (usesProxies) await useProxies(environmentVariable, () => {});
   const { specifier, argument, takenNames } = start;
   const reportError = (error: unknown): unknown => respond([pluginProblem(`--out ${specifier} failed: ${describePluginError(error)}`)]);
   process.removeAllListeners('uncaughtException').removeAllListeners('unhandledRejection');

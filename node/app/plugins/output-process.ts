@@ -7,6 +7,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { hasAdoptedProxySettings } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
@@ -25,7 +26,7 @@ export interface OutputStart {
   readonly takenNames: readonly string[];
 }
 
-export type ToOutput = { readonly start: OutputStart } | { readonly summary: Summary | null };
+export type ToOutput = { readonly start: OutputStart; readonly usesProxies: boolean } | { readonly summary: Summary | null };
 /** The response to each message, or the report of a failure in between. */
 export type FromOutput = { readonly problems: readonly Problem[] };
 
@@ -85,7 +86,7 @@ export async function startOutputProcess(start: OutputStart): Promise<Result<Out
     onResponse = report;
     return problems;
   }
-  const problems = await ask({ start }, 'start');
+  const problems = await ask({ start, usesProxies: hasAdoptedProxySettings() }, 'start');
   if (problems.length > 0) {
     closeSync(fd);
     return fail(...problems);

@@ -4,6 +4,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { activeProxies } from '../../adapters/proxies.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { type ComposedNode, type ComposeInit, composeNode } from '../compose/compose-node.ts';
@@ -47,6 +48,7 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     swarm: { ...swarm, operatorKey: swarm.operator.publicKey },
     version,
     seeds: committee ?? [],
+    connector: committee === undefined ? undefined : activeProxies()?.connector,
     labels: { name: 'seed', ...labels },
     price: null,
     role: 'witness',

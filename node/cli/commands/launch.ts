@@ -55,6 +55,7 @@ import { missingInstancePrograms } from '../../app/launch/missing-programs.ts';
 import { joinAddressOf } from '../../app/launch/network-layout.ts';
 import { checkInstancePlatforms, platformsOfLaunch } from '../../app/launch/platform-check.ts';
 import { BUNDLE_PORT, serveProgram } from '../../app/launch/ports.ts';
+import { chooseProxiedPort, proxyProblems } from '../../app/launch/proxy-check.ts';
 import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
 import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
@@ -114,7 +115,7 @@ export async function launch(
   const hasCommittee = committeeOf(requests).length > 0;
   const host = rawFlags.host === undefined && isRemote && !hasCommittee ? await detectHost(clouds.value, requests) : ok(rawFlags.host);
   if (!host.ok) return finishWithProblems(host.problems);
-  const flags: LaunchFlags = { ...rawFlags, host: host.value, meshPort: rawFlags.meshPort ?? (isRemote || host.value ? MESH_PORT : 0) };
+  const flags = withNetworkDefaults(rawFlags, host.value, isRemote);
   if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
@@ -126,7 +127,7 @@ export async function launch(
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limitsOf(flags));
   const drafts = draftParts(requests, flags, Math.max(flags.joinWithin, cost.lifeMs));
-  const providerProblems = await checkParts(clouds.value.fleet, drafts);
+  const providerProblems = [...(await checkParts(clouds.value.fleet, drafts)), ...(await proxyProblems(requests, flags))];
   if (providerProblems.length > 0) return finishWithProblems(providerProblems);
   const runtimes = await obtainRuntimes(await platformsOfLaunch(clouds.value, drafts), err, !isRemote);
   if (!runtimes.ok) return finishWithProblems(runtimes.problems);
@@ -171,6 +172,13 @@ export async function launch(
     isInterrupted,
   ).finally(remoteScouts.value.close);
 }
+
+const withNetworkDefaults = (rawFlags: RawLaunchFlags, host: LaunchFlags['host'], isRemote: boolean): LaunchFlags => ({
+  ...rawFlags,
+  host,
+  meshPort: rawFlags.meshPort ?? (isRemote || host ? MESH_PORT : 0),
+  proxiedPort: chooseProxiedPort(rawFlags),
+});
 
 /** Returns the arguments that the run folder records, so that the launch can be repeated. */
 const startInitOf = (file: string, argv: readonly string[], flags: RawLaunchFlags): StartInit => ({

@@ -8,9 +8,10 @@ import type { PriceTable, RegionPrice } from '../../../bootstrap/prices/table.ts
 import { formatAgeMonths, monthsSince } from '../../../bootstrap/prices.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
+import { useProxies } from '../../adapters/proxies.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
-import { enableProviderProxies, openClouds } from '../../app/launch/clouds.ts';
+import { openClouds } from '../../app/launch/clouds.ts';
 import { cachePriceList, cacheSpotRows, currentPrices, readSpotRows, type SpotRow } from '../../app/launch/price-tables.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
 
@@ -73,7 +74,8 @@ async function refreshRegion(text: string): Promise<readonly Problem[]> {
     const message = `${cloud} publishes no price list that can be read without an account`;
     return [regionProblem(message, `its table is bundled with the program and dates from ${table.asOf}`)];
   }
-  enableProviderProxies();
+  const proxies = await useProxies(environmentVariable, err);
+  if (!proxies.ok) return proxies.problems;
   err(`reading the public price list of ${text}: several hundred megabytes, which may take minutes`);
   const listed = await publicPrices({ environment: environmentVariable }, region);
   if (listed.ok) cachePriceList({ cloud, region, prices: listed.value });

@@ -31,3 +31,25 @@ it('sends the current content of a tokenFile beside the kubeconfig, and names a 
     expect(await client.value.request('GET', '/')).toEqual({ ok: true, value: `Bearer ${token}` });
   }
 });
+
+it('uses a new login after a rejection, unless the context now names another server', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-kubeconfig-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  await using api = createServer(({ headers }, response) =>
+    response.writeHead(headers.authorization === 'Bearer renewed' ? 200 : 401).end(),
+  );
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const path = join(folder, 'config');
+  const logIn = (token: string, serverPath = ''): void => {
+    const cluster = { server: `http://127.0.0.1:${(api.address() as AddressInfo).port}${serverPath}`, 'insecure-skip-tls-verify': true };
+    const contexts = [{ name: 'lab', context: { cluster: 'lab', user: 'tester' } }];
+    writeFileSync(path, JSON.stringify({ clusters: [{ name: 'lab', cluster }], users: [{ name: 'tester', user: { token } }], contexts }));
+  };
+  logIn('old');
+  const client = openKubernetesClient({ context: 'lab', environment: () => path });
+  assert(client.ok);
+  logIn('renewed', '/other');
+  expect(await client.value.request('GET', '/')).toMatchObject({ status: { code: 401 } });
+  logIn('renewed');
+  expect(await client.value.request('GET', '/')).toMatchObject({ ok: true });
+});

@@ -172,6 +172,7 @@ describe('a committee of three', () => {
     const members = instances.map(({ orderId }) => ({
       cloud: 'local',
       request: { orderId, region: 'eu', bundlePort } as CloudLaunchRequest,
+      uploadPort: bundlePort,
       uploadKey: '00',
       identity,
     }));

@@ -63,6 +63,16 @@ describe('credentials', () => {
     expect((await launch()).instances.length).toBe(3);
   });
 
+  it('are read again after the login has expired', async () => {
+    const path = google.login('person');
+    const renewed = readFileSync(path, 'utf8');
+    writeFileSync(path, renewed.replace('refresh-of-mine', 'expired'));
+    const cloud = await open();
+    expect(await cloud.list(filter)).toMatchObject({ problems: [{ code: 'QUILT_GCE_CREDENTIALS' }] });
+    writeFileSync(path, renewed);
+    expect(await cloud.list(filter)).toMatchObject({ ok: true });
+  });
+
   it('are renewed before they expire', async () => {
     const cloud = await open();
     await list(cloud);

@@ -1,11 +1,17 @@
 // Tests OpenStack credentials in the formats of its own tools: clouds.yaml, the secure.yaml next to it, and environment
 // variables.
 
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openstackSettings } from '../../../../../bootstrap/clouds/openstack/profiles.ts';
+import { typeOfKind } from '../../../../support/clouds/openstack-harness.ts';
+import { unwrap } from '../../../../support/unwrap.ts';
 
 const CLOUDS = `clouds:
   work:
@@ -59,4 +65,31 @@ it('reads an application credential', () => {
 
 it('lists the available clouds if the name is unknown', () => {
   expect(settingsWith({ OS_CLOUD: 'wrok' })).toMatchObject({ ok: false, problems: [{ hint: 'it has work, robot' }] });
+});
+
+it('reads the file again after a rejection, but refuses a login to another project', async () => {
+  const projectBySecret = new Map([
+    ['first', 'tests'],
+    ['foreign', 'other'],
+    ['renewed', 'tests'],
+  ]);
+  await using keystone = createServer(async (request, response) => {
+    const id = projectBySecret.get(JSON.parse(await text(request)).auth.identity.application_credential.secret);
+    const expiredToken = { expires_at: '1970-01-01T00:00:00Z', project: { id } };
+    response.writeHead(id === undefined ? 401 : 201, { 'x-subject-token': 'token' }).end(JSON.stringify({ token: expiredToken }));
+  });
+  await once(keystone.listen(0, '127.0.0.1'), 'listening');
+  const path = join(folder, 'renewed.yaml');
+  const auth = { auth_url: `http://127.0.0.1:${(keystone.address() as AddressInfo).port}/v3`, application_credential_id: 'id' };
+  const logIn = (secret: string) =>
+    writeFileSync(path, JSON.stringify({ clouds: { robot: { auth: { ...auth, application_credential_secret: secret } } } }));
+  logIn('first');
+  const environment = (name: string) => ({ OS_CLOUD: 'robot', OS_CLIENT_CONFIG_FILE: path })[name];
+  const cloud = unwrap(await typeOfKind('v3').create({ environment, wallNowMs: () => 0, sleep: async () => {}, random: () => 0.5 }));
+  expect(await cloud.account?.('RegionOne')).toMatchObject({ value: 'tests' });
+  projectBySecret.delete('first');
+  logIn('foreign');
+  expect(await cloud.account?.('RegionOne')).toMatchObject({ problems: [{ code: 'QUILT_OS_CREDENTIALS' }] });
+  logIn('renewed');
+  expect(await cloud.account?.('RegionOne')).toMatchObject({ value: 'tests' });
 });
