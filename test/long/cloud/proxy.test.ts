@@ -25,6 +25,7 @@ import {
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { needsNetworkNamespace } from '../../support/faults/network-namespace.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
+import { exitCodeFor, readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS } from '../../support/swarm/swarm-harness.ts';
 
 const need = needsNetworkNamespace('squid', 'nft', 'python3', 'curl');
@@ -141,7 +142,9 @@ it.skipIf(need.isMissing)(
     await whenReady(launch, () => requestedPaths.has('/api/meetings'), SWARM_TIMEOUT_MS);
     logIn(folder, 'afternoon');
     expiredTokens.add('morning');
-    await expectEnd(launch, 0, 'all 2 instances have terminated');
+    await launch.ended;
+    const passedCode = exitCodeFor(readSummaryText(harness.runFolder()), 0, [], launch.output());
+    await expectEnd(launch, passedCode, 'all 2 instances have terminated');
     expect(launch.output()).not.toContain('ExpiredToken');
     expect(region.leftovers()).toEqual([]);
     expect(requestedPaths).toContain('/finished');
