@@ -1,94 +1,86 @@
-// Runs one swarm of real processes across three providers, simulated with network namespaces. Two providers have a
-// seed, and the third is behind a NAT that blocks inbound connections. The provider of the first seed and coordinator
-// then fails completely. The other seed must take over, the load must be reassigned, and the nodes behind the NAT must
-// stay in the swarm.
+// Runs swarms of real processes across three providers, simulated with network namespaces. Two providers map a public address 1:1
+// to each machine, and the machines of the third share their router's address. The coordinator then fails. Another node must take
+// over, the load must continue, and the nodes behind the router must stay in the swarm.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { startNetworkedClouds } from '../../support/clouds/networked-clouds.ts';
 import {
+  INTERNET_ADDRESS,
+  type Namespace,
   needsProviderNetworks,
-  onRouter,
   openProviderNetworks,
   type ProviderNetworks,
-  type TestProvider,
 } from '../../support/clouds/provider-networks.ts';
+import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
-import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 const need = needsProviderNetworks();
-const PORT = 4001;
 const LOAD_NODES = 4;
+const TARGET_URL = `http://${INTERNET_ADDRESS}:8080`;
 
-interface Machine {
-  readonly vendor: TestProvider;
-  readonly child: ChildProcess;
-  readonly folder: string;
-  out(): string;
-  readonly ended: Promise<number>;
-}
+/** The machines of `cedar` have no public address. */
+type TestProvider = 'alder' | 'birch' | 'cedar';
 
 describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   let harness: SwarmHarness;
   let networks: ProviderNetworks;
-  let machines: Machine[];
-  let otherProcesses: ChildProcess[];
-  beforeAll(async () => {
+  const machines: { readonly vendor: TestProvider; readonly child: ChildProcess }[] = [];
+  beforeEach(async () => {
     harness = await createSwarmHarness();
+    onTestFinished(() => harness.close());
     networks = openProviderNetworks();
-    machines = [];
-    otherProcesses = [];
+    onTestFinished(() => networks.close());
+    const target = `http.createServer((_, answer) => answer.end('x')).listen(8080, '${INTERNET_ADDRESS}')`;
+    spawn('ip', [...networks.internet.exec, process.execPath, '-e', target], { stdio: 'ignore' });
   }, SWARM_TIMEOUT_MS);
-  afterEach(() => {
-    for (const child of [...otherProcesses, ...machines.map((machine) => machine.child)]) child.kill('SIGKILL');
-  });
-  afterAll(async () => {
-    networks.close();
-    await harness.close();
-  });
 
-  /** `ip netns exec` replaces itself with the program, so the child's PID is the program's. */
-  function start(name: string, vendor: TestProvider, ...commandArgs: string[]): Machine {
-    const folder = join(harness.folder, name);
-    mkdirSync(folder, { recursive: true });
-    const [program = '', ...prefixArgs] = networks.inside(vendor);
-    const args = [...prefixArgs, process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...commandArgs, '--data', folder];
-    const child = spawn(program, [...args, '--label', `vendor=${vendor}`, '--label', `name=${name}`], { cwd: harness.folder });
-    let text = '';
-    child.stdout.on('data', (bytes) => (text += bytes));
-    child.stderr.resume();
+  function startCommand(machine: Namespace, args: readonly string[], variables = {}) {
+    const env = { PATH: process.env.PATH, HOME: harness.folder, ...variables };
+    const child = spawn('ip', [...machine.exec, process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...args], {
+      cwd: harness.folder,
+      env,
+    });
+    const text = { out: '', err: '' };
+    child.stdout.on('data', (bytes) => (text.out += bytes));
+    child.stderr.on('data', (bytes) => (text.err += bytes));
     const ended = new Promise<number>((resolve) => child.once('close', (code) => resolve(code ?? -1)));
-    const machine = { vendor, child, folder, out: () => text, ended };
-    machines.push(machine);
-    return machine;
+    return { child, out: () => text.out, err: () => text.err, ended };
   }
 
-  const joinAt = (name: string, vendor: TestProvider, ticket: string, ...flags: string[]): Machine => {
-    const address = networks.addressOf(vendor);
-    const addressFlags = address === null ? ['--behind-nat'] : ['--listen', `/ip4/${address}/tcp/0`];
-    return start(name, vendor, 'join', ticket, ...addressFlags, '--cores', '1', '--workers', '1', ...flags);
-  };
+  function start(name: string, vendor: TestProvider, ...args: string[]) {
+    const folder = join(harness.folder, name);
+    mkdirSync(folder, { recursive: true });
+    const machine = networks.addMachine(vendor, `10.0.0.${machines.length + 1}`);
+    if (vendor !== 'cedar') machine.attachPublicAddress(`198.51.100.${machines.length + 1}`);
+    const command = startCommand(machine, [...args, '--data', folder, '--label', `vendor=${vendor}`, '--label', `name=${name}`]);
+    machines.push({ vendor, child: command.child });
+    return { ...command, folder };
+  }
+
+  const joinAt = (name: string, vendor: TestProvider, ticket: string, ...flags: string[]) =>
+    start(name, vendor, 'join', ticket, '--cores', '1', '--workers', '1', ...flags);
 
   it('the run continues after losing one provider and its seed', { timeout: 180_000 + SWARM_TIMEOUT_MS * 2 }, async () => {
-    const [program = '', ...prefixArgs] = onRouter();
-    const target = ['-e', `require('node:http').createServer((_, answer) => answer.end('x')).listen(8080, '${networks.routerAddress}')`];
-    otherProcesses.push(spawn(program, [...prefixArgs, process.execPath, ...target], { stdio: 'ignore' }));
     // A slow election lets the leases expire and stops all load for up to 15 s, which must stay below a tenth of the run.
-    const file = harness.scenario('vendors', { endpoints: 24, holdS: 180, url: `http://${networks.routerAddress}:8080` });
+    const file = harness.scenario('vendors', { endpoints: 24, holdS: 180, url: TARGET_URL });
 
-    const listen = ['--listen', `/ip4/${networks.addressOf('alder')}/tcp/${PORT}`];
+    const announce = ['--announce', '/ip4/198.51.100.1/tcp/4001'];
     const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];
     const counts = ['--expect-nodes', String(LOAD_NODES), '--seeds', '2'];
-    const seed = start('seed', 'alder', 'seed', ...counts, ...listen, ...policies, '--scenario', file, '--quiet');
+    const seed = start('seed', 'alder', 'seed', ...counts, ...announce, ...policies, '--scenario', file, '--quiet');
     await until('the ticket is printed', () => seed.out().includes('\n'), SWARM_TIMEOUT_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
     const secondSeed = joinAt('second', 'birch', ticket, '--as-seed');
     joinAt('alder-1', 'alder', ticket);
     const birch = [joinAt('birch-1', 'birch', ticket)];
-    const cedar = [joinAt('cedar-1', 'cedar', ticket), joinAt('cedar-2', 'cedar', ticket)];
+    const cedar = [joinAt('cedar-1', 'cedar', ticket), joinAt('cedar-2', 'cedar', ticket, '--behind-nat')];
 
     const full = await harness.untilStatus(
       secondSeed.folder,
@@ -123,5 +115,48 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
     const summary = JSON.parse(report) as Summary;
     expect(summary).toMatchObject({ run: { end: 'completed' } });
     expect(summary.nodes.filter(({ state }) => state === 'lost').map(({ labels }) => labels.vendor)).toEqual(['alder', 'alder']);
+  });
+
+  it('a launch on AWS, GCE and Flex needs no network settings, and outlives its coordinator', {
+    timeout: SWARM_TIMEOUT_MS * 4,
+  }, async () => {
+    const clouds = await startNetworkedClouds(networks, harness.folder);
+    const file = harness.scenario('clouds', { endpoints: 6, holdS: 240, url: TARGET_URL });
+    const on = ['aws:us-east-1:c7i.large=1', 'gce:us-central1:e2-standard-2=1', 'rackspace:sjc3:gp.0.2.4=1'].flatMap((each) => [
+      '--on',
+      each,
+    ]);
+    const args = ['launch', file, ...on, '--committee', '3', '--on-coordinator-loss', 'reelect', '--yes', '--json'];
+    const launch = startCommand(clouds.laptop, args, { ...clouds.environment, ...thinRuntimeEnvironment() });
+    const hasStartedOrEnded = (): boolean => launch.err().includes('this machine may sleep') || launch.child.exitCode !== null;
+    await until('the committee has taken over', hasStartedOrEnded, SWARM_TIMEOUT_MS * 2).catch(() => expect.fail(launch.err()));
+    expect(launch.child.exitCode, launch.err()).toBeNull();
+    const behindRouter = clouds.instances().filter(({ publicAddress }) => publicAddress === undefined);
+    expect(behindRouter).toMatchObject([{ provider: 'rackspace', isCommittee: false }]);
+
+    const launcher = seedFolder(harness.runFolder());
+    const before = await harness.untilStatus(launcher, 'the full load is running', ({ board }) => board.endpointsActive === 6, true);
+    const vendor = before.nodes.find(({ node }) => node === before.coordinator)?.labels.vendor;
+    for (const instance of clouds.instances()) if (instance.isCommittee && instance.provider === vendor) instance.kill();
+    const after = await harness.untilStatus(
+      launcher,
+      'a new coordinator has declared the old one lost, and sees the full load',
+      ({ isCoordinator, term, board, nodes }) =>
+        isCoordinator &&
+        term > before.term &&
+        board.endpointsActive === 6 &&
+        board.nodesLive === 3 &&
+        nodes.some(({ state }) => state === 'lost'),
+      true,
+    );
+    const loadVendors = after.nodes.filter(({ shards }) => shards > 0).map(({ labels }) => labels.vendor);
+    expect(loadVendors.sort()).toEqual(['aws', 'gce', 'rackspace']);
+
+    launch.child.kill('SIGINT');
+    expect(await launch.ended, launch.err()).toBe(EXIT.stoppedByOperator);
+    const { nodes } = JSON.parse(launch.out()) as Summary;
+    expect(nodes.filter(({ state }) => state === 'lost').map(({ labels }) => labels.vendor)).toEqual([vendor]);
+    expect(launch.err()).toContain('all 6 instances have terminated');
+    expect(clouds.leftovers()).toEqual([]);
   });
 });

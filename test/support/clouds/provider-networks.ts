@@ -1,91 +1,106 @@
-// Simulates three providers on one machine as network namespaces behind one router: two with routable addresses, and
-// one behind a NAT that blocks inbound connections. Requires root, iproute2 and nftables. All names include the process
-// ID so that parallel tests do not collide, and `close` removes everything.
+// Simulates the networks of cloud providers on one machine. Each machine is a network namespace with only a private address,
+// behind its provider's gateway. The gateway maps a public address 1:1 to each machine that has one, as EC2, GCE and floating IPs
+// do, and admits only the swarm's ports. All other machines share the gateway's address, as behind a Neutron router.
+//
+// No namespace has a link to the real network. All names include the process ID so that parallel tests do not collide.
 
 import { execFileSync } from 'node:child_process';
+import { processOf, trySignal } from '../../../node/faults/scout/processes.ts';
 import { needsNetworkNamespace } from '../faults/network-namespace.ts';
 import type { Prerequisite } from '../prerequisites.ts';
 
-export const TEST_PROVIDERS = ['alder', 'birch', 'cedar'] as const;
-export type TestProvider = (typeof TEST_PROVIDERS)[number];
+export interface Namespace {
+  /** The arguments of `ip` that run a command in the namespace. `ip` replaces itself with that command. */
+  readonly exec: readonly string[];
+  /** Kills all of its processes. */
+  kill(): void;
+}
+
+export interface ProviderMachine extends Namespace {
+  attachPublicAddress(address: string): void;
+}
 
 export interface ProviderNetworks {
-  /** The router's address, which the instances of every provider can reach. */
-  readonly routerAddress: string;
-  /** Returns null for the provider behind the NAT. */
-  addressOf(provider: TestProvider): string | null;
-  /** Returns the command prefix that runs a command in this provider's network. */
-  inside(provider: TestProvider): readonly string[];
+  /** Connects the providers, and has INTERNET_ADDRESS. */
+  readonly internet: Namespace;
+  addMachine(provider: string, privateAddress: string): ProviderMachine;
   close(): void;
 }
 
-export const needsProviderNetworks = (): Prerequisite => needsNetworkNamespace('nft');
+export const needsProviderNetworks = (): Prerequisite => needsNetworkNamespace('nft', 'python3', 'curl');
 
-const PREFIX = `q${process.pid}`;
-const ROUTER = '10.91.0.1';
-const nameOf = (suffix: string): string => `${PREFIX}${suffix}`;
+export const INTERNET_ADDRESS = '192.0.2.1';
+const GATEWAY_ADDRESS = '10.255.255.1';
 
-function ip(...args: string[]): void {
-  execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
-}
+/** Inbound and private traffic keep their source. Traffic to the public address of a neighbor is translated twice (hairpinning). */
+const gatewayRules = (sharedAddress: string): string => `table ip lab {
+  map inward { type ipv4_addr : ipv4_addr; }
+  map outward { type ipv4_addr : ipv4_addr; }
+  chain arrive { type nat hook prerouting priority dstnat; dnat to ip daddr map @inward; }
+  chain leave { type nat hook postrouting priority srcnat; ip saddr != 10.0.0.0/8 accept; ct original ip daddr 10.0.0.0/8 accept; snat to ip saddr map @outward; snat to ${sharedAddress}; }
+  chain firewall { type filter hook forward priority filter; policy drop; ct state established,related accept; oifname "uplink" accept; tcp dport { 4001, 4002 } accept; }
+  chain itself { type filter hook input priority filter; policy drop; }
+}`;
 
-/** Connects two namespaces with a veth pair. In the /24 `subnet`, `from` gets .1 and `to` gets .2. */
-function connect(from: string, to: string, subnet: string): void {
-  const fromLink = `${PREFIX.slice(-6)}${subnet.split('.')[2]}a`;
-  const toLink = `${PREFIX.slice(-6)}${subnet.split('.')[2]}b`;
-  ip('link', 'add', fromLink, 'netns', from, 'type', 'veth', 'peer', 'name', toLink, 'netns', to);
-  for (const [namespace, link, address] of [
-    [from, fromLink, `${subnet}.1/24`],
-    [to, toLink, `${subnet}.2/24`],
-  ] as const) {
-    ip('-n', namespace, 'addr', 'add', address, 'dev', link);
-    ip('-n', namespace, 'link', 'set', link, 'up');
-  }
-  ip('-n', to, 'route', 'add', 'default', 'via', `${subnet}.1`);
+const ip = (command: string, ...args: string[]): string =>
+  execFileSync('ip', [...command.split(' '), ...args], { encoding: 'utf8', stdio: 'pipe' });
+
+const namespaceOf = (name: string): Namespace => ({
+  exec: ['netns', 'exec', name],
+  kill() {
+    for (const pid of ip(`netns pids ${name}`).match(/\d+/g) ?? []) trySignal(processOf(Number(pid)), 'SIGKILL');
+  },
+});
+
+/** Links a namespace to the one that routes for it, where the link has the name of the child. */
+function connect(parent: string, parentAddress: string, child: string, childAddress: string): void {
+  ip(`-n ${parent} link add ${child} type veth peer name uplink netns ${child}`);
+  ip(`-n ${parent} address add ${parentAddress} peer ${childAddress} dev ${child}`);
+  ip(`-n ${child} address add ${childAddress} peer ${parentAddress} dev uplink`);
+  ip(`-n ${parent} link set ${child} up`);
+  ip(`-n ${child} link set uplink up`);
+  ip(`-n ${child} route add default via ${parentAddress}`);
 }
 
 export function openProviderNetworks(): ProviderNetworks {
-  const router = nameOf('r');
-  const nat = nameOf('n');
-  const namespaces = [router, nat, ...TEST_PROVIDERS.map(nameOf)];
-  const close = (): void => {
-    for (const namespace of namespaces) {
-      try {
-        ip('netns', 'delete', namespace);
-      } catch {
-        // The namespace was never created.
-      }
-    }
+  const names: string[] = [];
+  const gateways = new Map<string, { readonly name: string; readonly address: string }>();
+  const addNamespace = (): string => {
+    const name = `q${process.pid}n${names.length}`;
+    ip(`netns add ${name}`);
+    names.push(name);
+    ip(`netns exec ${name} sh -c`, 'ip link set lo up && echo 1 > /proc/sys/net/ipv4/ip_forward');
+    return name;
   };
-  try {
-    for (const namespace of namespaces) {
-      ip('netns', 'add', namespace);
-      ip('-n', namespace, 'link', 'set', 'lo', 'up');
-    }
-    ip('-n', router, 'addr', 'add', `${ROUTER}/32`, 'dev', 'lo');
-    connect(router, nameOf('alder'), '10.91.1');
-    connect(router, nameOf('birch'), '10.91.2');
-    connect(router, nat, '10.91.3');
-    connect(nat, nameOf('cedar'), '10.91.4');
-    for (const namespace of [router, nat])
-      execFileSync('ip', ['netns', 'exec', namespace, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward']);
-    // The instances behind the NAT share its address, and unsolicited packets are dropped. The router has no route to them.
-    const rules = `table ip lab {
-  chain out { type nat hook postrouting priority srcnat; ip saddr 10.91.4.0/24 masquerade; }
-  chain in { type filter hook forward priority filter; policy drop; ip saddr 10.91.4.0/24 accept; ct state established,related accept; }
-}`;
-    execFileSync('ip', ['netns', 'exec', nat, 'nft', '-f', '-'], { input: rules });
-  } catch (error) {
-    close();
-    throw error;
-  }
+  const internet = addNamespace();
+  ip(`-n ${internet} address add ${INTERNET_ADDRESS} dev lo`);
+  const addGateway = () => {
+    const gateway = { name: addNamespace(), address: `192.0.2.${10 + gateways.size}` };
+    connect(internet, INTERNET_ADDRESS, gateway.name, gateway.address);
+    ip(`netns exec ${gateway.name} nft`, gatewayRules(gateway.address));
+    return gateway;
+  };
   return {
-    routerAddress: ROUTER,
-    addressOf: (provider) => ({ alder: '10.91.1.2', birch: '10.91.2.2', cedar: null })[provider],
-    inside: (provider) => ['ip', 'netns', 'exec', nameOf(provider)],
-    close,
+    internet: namespaceOf(internet),
+    addMachine(provider, privateAddress) {
+      const gateway = gateways.get(provider) ?? addGateway();
+      gateways.set(provider, gateway);
+      const name = addNamespace();
+      connect(gateway.name, GATEWAY_ADDRESS, name, privateAddress);
+      return {
+        ...namespaceOf(name),
+        attachPublicAddress(address) {
+          ip(`netns exec ${gateway.name} nft add element ip lab inward { ${address} : ${privateAddress} }`);
+          ip(`netns exec ${gateway.name} nft add element ip lab outward { ${privateAddress} : ${address} }`);
+          ip(`-n ${internet} route add ${address} via ${gateway.address}`);
+        },
+      };
+    },
+    close() {
+      for (const name of names) {
+        namespaceOf(name).kill();
+        ip(`netns delete ${name}`);
+      }
+    },
   };
 }
-
-/** Returns the command prefix that runs a command on the router. */
-export const onRouter = (): readonly string[] => ['ip', 'netns', 'exec', nameOf('r')];
