@@ -71,6 +71,15 @@ export class HitTally {
     return removed;
   }
 
+  /** Call before the undo. A fault that ends while its change is being made gets no reading, but may have hit already. */
+  countLogged({ state }: ServiceRuntime['signalLog']): void {
+    for (const counted of this.#changes) {
+      const { hits } = counted.change;
+      if (hits !== undefined && 'processes' in hits && hits.processes === 'signaled') counted.count = state.signaled.length;
+      if (hits !== undefined && 'workloads' in hits) counted.count = state.workloads?.length ?? 0;
+    }
+  }
+
   get isAllLost(): boolean {
     return this.#changes.length > 0 && this.#changes.every(({ isLost }) => isLost);
   }
@@ -105,8 +114,6 @@ export class HitTally {
 /** Takes one reading. A check that fails proves nothing, so the change then counts as in place. */
 async function isInPlace(counted: CountedChange, runtime: ServiceRuntime): Promise<boolean> {
   const { hits, isRemoved, on } = counted.change;
-  if (hits !== undefined && 'processes' in hits && hits.processes === 'signaled') counted.count = runtime.signalLog.state.signaled.length;
-  if (hits !== undefined && 'workloads' in hits) counted.count = runtime.signalLog.state.workloads?.length ?? 0;
   // The number of a lost network may already belong to another one.
   if (counted.isLost) return true;
   if (runtime.signal?.aborted) {

@@ -183,6 +183,7 @@ export class Watchdog {
     } catch (error) {
       this.end(messageOf(error));
     }
+    this.#tally.countLogged(this.#signalLog);
     const { signaled, workloads = [] } = this.#signalLog.state;
     if (wasMade || signaled.length + workloads.length > 0) this.#lastUndone = { changes: begunChanges, signalLog: this.#signalLog };
     const healResult = await undoAll(begunChanges, { ...withUndoTag(runtime, tag), signalLog: this.#signalLog });

@@ -4,7 +4,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { checkWorkloads } from '../../../node/app/doctor/workloads.ts';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
@@ -21,10 +21,11 @@ import { containerCgroups } from '../../../node/faults/scout/meters/workloads.ts
 import { isInContainer, trySignal } from '../../../node/faults/scout/processes.ts';
 import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
 import { undoAll } from '../../../node/faults/scout/undo.ts';
+import { Watchdog, type WatchdogMessage } from '../../../node/faults/scout/watchdog.ts';
 import type { FaultSchedule } from '../../../node/plan/fault-types.ts';
 import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { type MockContainer, mockCluster, mockContainer, mockPod, serveRuntime } from '../../support/faults/container-mocks.ts';
-import { faultOf, inject, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { faultOf, inject, LONG_MS, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
 import { linux } from '../../support/prerequisites.ts';
 
 const types = await loadFaultTypes();
@@ -149,6 +150,24 @@ describe('containers', () => {
   it('restarts each with its own stop signal', async () => {
     expect(await makeAndUndo(await changeOf('restart', 'web', { maxContainers: 2 }))).toEqual({ is: 'healed' });
     expect(commands.toSorted()).toEqual(['web-1 kill?signal=3', 'web-1 start', 'web-2 kill?signal=3', 'web-2 start']);
+  });
+
+  it('counts a hit if the fault is healed before the runtime has responded', async () => {
+    const changes = [await changeOf('pause', 'db')];
+    const runtime = localHostRuntime();
+    const deadlineMs = runtime.clock.nowMs() + LONG_MS;
+    const messages: WatchdogMessage[] = [];
+    const send = (message: WatchdogMessage): void => void messages.push(message);
+    const watchdog = new Watchdog({ tag: 'quilt_0', deadlineMs, journal: new FaultJournal(folder), runtime, send });
+    vi.spyOn(commands, 'push').mockImplementationOnce(() => {
+      watchdog.end(null);
+      return 1;
+    });
+    const ended = watchdog.run();
+    watchdog.handleCommand({ leaseUntilMs: deadlineMs });
+    watchdog.handleCommand({ turn: { changes, atMs: 0, forMs: LONG_MS, isLast: true } });
+    await ended;
+    expect(messages).toMatchObject([{ is: 'idle' }, { is: 'over', ending: { is: 'healed' }, hits: { count: 1 } }]);
   });
 
   it('kills one that does not shut down in time, and says so', async () => {

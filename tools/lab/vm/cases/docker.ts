@@ -32,9 +32,10 @@ const kill: Case = {
 const crashLoop: Case = {
   name: 'crash-loop',
   async run(lab) {
-    await duringFault(lab, 'crash-loop: { process: web, every: 15s, down: 5s }', async () => {
+    const output = await duringFault(lab, 'crash-loop: { process: web, every: 15s, down: 5s }', async () => {
       for (const state of ['broken', 'healthy', 'broken'] as const) await expectEffect(lab, outage, state);
     });
+    assert.match(output, /it hit 2 processes/);
     assert.equal(await lab.guest(inspect('Status')), 'running');
     await expectEffect(lab, outage, 'healthy');
   },
