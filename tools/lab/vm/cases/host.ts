@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { GUEST, OPERATOR } from '../addresses.ts';
 import { cpuThrottled, delayed, diskFilled, expectEffect, memoryUsed, scriptOutput, service, slowWrites, unitState } from '../effects.ts';
 import type { Case, Group } from '../lab.ts';
+import { expectNoLeftovers } from '../leftovers.ts';
 import { downloadRateBps, expectSoon } from '../probes.ts';
 import { duringFault, type Effect, endEnrollment, enroll, faultCase, PASSING_CODES, requestFault, startRun } from '../swarm.ts';
 
@@ -67,6 +68,37 @@ const scheduled: Case = {
   },
 };
 
+/** Connects the guest to a namespace by a bond (10.78.1), a VLAN on it (10.78.2), and a GRE tunnel through that (10.78.3). */
+const STACK_SCRIPT = `ip netns add peer
+ip link add wire type veth peer name wire netns peer
+stack() {
+  echo "link add trunk up type bond
+    link set wire master trunk
+    link add link trunk name tagged up type vlan id 7
+    link add overlay up type gre local 10.78.2.$1 remote 10.78.2.$2
+    address add 10.78.1.$1/24 dev trunk
+    address add 10.78.2.$1/24 dev tagged
+    address add 10.78.3.$1/24 dev overlay"
+}
+stack 1 2 | ip -batch -
+stack 2 1 | ip -netns peer -batch -`;
+
+/** A packet that passes several interfaces must be delayed only once. */
+const stackedInterfaces: Case = {
+  name: 'stacked-interfaces',
+  async run(lab) {
+    const connectSeconds = 'ip netns exec peer curl --silent --max-time 10 --output /dev/null --write-out %{time_connect}';
+    const effects = [1, 2, 3].map((layer) => scriptOutput(`${connectSeconds} 10.78.${layer}.1`, { max: 0.05 }, { min: 0.195, max: 0.3 }));
+    try {
+      await lab.guest(STACK_SCRIPT);
+      await faultCase('', 'delay: 200ms', ...effects).run(lab);
+      await expectNoLeftovers(lab);
+    } finally {
+      await lab.guest('ip netns delete peer; ip link delete trunk; ip link delete overlay');
+    }
+  },
+};
+
 export const hostGroup: Group = {
   name: 'host',
   async setUp(lab) {
@@ -76,6 +108,7 @@ export const hostGroup: Group = {
   tearDown: endEnrollment,
   cases: [
     faultCase('delay', 'delay: 200ms', delayed(80), scriptOutput('tc qdisc show dev eth0', /^qdisc fq_codel/, /netem/)),
+    stackedInterfaces,
     faultCase('bandwidth', 'bandwidth: { rate: 2Mbit, ports: 80 }', {
       observe: () => downloadRateBps(`http://${GUEST}/large`),
       healthy: { min: 10e6 },
