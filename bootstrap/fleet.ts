@@ -4,6 +4,7 @@
 // defines the provider interface.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { plural } from '../node/stats/units.ts';
 import type { Cloud, CloudError, Instance, LaunchOutcome } from './cloud.ts';
 import { isAlive } from './cloud.ts';
 import { withAccounts } from './fleet-accounts.ts';
@@ -98,7 +99,7 @@ export async function launchFleet(
   const problem = signal.aborted
     ? interruptedProblem(record.runId, isRolledBack)
     : tooFewInstancesProblem(
-        `run ${record.runId} got ${instances.length} instances but ${shortfall}; ${rollbackStatus(isRolledBack)}`,
+        `run ${record.runId} got ${plural(instances.length, 'instance')} but ${shortfall}; ${rollbackStatus(isRolledBack)}`,
         errors,
         hint,
       );
@@ -193,7 +194,7 @@ async function checkRunIdUnused(components: FleetComponents, { runId, places }: 
       if (!listed.ok) return listed.problems;
       const alive = listed.value.filter(isAlive);
       if (alive.length === 0) return [];
-      const message = `${cloud} ${region} already has ${alive.length} instances of run ${runId}`;
+      const message = `${cloud} ${region} already has ${plural(alive.length, 'instance')} of run ${runId}`;
       return [{ code: 'QUILT_RUN_LAUNCHED' as const, message, hint: `terminate them with quilt-swarm reap ${runId}` }];
     }),
   );

@@ -6,6 +6,7 @@
 // QUILT_GCE_NETWORK, QUILT_GCE_SUBNETWORK, QUILT_GCE_SERVICE_ACCOUNT and QUILT_GCE_ENDPOINT.
 
 import { fail, ok } from '../../../node/base/errors.ts';
+import { plural } from '../../../node/stats/units.ts';
 import {
   allowedSourcesText,
   type Cloud,
@@ -78,7 +79,7 @@ function planOf({ project, network, subnetwork, serviceAccount }: GceContext, re
   const { count, runId, region, meshPort, address, wallMsMax, markets } = request;
   const rule = firewallRuleName(runId, region, firewallSuffixOf(request));
   const notes = [
-    `${count} instances in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
+    `${plural(count, 'instance')} in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
     `labels quilt-run, quilt-order and quilt-expires on each instance, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
   ];
   if (request.firewalls !== undefined) notes.push(`existing firewall rules: ${request.firewalls.join(', ')}`);

@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
+import { plural } from '../../../node/stats/units.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
 import { deleteProgramFiles, type LocalInstance, readLocalInstances, signalLocalInstance, startLocalInstance } from './instance.ts';
 
@@ -74,7 +75,7 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
     },
     async check() {
       try {
-        return [{ name: 'state', isOk: true, detail: `${readLocalInstances(folder).length} instances recorded in ${folder}` }];
+        return [{ name: 'state', isOk: true, detail: `${plural(readLocalInstances(folder).length, 'instance')} recorded in ${folder}` }];
       } catch (error) {
         return [
           { name: 'state', isOk: false, detail: (error as Error).message, remedy: `make ${folder} readable, or set QUILT_LOCAL_MACHINES` },

@@ -6,6 +6,7 @@
 // or RACKSPACE_* (profiles.ts), QUILT_OS_NETWORK, QUILT_OS_FLOATING_NETWORK and QUILT_OS_IMAGE.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { plural } from '../../../node/stats/units.ts';
 import {
   allowedSourcesText,
   type Cloud,
@@ -89,7 +90,7 @@ function createCloud(provider: string, openRegion: OpenRegion): Cloud {
 
 function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: boolean): LaunchPlan {
   const { count, meshPort, address } = request;
-  const notes = [`${count} instances, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
+  const notes = [`${plural(count, 'instance')}, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
   if (canDelegate)
     notes.push(
       'each instance gets an application credential that can only delete that instance, and expires an hour after the instance does',

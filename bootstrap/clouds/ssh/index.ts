@@ -7,6 +7,7 @@
 
 import { fail, ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
+import { plural } from '../../../node/stats/units.ts';
 import { defaultArchitecture } from '../../bundle/platform.ts';
 import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, Instance, LaunchOutcome } from '../../cloud.ts';
 import { callHost, type HostResult } from './host-call.ts';
@@ -272,7 +273,7 @@ function validateRequest(request: CloudLaunchRequest, inventory: Inventory): Clo
   else if (invalidType === undefined && count > found)
     errors.push(
       invalid(
-        `${count} instances were requested, but only ${found} hosts of ${region} match`,
+        `${plural(count, 'instance')} ${count === 1 ? 'was' : 'were'} requested, but only ${found} hosts of ${region} match`,
         'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
       ),
     );
@@ -290,7 +291,7 @@ function validateRequest(request: CloudLaunchRequest, inventory: Inventory): Clo
 
 const tooFewHostsError = ({ region, count }: CloudLaunchRequest, startedCount: number, matchingCount: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
-  message: `started ${startedCount} of ${count} instances: none of the ${matchingCount} matching hosts of ${region} is still free`,
+  message: `started ${startedCount} of ${plural(count, 'instance')}: none of the ${matchingCount} matching hosts of ${region} is still free`,
   hint: 'launch fewer instances, stop other runs, or add hosts to the inventory',
   cause: 'capacity',
 });

@@ -147,7 +147,7 @@ async function watchShortfall(
   const shortfallOf = shortfallCheck(context, parts);
   const shortfall = shortfallOf(instances);
   if (shortfall !== null && isForming() && (await confirm()))
-    return `run ${record.runId} got ${instances.length} instances but ${shortfall}`;
+    return `run ${record.runId} got ${plural(instances.length, 'instance')} but ${shortfall}`;
   // A run can start without a redundant seed.
   const loadRequestIds = new Set(parts.slice(0, loadRequestsOf(context.requests).length).map(({ request }) => request.orderId));
   const loadInstances = instances.filter(({ orderId }) => loadRequestIds.has(orderId));
