@@ -18,5 +18,7 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     reportCompressedSize: true,
     chunkSizeWarningLimit: 700,
+    // On a busy machine, this advice to plug-in authors would appear during a user's installation.
+    rolldownOptions: { checks: { bundlerTimings: false } },
   },
 });
