@@ -46,7 +46,7 @@ import { fetchSpotPrices } from './spot-prices.ts';
 import { terminateRun } from './terminate.ts';
 import { terminationReasons } from './termination-reasons.ts';
 import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
-import { validateEc2Network } from './validate-network.ts';
+import { validateEc2Network, withRoutedSubnets } from './validate-network.ts';
 
 export interface AwsCloudInit extends CloudComponents {
   /** Creates the client for a region, on first use. */
@@ -90,7 +90,8 @@ export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetId
       if (!network.ok) return { instances: [], errors: [network.error] };
       const volume = await rootVolumeFor(call, request, settings);
       if (!volume.ok) return { instances: [], errors: [volume.error] };
-      return launchEc2Instances({ call, request: request, network: network.value, rootVolume: volume.value, signal, ...components });
+      const routed = await withRoutedSubnets(call, request, network.value);
+      return launchEc2Instances({ call, request, network: routed, rootVolume: volume.value, signal, ...components });
     },
     async list({ region, runId }) {
       const listed = await listInstances(callerFor(region), region, runTagFilters(runId));

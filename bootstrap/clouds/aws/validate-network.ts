@@ -37,17 +37,29 @@ export async function validateEc2Network(
   return [];
 }
 
+function checkSubnet(request: CloudLaunchRequest, id: string, tables: readonly RouteTable[]): CloudError[] {
+  const mainTable = tables.find(({ Associations }) => Associations?.some(({ Main }) => Main));
+  const table = tables.find(({ Associations }) => Associations?.some(({ SubnetId }) => SubnetId === id)) ?? mainTable;
+  // The owner of a shared VPC may keep its tables from this account.
+  return table === undefined ? [] : checkRoutes(request, `aws ${request.region}: ${id}`, routesOf(table));
+}
+
+/** One suitable subnet is enough, because the launch skips the others. */
 function checkSubnets(request: CloudLaunchRequest, { subnets }: AwsNetwork, tables: readonly RouteTable[]): CloudError[] {
   const { region, zones } = request;
   if (subnets.length === 0) return checkRoutes(request, `aws ${region}: the default VPC`, tables.flatMap(routesOf));
-  const mainTable = tables.find(({ Associations }) => Associations?.some(({ Main }) => Main));
-  return subnets
-    .filter(({ zone }) => zones.length === 0 || zones.includes(zone))
-    .flatMap(({ id }) => {
-      const table = tables.find(({ Associations }) => Associations?.some(({ SubnetId }) => SubnetId === id)) ?? mainTable;
-      // The owner of a shared VPC may keep its tables from this account.
-      return table === undefined ? [] : checkRoutes(request, `aws ${region}: ${id}`, routesOf(table));
-    });
+  const allowed = subnets.filter(({ zone }) => zones.length === 0 || zones.includes(zone));
+  const errorsBySubnet = allowed.map(({ id }) => checkSubnet(request, id, tables));
+  return errorsBySubnet.some((errors) => errors.length === 0) ? [] : errorsBySubnet.flat();
+}
+
+/** Removes the subnets whose routes do not suit the request, so that a list may hold both public and private ones. */
+export async function withRoutedSubnets(call: CallEc2, request: CloudLaunchRequest, network: AwsNetwork): Promise<AwsNetwork> {
+  if (network.vpcId === null || network.subnets.length < 2 || !needsRoute(request)) return network;
+  const tables = await call('DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [network.vpcId] }] });
+  if (!tables.ok) return network;
+  const subnets = network.subnets.filter(({ id }) => checkSubnet(request, id, tables.value.RouteTables ?? []).length === 0);
+  return subnets.length === 0 ? network : { ...network, subnets };
 }
 
 const routesOf = ({ Routes = [] }: RouteTable): NetworkRoute[] =>

@@ -76,6 +76,16 @@ describe('AWS', () => {
     expect([code, ec2.account.instances.size, ec2.account.groups.size]).toEqual([104, 0, 0]);
   });
 
+  it.each<[Changes, string]>([
+    [COMMITTEE, 'b'],
+    [PRIVATE, 'a'],
+  ])('chooses between a private and a public subnet for %j', async (changes, zone) => {
+    ec2.account.routeTables.set(SUBNET, [nat]);
+    ec2.account.subnets.set('subnet-0000000b', { vpc: 'vpc-2', zone: `${LAB_REGION}b` });
+    const mixed = await openCloud(ec2.fake, 'library', { QUILT_AWS_SUBNET: `${SUBNET},subnet-0000000b` });
+    await whileLaunched(mixed, requestWith(changes), () => expect(ec2.account.alive()).toMatchObject([{ zone: `${LAB_REGION}${zone}` }]));
+  });
+
   it('accepts a policy that does not allow reading the routes', async () => {
     ec2.fake.denied.add('ec2:DescribeRouteTables');
     expect(await refusalOf(cloud, requestWith(COMMITTEE))).toBe('');
