@@ -113,6 +113,7 @@ export async function awaitReady({ service }: HostChange, runtime: HostRuntime):
   });
   if (failure === null) return { is: 'healed' };
   if (isDecided) return { is: 'healed', why: `${service.name} is not ready, but another fault is still active` };
-  const why = `${service.name} is not ready after ${formatDuration(startTimeout)} (${failure}): repair it, or raise its startTimeout`;
+  const remedy = `repair it, or raise its startTimeout${runtime.signalLog?.abandonHint() ?? ''}`;
+  const why = `${service.name} is not ready after ${formatDuration(startTimeout)} (${failure}): ${remedy}`;
   return { is: 'stuck', why, commands: [shellJoin(...ready)] };
 }

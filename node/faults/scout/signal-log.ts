@@ -104,6 +104,13 @@ export class SignalLog {
     return paths.filter((path) => path !== own && extname(path) === extname(own)).map((path) => new SignalLog(path).state);
   }
 
+  /** Ends a message about a service that may never return, whose fault would otherwise block the host. */
+  abandonHint(): string {
+    if (this.#path === null) return '';
+    const stem = this.#path.slice(0, -extname(this.#path).length);
+    return `; to give up on it, delete ${stem}.*`;
+  }
+
   /** Throws if the update cannot be stored, and then leaves the state unchanged. */
   record(update: Partial<SignalState>): void {
     if (this.#path !== null) writeJournalFile(this.#path, `\n${JSON.stringify(update)}`, { flag: 'a' });

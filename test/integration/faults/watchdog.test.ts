@@ -161,7 +161,7 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
 
   it('is stuck until the ready command of its service succeeds', async () => {
     executor = open({ ready: sh('test -e works'), startTimeout: '1s' });
-    const why = expect.stringContaining('mixer is not ready after 1s');
+    const why = expect.stringMatching(/mixer is not ready after 1s.*to give up on it, delete \/.*quilt_\w+\.\*$/s);
     expect(await inject(executor, faultOf('pause', 'mixer', 1)).last).toMatchObject({ is: 'stuck', why });
     writeFileSync(pathOf('works'), '');
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });

@@ -73,7 +73,9 @@ export async function requireRestored(containers: TargetContainers, runtime: Ser
   for (const container of hitOf(containers, runtime)) {
     const { status, isAffected } = await stateOf(containers.socket, container, runtime);
     if (status === 'removed' && !(await areReplaced(containers)))
-      throw new Error(`the container ${container.name} was removed, and nothing has replaced it: create it again`);
+      throw new Error(
+        `the container ${container.name} was removed, and nothing has replaced it: create it again${runtime.signalLog.abandonHint()}`,
+      );
     const isRestored =
       container.signal === null ? !isAffected || status !== 'paused' : status === 'removed' || (isUp(status) && !isAffected);
     if (!isRestored) throw new Error(`the container ${container.name} is ${isAffected ? 'still ' : ''}${status}`);
