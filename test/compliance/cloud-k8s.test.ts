@@ -205,7 +205,7 @@ describe('a launch in Kubernetes', () => {
   it('requests storage for a small run too', async () => {
     const { cluster, cloud } = await withTemplate('{ apiVersion: v1, kind: Pod }');
     await cloud.launch(request, new AbortController().signal);
-    expect(JSON.stringify(cluster.objects.jobs)).toContain('"ephemeral-storage":"3G"');
+    expect(JSON.stringify(cluster.objects.jobs)).toContain('"ephemeral-storage":"1G"');
   });
 
   it('reports the end of a node whose sidecar keeps the pod running', async () => {

@@ -76,8 +76,11 @@ async function validateInNamespace(
 ): Promise<readonly CloudError[]> {
   const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
   const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
-  // The first request reports missing permissions for all.
-  if (denied.length > 0) return earlier.length === 0 ? denied : [];
+  if (denied.length > 0) {
+    // The first request reports the permissions that all of them need.
+    const isReported = earlier.length > 0 && (await api.review(Object.values(CALLS))).length > 0;
+    return isReported ? [] : denied;
+  }
   const errors = await Promise.all([dryRun(api, request, components, printNote), checkQuotas(api, [...earlier, request], printNote)]);
   return errors.flat();
 }

@@ -21,10 +21,8 @@ export const GRACE_S = 30;
 const TIME_TO_LIVE_S = 60;
 /** Time for the controllers to start the Job, and to delete it and what it owns. */
 const CONTROLLERS_S = 10;
-/** The archive and the extracted program. */
+/** The archive, the extracted program, and the data of a short run. */
 const PROGRAM_GB = 1;
-/** The space that a request without `dataGB` may use. It is requested too, because GKE Autopilot otherwise allows only 1 GiB. */
-const DATA_GB_DEFAULT = 2;
 
 export interface JobRequest extends CloudLaunchRequest {
   /** The user's additions to the pod spec, such as `tolerations`. */
@@ -54,7 +52,7 @@ const labelsOf = ({ runId, orderId, expiresWallMs, machineTypes: [machineType = 
   [TYPE_LABEL]: machineType,
 });
 
-const storageOf = ({ dataGB = DATA_GB_DEFAULT }: CloudLaunchRequest): string => `${dataGB + PROGRAM_GB}G`;
+const storageOf = ({ dataGB = 0 }: CloudLaunchRequest): string => `${dataGB + PROGRAM_GB}G`;
 
 const workVolumeOf = (template: unknown): unknown => fieldAt(template, ['spec', 'volumes', 'work']);
 

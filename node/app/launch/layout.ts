@@ -162,11 +162,16 @@ function placeManually(
 
 /** Every image has this much free space, so smaller runs neither request nor check a disk size. */
 const DATA_GB_FREE = 2;
+/**
+ * The estimates up to which a pod requests one gigabyte, which is all that GKE Autopilot and many namespaces allow by
+ * default. A voter's estimate includes a reserve of 1 GB that a short run does not use.
+ */
+const POD_DATA_GB_FREE = { load: 0.5, voter: 1.3 } as const;
 /** Number of load instances per request that get a voter's disk, so that they can replace a lost committee member. */
 const STANDBYS_MAX = 3;
 
-const spaceFor = (bytes: number): Pick<InstanceRequest, 'dataGB'> =>
-  bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) };
+const spaceFor = (bytes: number, freeGB = DATA_GB_FREE): Pick<InstanceRequest, 'dataGB'> =>
+  bytes <= freeGB * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) };
 
 /** A voter stores the history of the whole run. Giving that much disk to hundreds of load instances would exceed most quotas. */
 function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly InstanceRequest[], flags: LayoutFlags): InstanceRequest[] {
@@ -178,8 +183,9 @@ function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly Instance
   });
   const voterDisk = spaceFor(voterBytes + loadNodeBytes);
   return requests.flatMap((request) => {
-    if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
-    if (isPodRequest(request)) return { ...request, ...spaceFor(loadNodeBytes), isSpare: true };
+    const freeGB = isPodRequest(request) ? POD_DATA_GB_FREE[request.isSeed ? 'voter' : 'load'] : DATA_GB_FREE;
+    if (request.isSeed) return { ...request, ...spaceFor(voterBytes, freeGB) };
+    if (isPodRequest(request)) return { ...request, ...spaceFor(loadNodeBytes, freeGB), isSpare: true };
     const isSpot = mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true;
     if (isSpot || flags.isLedBySeed === true) return { ...request, ...spaceFor(loadNodeBytes) };
     if (voterDisk.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voterDisk };
