@@ -256,6 +256,8 @@ export interface CloudComponents {
   readonly prompt?: (question: string) => Promise<string | null>;
   /** Set behind a proxy, for libraries that do not use `fetch`. */
   readonly agents?: ProxyAgents | undefined;
+  /** Throws an error that names the cause. The k8s provider requires it for QUILT_K8S_POD_TEMPLATE. */
+  readonly readPodTemplate?: (path: string) => Readonly<Record<string, unknown>>;
   /** Opens a client for a kubeconfig context, or for the default one. The k8s provider requires it. */
   readonly openKubernetes?: (context: string | undefined) => Promise<Result<KubernetesClient>>;
 }

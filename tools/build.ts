@@ -117,6 +117,14 @@ const lazyBundles: Plugin = {
   },
 };
 
+/** Node has its own fetch and WebSocket, so the proxies need only this part of undici. ProxyAgent calls `connect`. */
+const UNDICI_DISPATCHERS = `require('./lib/dispatcher/dispatcher').prototype.connect = require('./lib/api/api-connect');
+export const Agent = require('./lib/dispatcher/agent');
+export const Pool = require('./lib/dispatcher/pool');
+export const ProxyAgent = require('./lib/dispatcher/proxy-agent');
+export const buildConnector = require('./lib/core/connect');
+export const { setGlobalDispatcher } = require('./lib/global');`;
+
 /** Removes startup work that packages do for rarely used features. */
 const cheaperPackages: Plugin = {
   name: 'cheaper-packages',
@@ -127,6 +135,11 @@ const cheaperPackages: Plugin = {
     onResolve({ filter: /^undici$/ }, ({ path, importer }) =>
       importer.includes('@kubernetes') ? { path, namespace: 'unused' } : undefined,
     );
+    onLoad({ filter: /[\\/]undici[\\/]index\.js$/ }, () => ({ contents: UNDICI_DISPATCHERS }));
+    // The dispatchers use these modules only for undici's own FormData class, which is not exported here.
+    onLoad({ filter: /[\\/]undici[\\/]lib[\\/]web[\\/]/ }, () => ({ contents: 'exports.webidl = { is: { FormData: () => false } };' }));
+    // The portable HTTP parser is fast enough for API calls.
+    onLoad({ filter: /llhttp_simd-wasm\.js$/ }, () => ({ contents: "module.exports = require('./llhttp-wasm.js');" }));
     onLoad({ filter: /./, namespace: 'unused' }, () => ({ contents: 'export let Agent, ProxyAgent, fetch;' }));
     // numfmt builds its locale tables when it is imported (50 ms), and only .xlsx data needs it. esbuild defers a require().
     const deferred = ['format', 'getFormatFromId', 'getFormatInfo'];
@@ -277,8 +290,8 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
     minifySyntax: true,
-    // The SDKs and the scout shorten their names to keep the package small. Keeping function names would cost a scout 8 MB.
-    minifyIdentifiers: isOnDemand || isScout,
+    // Libraries and the scout shorten their names to keep the package small. Keeping function names would cost a scout 8 MB.
+    minifyIdentifiers: isOnDemand || isScout || entries[0]?.[1] === 'demuxer.mjs',
     keepNames: isOnDemand,
     lineLimit: 160,
     legalComments: 'linked',

@@ -11,7 +11,7 @@ import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
 import { GRACE_S, type JobRequest, jobManifest, jobNameOf } from './manifests.ts';
-import { isMapping, readPodTemplate } from './pod-template.ts';
+import { isMapping } from './pod-template.ts';
 import { openTunnel } from './tunnel.ts';
 
 /** A Secret holds at most 1 MiB. */
@@ -21,7 +21,7 @@ const POD_SPEC_REMEDY = 'give a JSON object with fields to add to the pod spec, 
 const POD_TEMPLATE_REMEDY = "name a YAML file with a pod's metadata and spec, and set the size and architecture with --on";
 
 /** Adds the settings of the environment, one at a time, so that an error names the one that is invalid. */
-function toJobRequest(request: CloudLaunchRequest, { environment }: CloudComponents): Outcome<JobRequest> {
+function toJobRequest(request: CloudLaunchRequest, { environment, readPodTemplate }: CloudComponents): Outcome<JobRequest> {
   let [variable, remedy] = ['QUILT_K8S_POD_SPEC', POD_SPEC_REMEDY];
   try {
     const podFields: unknown = JSON.parse(environment(variable) || '{}');
@@ -30,7 +30,9 @@ function toJobRequest(request: CloudLaunchRequest, { environment }: CloudCompone
     jobManifest(withFields);
     [variable, remedy] = ['QUILT_K8S_POD_TEMPLATE', POD_TEMPLATE_REMEDY];
     const path = environment(variable);
-    const value = { ...withFields, podTemplate: path ? readPodTemplate(path) : {} };
+    if (!path) return { ok: true, value: withFields };
+    if (readPodTemplate === undefined) throw new Error('the k8s provider was created without readPodTemplate');
+    const value = { ...withFields, podTemplate: readPodTemplate(path) };
     jobManifest(value);
     return { ok: true, value };
   } catch (error) {

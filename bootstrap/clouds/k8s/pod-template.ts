@@ -1,10 +1,7 @@
 // The user's pod template (QUILT_K8S_POD_TEMPLATE). It is applied to the pods of a launch much like a strategic merge
 // patch: mappings are merged, null removes a field, and the items of some lists are matched by name.
 
-import { readFileSync, statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { decodeText } from '../../../node/base/decode-text.ts';
-import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../../node/base/yaml/source-map.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -62,24 +59,4 @@ export function applyPodTemplate(own: Fields, template: Fields, fixedPaths: read
     throw new Error(`the container ${added.name} would keep the pod running; ${remedy}`);
   }
   return merged;
-}
-
-/** Reads a pod template, a Pod or a PodTemplate from a YAML or JSON file. Throws an error that names the cause. */
-export function readPodTemplate(path: string): Fields {
-  const status = statSync(path, { throwIfNoEntry: false });
-  if (status?.isFile() !== true) throw new Error(`${path} is not a file`);
-  if (status.size > SCENARIO_BYTES_MAX) throw new Error(`${path} is larger than 1 MiB`);
-  const decoded = decodeText(readFileSync(path));
-  const source = decoded.ok ? parseYamlSource(decoded.value.text, path) : decoded;
-  const [problem] = source.ok ? source.value.problems : source.problems;
-  if (!source.ok || problem !== undefined)
-    throw new Error(`${path}${problem?.line === undefined ? '' : `:${problem.line}`}: ${problem?.message}`);
-  const document = source.value.value;
-  const template = fieldAt(document, ['kind']) === 'PodTemplate' ? fieldAt(document, ['template']) : document;
-  if (!isMapping(template)) throw new Error(`${path} does not contain a mapping`);
-  const { apiVersion: _apiVersion, kind = 'Pod', status: _status, metadata, spec, ...unknown } = template;
-  if (kind !== 'Pod') throw new Error(`${path} describes a ${kind}, not a pod`);
-  const [unknownKey] = Object.keys(unknown);
-  if (unknownKey !== undefined) throw new Error(`${unknownKey} in ${path} belongs under metadata or spec`);
-  return { metadata: metadata ?? {}, spec: spec ?? {} };
 }

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import type { Cloud, CloudComponents, CloudType } from '../../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { readPodTemplate } from '../../../bootstrap/clouds/k8s/pod-template-file.ts';
 import type { FleetComponents, FleetJournal } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
@@ -59,6 +60,7 @@ const components: CloudComponents = {
   random: () => randomBytes(4).readUInt32LE() / 2 ** 32,
   onProgress: err,
   prompt: promptLine,
+  readPodTemplate,
   async openKubernetes(context) {
     const { openKubernetesClient } = await import('../../adapters/kubernetes-client.ts');
     return openKubernetesClient({ environment: environmentVariable, context, agents: activeProxies()?.agents });

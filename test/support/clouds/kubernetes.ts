@@ -11,6 +11,7 @@ import { text } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import type { CloudComponents } from '../../../bootstrap/cloud.ts';
 import { type Job, type Metadata, type Pod, ROLE_PERMISSIONS } from '../../../bootstrap/clouds/k8s/api.ts';
+import { readPodTemplate } from '../../../bootstrap/clouds/k8s/pod-template-file.ts';
 import { openKubernetesClient } from '../../../node/adapters/kubernetes-client.ts';
 
 export const CONTEXT = 'arn:aws:eks:eu-west-1:123456789012:cluster/me@load';
@@ -132,6 +133,7 @@ export async function startFakeKubernetes(user: object = { token: 'secret-token'
     name === 'KUBECONFIG' ? ['missing', 'empty', 'config'].map((file) => join(folder, file)).join(':') : undefined;
   const components: CloudComponents = {
     environment,
+    readPodTemplate,
     openKubernetes: async (context) => openKubernetesClient({ environment, context }),
     wallNowMs: () => cluster.nowMs,
     async sleep(ms) {
