@@ -102,7 +102,7 @@ export async function buildLibrary(folder: string, plugins: Plugin[]): Promise<v
     plugins,
     minifyWhitespace: true,
     minifySyntax: true,
-    lineLimit: 160,
+    lineLimit: 1000,
     legalComments: 'linked',
     logLevel: 'warning',
   });

@@ -293,7 +293,7 @@ async function bundleEntries(entries: readonly Entry[], splitting: boolean): Pro
     // Libraries and the scout shorten their names to keep the package small. Keeping function names would cost a scout 8 MB.
     minifyIdentifiers: isOnDemand || isScout || entries[0]?.[1] === 'demuxer.mjs',
     keepNames: isOnDemand,
-    lineLimit: 160,
+    lineLimit: 1000,
     legalComments: 'linked',
     logLevel: 'warning',
   });
