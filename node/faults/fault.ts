@@ -13,6 +13,7 @@ import type { TargetContainers, TargetPods } from './scout/containers/targets.ts
 import type { Workloads } from './scout/containers/workloads.ts';
 import type { ProcessTarget } from './scout/process-selection.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
+import type { InstanceTraits, ServiceInstance } from './scout/recovery/instance-traits.ts';
 import type { NamedProcess, ScoutFile } from './scout/scout-file.ts';
 import type { FileLimit, LoweredLimit } from './scout/signal-log.ts';
 
@@ -64,10 +65,15 @@ export interface HostCommand {
 /** The CPU or memory that a hog process consumes. The process also ends when the watchdog does. */
 export type HogLoad = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
 
-/** The entry of `scout.yaml` at which a fault is aimed, with what any healer needs to find its processes again. */
+/** An entry of `scout.yaml` that a fault can affect, with what any healer needs to find its processes again. */
 export interface TargetService extends Pick<ScoutFile, 'containerSocket' | 'kubernetes'>, Pick<ProcessTarget, 'name' | 'spared'> {
   readonly definition: NamedProcess;
-  readonly containerIds: readonly string[] | undefined;
+  /** The instances that ran before the fault. */
+  readonly instances: readonly ServiceInstance[];
+  /** The resource of which the fault deprives it. */
+  readonly exhausts: string | undefined;
+  /** False if `scout.yaml` lets the scout only observe it. */
+  readonly mayStart: boolean;
 }
 
 export type HostAction =
@@ -83,9 +89,14 @@ export type HostAction =
   | { readonly resume: 'signaled' }
   /**
    * Starts the signaled service, which outlives the scout. Its old processes are awaited first, and killed when their
-   * time is up. Nothing is started if `unless` then finds as many instances as were signaled.
+   * time is up. Nothing is started if `unless` then finds as many instances as were signaled, which resemble `like`.
    */
-  | { readonly start: readonly string[]; readonly unless: ProcessFinder; readonly withinMs?: number }
+  | {
+      readonly start: readonly string[];
+      readonly unless: ProcessFinder;
+      readonly withinMs?: number;
+      readonly like?: readonly InstanceTraits[];
+    }
   /** Waits while a systemd unit shuts down. */
   | { readonly awaitStop: string; readonly withinMs: number }
   /** Writes to an existing file. */
@@ -173,7 +184,11 @@ export interface HostChange {
   /** The number of instances that must run again after a reboot, which empties the signal log. */
   readonly instances?: number;
   /** The scout sets this on the first change of a fault. */
-  readonly service?: TargetService;
+  readonly services?: readonly TargetService[];
+  /** The service that the change leaves to its supervisor. Faults that overlap with it do not wait for that service. */
+  readonly kills?: string;
+  /** Set if the scout does not know what the change does, so that it may have stopped any service. */
+  readonly isOpaque?: boolean;
   /** The main process of the service whose cgroup is changed. A supervisor may remove the change when that process stops. */
   readonly cgroupOwner?: FoundProcess;
   /** For a change that can exhaust the service's memory: the host's count of OOM kills beforehand. */
@@ -216,6 +231,8 @@ export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   missingPrerequisite(host: HostProbe, options: Options): Promise<string | null>;
   /** Set if the undo runs the `start` command of the processes in its scope, so that `plan` can check how many instances match. */
   readonly startsProcesses?: boolean;
+  /** The resource that the fault uses up, such as "disk space". A service that crashes meanwhile must come back. */
+  readonly exhausts?: string;
   /** For faults that act on a cluster and not on this host, and select their pods themselves. Throws if the fault would be refused. */
   checkCluster?(options: Options, file: ScoutFile, access: ContainerAccess): Promise<unknown>;
   /** For faults that are applied and undone in cycles. `changes` is called again for each cycle. */

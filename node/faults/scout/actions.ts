@@ -64,7 +64,7 @@ const limitsOf = (action: Extract<HostAction, { lift: unknown }>, { state }: Sig
 /** Performs any action except a hog and the removal of pods, which the watchdog prepares in advance. */
 export async function performAction(action: HostAction, runtime: ServiceRuntime): Promise<void> {
   if ('run' in action) await runOrThrow(action, runtime);
-  else if ('start' in action) await startService(action.start, action.unless, runtime, action.withinMs);
+  else if ('start' in action) await startService(action, runtime);
   else if ('leaveDescriptors' in action) await lowerFileLimits(action.target, action.leaveDescriptors, runtime);
   else if ('target' in action) signalService(action.signal, action.target, action.graceMs ?? 0, runtime);
   else if ('resume' in action) await resumeAll(runtime.signalLog.state.signaled.toReversed(), followersOf(runtime.signalLog), runtime);

@@ -8,7 +8,7 @@ import { ok, type Result } from '../../base/errors.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
 import { faultRejection, requireOneContainer, type TargetProcesses, targetProcessesOf } from './fault-targets.ts';
 import { readTextOrEmpty } from './processes.ts';
-import { oomKillCount } from './service-recovery.ts';
+import { oomKillCount } from './recovery/service-state.ts';
 
 export interface Cgroup {
   readonly version: 1 | 2;
@@ -50,7 +50,7 @@ export function isWritable(path: string): boolean {
 export function hogChanges(hog: HogLoad, within: string | undefined, context: HostFaultContext): Result<HostChange[]> {
   const { tag } = context;
   const hits = { hog: 'cores' in hog ? 'cpu' : 'memory' } as const;
-  const common = { hits, undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
+  const common = { hits, undo: [{ endMarked: tag }], isGone: { noneMarked: tag }, ...('bytes' in hog ? { oomKills: oomKillCount() } : {}) };
   if (within === undefined) return ok([{ ...common, what: 'a hog process', make: [{ hog, cgroups: [] }] }]);
   const target = targetProcessesOf(within, context);
   if (!target.ok) return target;
@@ -62,7 +62,6 @@ export function hogChanges(hog: HogLoad, within: string | undefined, context: Ho
       what: `a hog process in ${cgroups.value[0]}`,
       make: [{ hog, cgroups: cgroups.value }],
       cgroupOwner: target.value.oldest,
-      ...('bytes' in hog ? { oomKills: oomKillCount() } : {}),
     },
   ]);
 }

@@ -5,15 +5,25 @@
 import { existsSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { ok, type Result } from '../../base/errors.ts';
-import type { HostChange, HostFaultContext, HostFaultType, HostProbe, TargetService } from '../fault.ts';
+import type { HostChange, HostFaultContext, HostFaultType, HostProbe } from '../fault.ts';
 import { containerChanges } from './containers/container-changes.ts';
 import { selectWorkloads } from './containers/workloads.ts';
 import { isBelowAny } from './fault-policy.ts';
 import { HOST_ROOT, realHostPathOf, rootOf } from './host-paths.ts';
-import { describeProcesses, faultRejection, instancesOf, ownAncestry, type ProcessTarget, selectProcesses } from './process-selection.ts';
+import {
+  describeProcesses,
+  faultRejection,
+  instancesOf,
+  isSelectedByName,
+  ownAncestry,
+  type ProcessTarget,
+  selectProcesses,
+} from './process-selection.ts';
 import { type FoundProcess, findProcesses, matcherOf, type ProcessFinder } from './processes.ts';
+import { traitsOf } from './recovery/instance-traits.ts';
+import { servicesOf } from './recovery/service-state.ts';
 import type { NamedProcess } from './scout-file.ts';
-import { START_TIMEOUT_MS, STOP_TIMEOUT_MS } from './services.ts';
+import { CONFIRM_MS, START_TIMEOUT_MS, STOP_TIMEOUT_MS } from './services.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {
@@ -28,8 +38,6 @@ export interface TargetProcesses {
 
 /** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
 const UNIT_RECHECK_MS = 500;
-/** A service may fail well after its start. For example, nginx tries for 2.5 s to bind its ports. */
-const CONFIRM_MS = 3000;
 /** The name is passed as an argument and never interpolated into the script. */
 const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];
 
@@ -59,19 +67,9 @@ export async function changesOf(
   const changes = await type.changes(options, resolved);
   const [name] = names;
   // An instantaneous fault leaves the recovery to the supervisor.
-  if (!changes.ok || name === undefined || type.isInstantaneous?.(options)) return changes;
-  const service = targetServiceOf(name, resolved);
-  const { ready } = service.definition;
-  const program = ready === undefined ? ok(null) : await requireProgram(context.host, ready, `processes.${name}.ready`);
-  return program.ok ? ok(changes.value.map((change, index) => (index === 0 ? { ...change, service } : change))) : program;
-}
-
-function targetServiceOf(name: string, { file, workloads }: HostFaultContext): TargetService {
-  const { processes, containerSocket, kubernetes } = file;
-  const definition = processes[name];
-  assert(definition !== undefined, 'the process was checked against scout.yaml');
-  const containerIds = workloads?.get(name)?.all.flatMap((each) => each.containerIds);
-  return { name, definition, containerIds, containerSocket, kubernetes, spared: ownAncestry() };
+  if (!changes.ok || type.isInstantaneous?.(options)) return changes;
+  const services = await servicesOf(name, type.exhausts, context);
+  return ok(changes.value.map((change, index) => (index === 0 && services.length > 0 ? { ...change, services } : change)));
 }
 
 export const invisibleRejection = (name: string) =>
@@ -125,12 +123,13 @@ export async function restartChanges(
   if (start !== undefined) {
     const program = await requireProgram(context.host, start, `processes.${name}.start`);
     if (!program.ok) return program;
+    const instances = instancesOf(all, definition);
     return ok([
       {
         ...common,
         make: [{ signal, target, graceMs }],
-        undo: [{ start, unless: definition, withinMs: startTimeout }],
-        instances: instancesOf(all, definition).length,
+        undo: [{ start, unless: definition, withinMs: startTimeout, like: isSelectedByName(definition) ? instances.map(traitsOf) : [] }],
+        instances: instances.length,
         isGone: { runs: definition },
         hits: { processes: 'signaled' },
       },

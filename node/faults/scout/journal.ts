@@ -162,6 +162,12 @@ export class FaultJournal {
   remove(tag: string): void {
     this.setBegun(tag, false);
     for (const extension of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, extension), { force: true });
+    rmSync(this.inboxPathOf(tag), { force: true });
+  }
+
+  /** The file in which overlapping faults leave messages for this one. */
+  inboxPathOf(tag: string): string {
+    return join(this.folder, `${tag}.inbox`);
   }
 
   #pathOf(tag: string, { pid, startTicks } = processOf(process.pid), extension = 'json'): string {

@@ -13,6 +13,7 @@ import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, UNDO_TAG_VARIAB
 import { type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf, pidNamespaceOf } from './journal.ts';
 import { networkPathOf } from './network-namespaces.ts';
 import { allPids, environmentVariableOf, FAULT_TAG_VARIABLE, type FoundProcess, isProcessRunning, trySignal } from './processes.ts';
+import { Overlaps } from './recovery/overlaps.ts';
 import { type ServiceRuntime, signalLogAfterReboot } from './services.ts';
 import type { SignalLog } from './signal-log.ts';
 import { confirmAll, graceMsOf, type HealResult, undoAll } from './undo.ts';
@@ -126,13 +127,16 @@ async function maybeHeal(journal: FaultJournal, record: JournalRecord, runtime: 
 
 async function undoRemaining(journal: FaultJournal, tag: string, entry: JournalEntry, runtime: HostRuntime): Promise<HealResult> {
   const heal = async (changes: readonly HostChange[], signalLog: SignalLog): Promise<HealResult> =>
-    confirmAll(await undoAll(changes, { ...runtime, signalLog }), changes, { ...runtime, signalLog });
-  const persistent = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
+    confirmAll(await undoAll(changes, { ...runtime, signalLog }), changes, { ...runtime, signalLog, overlaps: new Overlaps(journal, tag) });
+  // After a reboot, it was not the fault that ended the instances.
+  const persistent = entry.changes
+    .filter(({ outlivesBoot }) => outlivesBoot)
+    .map(({ services = [], ...change }) => ({ ...change, services: services.map((service) => ({ ...service, instances: [] })) }));
   if (entry.bootId !== bootId()) return heal(persistent, signalLogAfterReboot(runtime, persistent[0]?.instances));
   // A program that outlived the watchdog could apply its change after the undo.
   const inFlight: HostChange = { what: 'programs started by the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
   const killResult = await undoAll([inFlight], runtime);
-  if (!journal.hasBegun(tag)) return killResult;
+  if (!journal.hasBegun(tag)) return killResult.is === 'stuck' ? killResult : heal([], journal.signalLogOf(tag));
   await runtime.clock.until(runtime.clock.nowMs() + RECHECK_MS);
   const serviceRuntime = { ...runtime, signalLog: journal.signalLogOf(tag) };
   const changes = await Promise.all(entry.changes.map((change) => afterEarlierUndo(tag, change, serviceRuntime)));

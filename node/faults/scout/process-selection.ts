@@ -36,8 +36,12 @@ export const faultRejection = (message: string, hint: string) => fail({ code: 'Q
 
 export const ownAncestry = (): FoundProcess[] => ancestryOf(process.pid).map(processOf);
 
-export const withoutProcesses = (all: readonly FoundProcess[], excluded: readonly FoundProcess[]): FoundProcess[] =>
+export const withoutProcesses = <Found extends FoundProcess>(all: readonly Found[], excluded: readonly FoundProcess[]): Found[] =>
   all.filter((each) => !excluded.some((other) => isSameProcess(each, other)));
+
+/** Such a finder also matches instances that another user starts. */
+export const isSelectedByName = ({ comm, pattern, pidFile }: ProcessFinder): boolean =>
+  pidFile === undefined && (comm ?? pattern) !== undefined;
 
 export const matchesOf = ({ finder, spared }: Pick<ProcessTarget, 'finder' | 'spared'>): FoundProcess[] =>
   withoutProcesses(findProcesses(finder), [...spared, ...ownAncestry()]);

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
 import { type FaultOutcome, type FaultTask, type PeerContext, WITHDRAWALS } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
-import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
+import type { FaultRegistry, HostChange, HostFaultType, TargetService } from '../fault.ts';
 import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import { faultConflict, otherRunConflict } from './admission.ts';
 import { policyViolationOf, unknownTypeMessage } from './fault-policy.ts';
@@ -17,6 +17,7 @@ import type { FaultJournal } from './journal.ts';
 import { type Keeper, startKeeper } from './keeper.ts';
 import { healCommand, healTag, limitTouched } from './leftovers.ts';
 import { isProcessRunning, processOf } from './processes.ts';
+import { whyNotReady } from './recovery/service-state.ts';
 import type { ScoutFile } from './scout-file.ts';
 import { graceMsOf } from './undo.ts';
 import type { FaultCycle, FinalOutcome, WatchdogHits } from './watchdog.ts';
@@ -53,7 +54,7 @@ type OnOutcome = (outcome: FaultOutcome, atMs: number) => void;
 const JOBS_MAX = 32;
 /** Two dispatches for the same swarm time can differ locally by the error of the clock offset. */
 const SAME_MOMENT_MS = 100;
-/** A cyclic fault waits this long for a container that is restarting, and then ends early. */
+/** Unless its entry has a `startTimeout`, a fault waits this long for a container that is restarting, and then ends early. */
 const CONTAINER_RETURN_MS_MAX = 10_000;
 const CONTAINER_POLL_MS = 500;
 
@@ -83,6 +84,8 @@ class ScoutExecutor implements FaultExecutor {
   /** Each job with the promise of its completion. */
   readonly #jobs = new Map<Job, Promise<void>>();
   readonly #claimTag = newTag('run');
+  /** The services whose `ready` command has succeeded. */
+  readonly #seenReady = new Set<string>();
   #hasClaim = false;
   #leaseUntilMs = 0;
   #closeReason: string | null = null;
@@ -179,8 +182,24 @@ class ScoutExecutor implements FaultExecutor {
       seed,
       journalFolder: journal.folder,
     });
-    if (changes.ok) return changes.value;
-    throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
+    if (!changes.ok)
+      throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
+    await Promise.all((changes.value[0]?.services ?? []).map((service) => this.#tryReady(service)));
+    return changes.value;
+  }
+
+  /** A `ready` command that never succeeds would leave the fault stuck. Its failure proves nothing during another fault. */
+  async #tryReady(service: TargetService): Promise<void> {
+    const { journal, runtime } = this.#init;
+    const { name, definition } = service;
+    const isDisturbed = (): boolean => journal.records().some(({ kind, tag }) => kind === 'fault' && journal.hasBegun(tag));
+    if (definition.ready === undefined || this.#seenReady.has(name) || isDisturbed()) return;
+    const failure = await whyNotReady(service, runtime);
+    if (failure === null) this.#seenReady.add(name);
+    else if (!isDisturbed())
+      throw new Error(
+        `${name} is not ready even before the fault (${failure}): repair it, or correct processes.${name}.ready in scout.yaml`,
+      );
   }
 
   /** If this throws, the watchdog is no longer running. */
@@ -231,16 +250,19 @@ class ScoutExecutor implements FaultExecutor {
     this.#hasClaim = true;
   }
 
-  /** The later cycles of a fault within a container follow it through a restart. */
+  /** A fault in the network of a container follows it through a restart. */
   async #writeCycle(job: Job, allowed: AllowedFault, watchdogProcess: WatchdogProcess): Promise<readonly HostChange[]> {
     const { clock } = this.#init.runtime;
-    const isFollowing = job.isApplied && allowed.type.scope(allowed.options).within !== undefined;
-    const untilMs = Math.min(clock.nowMs() + CONTAINER_RETURN_MS_MAX, job.task.atMs + job.task.fault.forMs - CONTAINER_POLL_MS);
+    const { within } = allowed.type.scope(allowed.options);
+    if (!job.isApplied || within === undefined) return this.#writeInOrder(job, allowed, watchdogProcess);
+    const waitMs = this.#init.file.processes[within]?.startTimeout ?? CONTAINER_RETURN_MS_MAX;
+    const untilMs = Math.min(clock.nowMs() + waitMs, job.task.atMs + job.task.fault.forMs - CONTAINER_POLL_MS);
     for (;;) {
       try {
         return await this.#writeInOrder(job, allowed, watchdogProcess);
       } catch (error) {
-        if (!isFollowing || clock.nowMs() >= untilMs || !isProcessRunning(watchdogProcess.watchdog)) throw error;
+        if (clock.nowMs() >= untilMs || !isProcessRunning(watchdogProcess.watchdog))
+          throw new Error(`it ended early, because the container or pod has stopped and its network is gone (${messageOf(error)})`);
         await clock.until(clock.nowMs() + CONTAINER_POLL_MS);
       }
     }

@@ -93,7 +93,7 @@ const processSchema = z
       .optional()
       .describe(
         'A command that exits with 0 if the service works, such as `[pg_isready]`. It runs like `start`. A fault with a ' +
-          'duration that names this entry is healed only when the command succeeds.',
+          'duration that names this entry is healed only when the command succeeds, and is refused if it fails beforehand.',
       ),
     /** In milliseconds. */
     startTimeout: durationSchema
@@ -101,7 +101,7 @@ const processSchema = z
       .optional()
       .describe(
         'Time for the service to start, and again for `ready` to succeed, before the fault is stuck. The default is 30s, ' +
-          'or 90s for a service to return after `memory-leak`.',
+          'or 90s for a service to return after a crash.',
       ),
     clockFile: path.optional().describe("The process's `FAKETIME_TIMESTAMP_FILE`, to which the fault `clock` writes its offset."),
   })

@@ -3,6 +3,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import type { HostAction } from '../fault.ts';
 import { type HostRuntime, pollUntil, runProgram } from './host-runtime.ts';
 import { describeProcesses, instancesOf, matchesOf, type ProcessTarget, requireProcesses, withoutProcesses } from './process-selection.ts';
 import {
@@ -19,6 +20,7 @@ import {
   processOf,
   trySignal,
 } from './processes.ts';
+import { type InstanceTraits, isSuccessor, traitsOf } from './recovery/instance-traits.ts';
 import { SignalLog } from './signal-log.ts';
 
 export type ServiceRuntime = HostRuntime & { readonly signalLog: SignalLog };
@@ -28,6 +30,8 @@ export const STOP_TIMEOUT_MS = 90_000;
 /** A process with a lot of memory takes seconds to exit. */
 const EXIT_MS_MAX = 10_000;
 export const START_TIMEOUT_MS = 30_000;
+/** A service may fail well after its start. For example, nginx tries for 2.5 s to bind its ports. */
+export const CONFIRM_MS = 3000;
 /** The time that a supervisor gets to restart a service before the scout does. It can prolong a fault by as much. */
 export const SUPERVISOR_MS_MAX = 5000;
 const SUPERVISOR_NAME = /^(supervisord|runsv|s6-supervise|supervise|PM2 .*)$/;
@@ -127,7 +131,12 @@ export async function resumeAll(
 /** The PIDs of an earlier boot mean nothing, so this log has a placeholder for a service that has exited. */
 export function signalLogAfterReboot({ clock }: HostRuntime, instances = 1): SignalLog {
   const log = new SignalLog();
-  log.record({ signaled: [{ pid: -1, startTicks: '' }], instances, startByMs: clock.nowMs() + BOOT_MS_MAX - nowTicks() * MS_PER_TICK });
+  log.record({
+    signaled: [{ pid: -1, startTicks: '' }],
+    instances,
+    areStrangersSpared: true,
+    startByMs: clock.nowMs() + BOOT_MS_MAX - nowTicks() * MS_PER_TICK,
+  });
   return log;
 }
 
@@ -180,13 +189,30 @@ async function awaitShutdown(finder: ProcessFinder, runtime: ServiceRuntime): Pr
   await pollUntil(clock, EXIT_MS_MAX, () => remainsOf(finder, log).length === 0);
 }
 
-/** Starts nothing if a supervisor or an earlier healer has already done so. */
-export async function startService(
-  [program = '', ...args]: readonly string[],
+/** Excludes the instances that another user has started meanwhile. A successor needs a moment to set its title and to listen. */
+async function spareStrangers(
   finder: ProcessFinder,
-  runtime: ServiceRuntime,
-  withinMs = START_TIMEOUT_MS,
+  like: readonly InstanceTraits[],
+  { clock, signalLog: log }: ServiceRuntime,
 ): Promise<void> {
+  const { spared, areStrangersSpared } = log.state;
+  if (areStrangersSpared || like.length === 0) return;
+  let strangers: FoundProcess[] = [];
+  await pollUntil(clock, SUPERVISOR_MS_MAX, () => {
+    const all = matchesOf({ finder, spared });
+    const roots = instancesOf(all, finder)
+      .map(traitsOf)
+      .filter((next) => !like.some((earlier) => isSuccessor(next, earlier)));
+    strangers = all.filter(({ pid }) => roots.some((root) => ancestryOf(pid).includes(root.pid)));
+    return strangers.length === 0;
+  });
+  log.tryRecord({ spared: [...spared, ...strangers], areStrangersSpared: true });
+}
+
+/** Starts nothing if a supervisor or an earlier healer has already done so. */
+export async function startService(action: Extract<HostAction, { start: unknown }>, runtime: ServiceRuntime): Promise<void> {
+  const { start, unless: finder, withinMs = START_TIMEOUT_MS, like = [] } = action;
+  const [program = '', ...args] = start;
   const { clock, environment, signalLog: log } = runtime;
   if (log.state.signaled.length === 0) return;
   const staysUp = async (): Promise<boolean> => {
@@ -195,6 +221,7 @@ export async function startService(
     return whyNotRunning(finder, log) === null;
   };
   await awaitShutdown(finder, runtime);
+  await spareStrangers(finder, like, runtime);
   // A copy that is started behind the back of a supervisor would take the port of the supervisor's own.
   const [parent] = log.state.ancestors;
   const isSupervised = parent !== undefined && isProcessRunning(parent) && SUPERVISOR_NAME.test(nameOf(parent.pid));

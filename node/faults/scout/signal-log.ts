@@ -49,8 +49,8 @@ export interface SignalState {
   readonly workloads?: readonly string[];
   /** The ID of the process that has reported that pods were not replaced in time. */
   readonly reportedBy?: number;
-  /** Set once the changes are gone, while the fault only waits for its service. */
-  readonly isUndone?: boolean;
+  /** Set once the instances that another user has started are among `spared`. */
+  readonly areStrangersSpared?: boolean;
   /** Recorded before the limits are lowered. */
   readonly limits?: readonly LoweredLimit[];
   /** Set if the change did only part of what was planned: what it hit, and why it left the rest. */
@@ -69,7 +69,7 @@ const NOTHING_SIGNALED: SignalState = {
 };
 
 /** A line that a full disk cut short is ignored. */
-function parseUpdate(line: string): Partial<SignalState> {
+export function parseLine<Line>(line: string): Partial<Line> {
   try {
     return JSON.parse(line);
   } catch {
@@ -93,7 +93,14 @@ export class SignalLog {
   /** Without a path, the log is kept only in memory. */
   constructor(path: string | null = null) {
     this.#path = path;
-    this.state = Object.assign({ ...NOTHING_SIGNALED }, ...(path === null ? [] : readTextOrEmpty(path).split('\n').map(parseUpdate)));
+    this.state = Object.assign(
+      { ...NOTHING_SIGNALED },
+      ...(path === null
+        ? []
+        : readTextOrEmpty(path)
+            .split('\n')
+            .map(parseLine<SignalState>)),
+    );
   }
 
   /** Returns the states of the other active faults, whose logs are in the same folder and have the same extension. */

@@ -7,7 +7,7 @@ import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
 import { matchesOf } from './process-selection.ts';
 import { isProcessRunning } from './processes.ts';
-import { awaitReady, type HealResult, reviveAfterOom } from './service-recovery.ts';
+import { awaitInstances, awaitReady, type HealResult, type RecoveryRuntime, servicesToCheck } from './recovery/service-recovery.ts';
 import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
 import { SignalLog } from './signal-log.ts';
 
@@ -19,10 +19,12 @@ const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
 /** `startTimeout` applies once to a start and once to `ready`. Its defaults fit into `healingMsMax`. */
-function startMsOf({ service, confirmMs, oomKills }: HostChange): number {
-  const { ready, startTimeout = 0 } = service?.definition ?? {};
-  const mayStart = confirmMs !== undefined || oomKills !== undefined;
-  return (mayStart ? startTimeout : 0) + (ready === undefined ? 0 : startTimeout);
+function startMsOf({ services = [], confirmMs }: HostChange): number {
+  const waitsMs = services.map(
+    ({ definition: { ready, startTimeout = 0 }, exhausts }) =>
+      ((confirmMs ?? exhausts) === undefined ? 0 : startTimeout) + (ready === undefined ? 0 : startTimeout),
+  );
+  return Math.max(0, ...waitsMs);
 }
 
 export const graceMsOf = (changes: readonly HostChange[]): number =>
@@ -53,22 +55,29 @@ export async function undoAll(changes: readonly HostChange[], runtime: HostRunti
 }
 
 /** Takes the result of `undoAll`, and checks that the service is back and stays so. A change that returns is undone once more. */
-export async function confirmAll(result: HealResult, changes: readonly HostChange[], runtime: HostRuntime): Promise<HealResult> {
+export async function confirmAll(result: HealResult, changes: readonly HostChange[], runtime: RecoveryRuntime): Promise<HealResult> {
   const unconfirmed = changes.flatMap(({ confirmMs, ...change }) =>
     confirmMs === undefined ? [] : { ...change, isAlwaysUndone: false, lookAgainMs: confirmMs },
   );
   const [first] = changes;
-  if (result.is === 'stuck' || first === undefined) return result;
-  runtime.signalLog?.tryRecord({ isUndone: true });
-  const ready = () => awaitReady(first, runtime);
-  const confirmation = unconfirmed.length === 0 ? [] : [() => undoAll(unconfirmed, runtime), ready];
-  let confirmed = result;
-  for (const step of [() => reviveAfterOom(first, runtime), ready, ...confirmation]) {
-    const outcome = await step();
-    if (outcome.is === 'stuck') return outcome;
-    confirmed = { ...outcome, ...confirmed };
+  const inherited = runtime.overlaps?.close() ?? [];
+  if (result.is === 'stuck') return result;
+  const all = [...inherited, ...(first === undefined ? [] : await servicesToCheck(first, runtime))];
+  // Each service is checked once, so that it is not started twice. The check that requires its return takes precedence.
+  const services = [...Map.groupBy(all, ({ name }) => name).values()].flatMap(
+    (same) => same.find(({ exhausts }) => exhausts) ?? same.slice(0, 1),
+  );
+  const forEach = (check: typeof awaitReady) => () => Promise.all(services.map((service) => check(service, runtime)));
+  const confirmation = unconfirmed.length === 0 ? [] : [async () => [await undoAll(unconfirmed, runtime)], forEach(awaitReady)];
+  const outcomes: HealResult[] = [result];
+  const whyOf = (some: readonly HealResult[]): string => [...new Set(some.flatMap(({ why }) => why ?? []))].join('; ');
+  for (const step of [forEach(awaitInstances), forEach(awaitReady), ...confirmation]) {
+    outcomes.push(...(await step()));
+    const stuck = outcomes.filter((outcome) => outcome.is === 'stuck');
+    if (stuck.length > 0) return { is: 'stuck', why: whyOf(stuck), commands: stuck.flatMap(({ commands }) => commands) };
   }
-  return confirmed;
+  const why = whyOf(outcomes);
+  return Object.assign({}, ...outcomes.toReversed(), why === '' ? {} : { why });
 }
 
 /** Returns why the change could not be undone, or null on success. */

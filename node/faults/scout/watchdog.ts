@@ -14,7 +14,8 @@ import { type HostRuntime, messageOf, withFaultTag, withUndoTag } from './host-r
 import type { FaultJournal } from './journal.ts';
 import { describeProcesses } from './process-selection.ts';
 import { isProcessRunning, readTextOrEmpty } from './processes.ts';
-import { hasOwnerStopped } from './service-recovery.ts';
+import { Overlaps } from './recovery/overlaps.ts';
+import { hasOwnerStopped } from './recovery/service-state.ts';
 import { SignalLog } from './signal-log.ts';
 import { confirmAll, type HealResult, undoAll } from './undo.ts';
 
@@ -82,12 +83,15 @@ export class Watchdog {
   /** The latest cycle that changed something. */
   #lastUndone: { readonly changes: readonly HostChange[]; readonly signalLog: SignalLog } | null = null;
   #isRemoved = false;
-  #isLastCycle = false;
+  readonly #overlaps: Overlaps;
+  /** The end of the last cycle, which is repeated for the rest of its time if its container is replaced. */
+  #endMs = Number.POSITIVE_INFINITY;
   /** Why the fault ended early, or null if its time was up. */
   #endReason: string | null = null;
 
   constructor(init: WatchdogInit) {
     this.#init = init;
+    this.#overlaps = new Overlaps(init.journal, init.tag);
   }
 
   handleCommand(command: WatchdogCommand): void {
@@ -130,10 +134,10 @@ export class Watchdog {
       this.#isRemoved = false;
       this.#endReason = 'it ended early, because the service stopped';
     }
-    if (healResult.is === 'healed' && (confirmMs > 0 || first?.service !== undefined)) {
+    if (healResult.is === 'healed') {
       // A later cycle may have emptied the log, from which another healer would continue.
-      journal.signalLogOf(tag).tryRecord(signalLog.state);
-      healResult = await confirmAll(healResult, changes, { ...withUndoTag(runtime, tag), signalLog });
+      if (confirmMs > 0 || first?.services !== undefined) journal.signalLogOf(tag).tryRecord(signalLog.state);
+      healResult = await confirmAll(healResult, changes, { ...withUndoTag(runtime, tag), signalLog, overlaps: this.#overlaps });
       // The time for which a service was only watched is not part of the fault.
       if (confirmMs > 0) atMs = Math.max(atMs, runtime.clock.nowMs() - confirmMs);
     }
@@ -152,7 +156,6 @@ export class Watchdog {
     const { signal } = this.#abortController;
     const begunChanges: HostChange[] = [];
     let wasMade = false;
-    this.#isLastCycle = isLast;
     this.#signalLog = journal.signalLogOf(tag);
     try {
       const prepared = await Promise.all(
@@ -163,12 +166,14 @@ export class Watchdog {
       if (fromMs >= this.#leaseUntilMs) this.end(WITHDRAWALS.leaseExpired);
       signal.throwIfAborted();
       // The next cycle finds the container that has replaced this one.
-      if (!isLast && this.#lastUndone !== null && changes.every(hasTargetExited)) return { is: 'healed' };
+      const hasTimeLeft = !isLast || (Number.isFinite(this.#endMs) && fromMs < this.#endMs);
+      if (hasTimeLeft && this.#lastUndone !== null && changes.every(hasTargetExited)) return { is: 'healed' };
       journal.setBegun(tag, true);
       const madeChanges: HostChange[] = [];
       for (const { change, steps } of prepared) {
         if (hasTargetExited(change)) continue;
         begunChanges.push(change);
+        if (change.kills !== undefined) this.#overlaps.announceKill(change.kills);
         this.#tally.add(change, steps[0]?.pid);
         if (await this.#make(change, steps)) madeChanges.push(change);
         else this.#tally.remove(change);
@@ -177,9 +182,11 @@ export class Watchdog {
       if (madeChanges.length === 0) throw new Error('all target processes have already exited');
       wasMade = true;
       send({ is: 'made', atMs: clock.nowMs(), touched: madeChanges.map((change) => this.#describe(change)) });
-      await this.#hold(fromMs + forMs);
+      const untilMs = Math.min(this.#endMs, fromMs + forMs);
+      if (isLast) this.#endMs = untilMs;
+      await this.#hold(untilMs);
       await this.#takeLastReading();
-      if (isLast) this.end(null);
+      if (isLast && !(this.#tally.isAllLost && clock.nowMs() < untilMs)) this.end(null);
     } catch (error) {
       this.end(messageOf(error));
     }
@@ -237,8 +244,6 @@ export class Watchdog {
   async #takeReading(signal: AbortSignal): Promise<void> {
     const removed = await this.#tally.read({ ...this.#init.runtime, signal, signalLog: this.#signalLog });
     if (removed !== null) this.#endAsRemoved(this.#describe(removed));
-    else if (this.#tally.isAllLost && this.#isLastCycle)
-      this.end('it ended early, because the container or pod has stopped and its network is gone');
   }
 
   async #takeLastReading(): Promise<void> {
@@ -256,7 +261,11 @@ export class Watchdog {
     const timeUp = new AbortController();
     const cancel = clock.at(untilMs, () => timeUp.abort());
     const signal = AbortSignal.any([timeUp.signal, this.#abortController.signal]);
-    for (let stepMs = READING_INTERVAL_MS.first; !signal.aborted; stepMs = Math.min(READING_INTERVAL_MS.max, 2 * stepMs)) {
+    for (
+      let stepMs = READING_INTERVAL_MS.first;
+      !signal.aborted && !this.#tally.isAllLost;
+      stepMs = Math.min(READING_INTERVAL_MS.max, 2 * stepMs)
+    ) {
       await clock.until(clock.nowMs() + stepMs, signal);
       if (!signal.aborted) await this.#takeReading(signal);
     }

@@ -30,7 +30,17 @@ export const faultType: HostFaultType<string> = {
     const what = `the command ${name}`;
     const isGone = healed === undefined ? null : { run: healed };
     return ok([
-      { what, holds: what, make: [{ run }], undo: [{ run: undo }], isGone, isAlwaysUndone: true, isSlow: true, outlivesBoot: true },
+      {
+        what,
+        isOpaque: true,
+        holds: what,
+        make: [{ run }],
+        undo: [{ run: undo }],
+        isGone,
+        isAlwaysUndone: true,
+        isSlow: true,
+        outlivesBoot: true,
+      },
     ]);
   },
 };

@@ -22,6 +22,7 @@ const options = withShortForm(
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'descriptors',
   actor: 'scout',
+  exhausts: 'file descriptors',
   summary: 'makes a process or unit run out of file descriptors',
   details: 'It lowers the limit on open files, and requires `prlimit`.',
   options,

@@ -35,6 +35,7 @@ function wouldStarveScout(folder: string, leaveBytes: number): boolean {
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'disk-full',
   actor: 'scout',
+  exhausts: 'disk space',
   summary: 'fills the file system of a folder',
   details:
     "It requires `fallocate`. Blocks that are reserved for root remain free. On a disk with the scout's own files, 50 MB " +

@@ -49,6 +49,7 @@ export const faultType: HostFaultType<z.output<typeof options>> = {
       {
         what,
         make: [{ signal: `SIG${signal}`, target }],
+        kills: process,
         undo: [],
         isGone: null,
         hits: { processes: 'signaled' },

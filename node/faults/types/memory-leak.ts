@@ -25,6 +25,7 @@ const options = withShortForm(
 export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'memory-leak',
   actor: 'scout',
+  exhausts: 'memory',
   summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
   details:
     'When memory runs out, the kernel kills the helper process first, which ends the fault. By default, systemd and ' +

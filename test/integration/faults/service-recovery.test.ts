@@ -1,18 +1,28 @@
-// Tests what follows the undo of a fault on a cgroup. Files mock the cgroup, and a script mocks systemctl.
+// Tests what follows the undo of a fault. Files mock a cgroup, and a script mocks systemctl.
 
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { localHostRuntime } from '../../../node/app/faults/host-environment.ts';
-import type { HostChange } from '../../../node/faults/fault.ts';
+import type { HostChange, HostFaultType } from '../../../node/faults/fault.ts';
+import { performAction } from '../../../node/faults/scout/actions.ts';
+import { changesOf } from '../../../node/faults/scout/fault-targets.ts';
+import { hostProbeOf } from '../../../node/faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../../node/faults/scout/journal.ts';
 import { findProcesses, processOf, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
-import { confirmAll } from '../../../node/faults/scout/undo.ts';
+import { traitsOf } from '../../../node/faults/scout/recovery/instance-traits.ts';
+import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
+import { confirmAll, undoAll } from '../../../node/faults/scout/undo.ts';
 import { Watchdog, type WatchdogMessage } from '../../../node/faults/scout/watchdog.ts';
+import { faultType as diskFull } from '../../../node/faults/types/disk-full.ts';
+import { faultType as restart } from '../../../node/faults/types/restart.ts';
 import { throttleChanges } from '../../../node/faults/types/slow-disk.ts';
-import { LONG_MS } from '../../support/faults/fault-harness.ts';
+import { LONG_MS, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
 import { linux } from '../../support/prerequisites.ts';
+import { until } from '../../support/until.ts';
 
 const SYSTEMCTL = `#!/bin/sh
 cd "\${0%/*}"
@@ -21,12 +31,19 @@ case $2 in
   start) test -e broken && exit 1; sleep 200 >&- 2>&- & echo $! > pid; echo active > state ;;
 esac`;
 
-describe.skipIf(linux.isMissing)(linux.title('after a fault on a cgroup'), () => {
+describe.skipIf(linux.isMissing)(linux.title('after the undo of a fault'), () => {
   const EXITED = { pid: process.pid, startTicks: '1' };
   let folder: string;
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text, { mode: 0o700 });
   const finder = () => ({ unit: 'web.service', pidFile: join(folder, 'pid') });
-  const service = () => ({ name: 'web', definition: finder(), containerIds: undefined, spared: [] });
+  const service = (exhausts?: string) => ({
+    name: 'web',
+    definition: finder(),
+    instances: [traitsOf(EXITED)],
+    exhausts,
+    mayStart: true,
+    spared: [],
+  });
 
   /** Polling takes no time in this runtime. */
   function runtimeOf() {
@@ -42,7 +59,7 @@ describe.skipIf(linux.isMissing)(linux.title('after a fault on a cgroup'), () =>
 
   async function slowDisk(more: Partial<HostChange>, meanwhile: (watchdog: Watchdog) => void): Promise<WatchdogMessage | undefined> {
     const change = throttleChanges({ version: 2, path: '/web', folder }, '8:0', 1000)[0]!;
-    const changes = [{ ...change, ...more, service: service(), undo: [...change.undo, ...(more.undo ?? [])] }];
+    const changes = [{ ...change, ...more, services: [service()], undo: [...change.undo, ...(more.undo ?? [])] }];
     const runtime = runtimeOf();
     const deadlineMs = runtime.clock.nowMs() + LONG_MS;
     let last: WatchdogMessage | undefined;
@@ -94,7 +111,7 @@ describe.skipIf(linux.isMissing)(linux.title('after a fault on a cgroup'), () =>
   const confirmLeak = (oomKills: number) =>
     confirmAll(
       { is: 'healed' },
-      [{ what: '', make: [], undo: [], isGone: null, service: service(), cgroupOwner: EXITED, oomKills }],
+      [{ what: '', make: [], undo: [], isGone: null, services: [service('memory')], cgroupOwner: EXITED, oomKills }],
       runtimeOf(),
     );
 
@@ -106,7 +123,60 @@ describe.skipIf(linux.isMissing)(linux.title('after a fault on a cgroup'), () =>
     expect(await confirmLeak(-1)).toEqual({ is: 'healed', why: 'web ran out of memory and stopped, and it was restarted' });
   });
 
+  it('the unit of a service that is selected otherwise is started too', async () => {
+    const web = {
+      ...service('memory'),
+      definition: { pidFile: finder().pidFile },
+      instances: [{ ...traitsOf(EXITED), unit: 'web.service' }],
+    };
+    const result = await confirmAll({ is: 'healed' }, [{ what: '', make: [], undo: [], isGone: null, services: [web] }], runtimeOf());
+    expect(result).toMatchObject({ is: 'healed', why: expect.stringContaining('the scout had to start it') });
+  });
+
+  const byPattern = () => ({ pattern: `^tail -f ${folder}/` });
+  const tail = (name: string) => ['tail', '-f', join(folder, name)];
+  const startTail = (name: string) => spawn('tail', tail(name).slice(1), { stdio: 'ignore' });
+
+  async function plan(type: HostFaultType<unknown>, options: unknown, keys: object, processes: unknown = 'all') {
+    const web = { ...byPattern(), startTimeout: '1s', ...keys };
+    onTestFinished(() => {
+      for (const each of findProcesses(web)) trySignal(each, 'SIGKILL');
+    });
+    const file = scoutFileOf({ processes: { web }, allow: { faults: 'all', processes, paths: [folder] } });
+    const context = { ...PEER_CONTEXT, host: hostProbeOf(runtimeOf()), file, tag: 'quilt_1', forMs: 0, seed: 0 };
+    const changes = await changesOf(type, type.options.parse(options), context);
+    if (!changes.ok) throw new Error(changes.problems[0]?.message);
+    return changes.value;
+  }
+
+  it.each([
+    ['is started', () => ({ start: tail('state') }), 'all', 'healed', 'had no disk space, and the scout had to start it', 2],
+    ['is stuck if the scout may not start it', () => ({ start: tail('state') }), [], 'stuck', 'did not come back', 1],
+    ['is only reported if it may be a job', () => ({}), 'all', 'healed', 'web exited during the fault and is not back', 1],
+  ])('an instance that exits on a full disk beside a sibling %s', async (_, keys, allowed, is, why, count) => {
+    const [victim] = [startTail('state'), startTail('io.max')];
+    const changes = await plan(diskFull, { path: folder, leave: '50MB' }, keys(), allowed);
+    victim.kill();
+    await once(victim, 'exit');
+    expect(await confirmAll({ is: 'healed' }, changes, runtimeOf())).toMatchObject({ is, why: expect.stringContaining(why) });
+    expect(findProcesses(byPattern())).toHaveLength(count);
+  });
+
+  it('an instance that another user starts during a restart is not taken for the service', async () => {
+    const exited = once(startTail('state'), 'exit');
+    const changes = await plan(restart, 'web', { start: tail('state') });
+    const runtime = { ...runtimeOf(), signalLog: new SignalLog() };
+    await performAction(changes[0]!.make[0]!, runtime);
+    await exited;
+    execFileSync('setsid', ['-f', ...tail('io.max')], { stdio: 'ignore' });
+    await until('the other instance runs', () => findProcesses(byPattern()).length === 1);
+    expect([await undoAll(changes, runtime), findProcesses(byPattern()).length]).toEqual([{ is: 'healed' }, 2]);
+  });
+
   it('a service that ended without an OOM kill is left alone', async () => {
-    expect([await confirmLeak(Number.MAX_SAFE_INTEGER), readTextOrEmpty(join(folder, 'state'))]).toEqual([{ is: 'healed' }, 'failed']);
+    expect([await confirmLeak(Number.MAX_SAFE_INTEGER), readTextOrEmpty(join(folder, 'state'))]).toEqual([
+      { is: 'healed', why: 'web exited during the fault and is not back' },
+      'failed',
+    ]);
   });
 });

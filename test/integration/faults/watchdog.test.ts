@@ -132,7 +132,7 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
     const injection = inject(executor, faultOf('pause', 'mixer', 300));
     await injection.first;
     trySignal(mixer, 'SIGKILL');
-    expect(await injection.last).toEqual({ is: 'healed', hits: ONE_PROCESS });
+    expect(await injection.last).toEqual({ is: 'healed', why: 'mixer exited during the fault and is not back', hits: ONE_PROCESS });
   });
 
   it("is healed when the scout's pipe closes, as on kill -9", async () => {
@@ -161,11 +161,33 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
 
   it('is stuck until the ready command of its service succeeds', async () => {
     executor = open({ ready: sh('test -e works'), startTimeout: '1s' });
+    expect(await executor.preflight(PAUSE, PEER_CONTEXT)).toContain('mixer is not ready even before the fault');
+    writeFileSync(pathOf('works'), '');
+    expect(await executor.preflight(PAUSE, PEER_CONTEXT)).toBeNull();
+    rmSync(pathOf('works'));
     const why = expect.stringMatching(/mixer is not ready after 1s.*to give up on it, delete \/.*quilt_\w+\.\*$/s);
     expect(await inject(executor, faultOf('pause', 'mixer', 1)).last).toMatchObject({ is: 'stuck', why });
     writeFileSync(pathOf('works'), '');
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });
     expect(await open({ ready: [pathOf('none')] }).preflight(PAUSE, PEER_CONTEXT)).toContain('processes.mixer.ready');
+  });
+
+  it('passes the check of its service to a fault that ends later', async () => {
+    executor = open({ ready: sh('test ! -e copy'), startTimeout: '1s' });
+    const pause = inject(executor, PAUSE);
+    await pause.first;
+    const copy = inject(executor, faultOf('command', 'copy'));
+    await copy.first;
+    expect(await pause.heal()).toMatchObject({ is: 'healed', why: expect.stringContaining('checked again after the fault command') });
+    expect(await copy.heal()).toMatchObject({ is: 'stuck', why: expect.stringContaining('mixer is not ready') });
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
+  });
+
+  it('does not start a service that an overlapping kill has left to its supervisor', async () => {
+    const limit = inject(executor, faultOf('descriptors', 'mixer'));
+    await limit.first;
+    expect(await inject(executor, faultOf('kill', 'mixer', 0)).last).toMatchObject({ is: 'healed' });
+    expect([await limit.heal(), existsSync(pathOf('starts'))]).toMatchObject([{ is: 'healed', why: 'asked' }, false]);
   });
 
   it('is healed although an allowed process that it does not name has ended meanwhile', async () => {

@@ -113,10 +113,13 @@ describe.skipIf(need.isMissing)(need.title('faults on Podman containers'), { tim
     expect(outcome).not.toHaveProperty('hits.isRemoved');
   });
 
-  it('continues a flap in the replacement of its container', async () => {
+  it.each([
+    ['flap', { down: '1s', up: '500ms', interfaces: 'lo' }],
+    ['port', { ports: 8080 }],
+  ])('continues %s in the replacement of its container', async (type, options) => {
     start('extra');
     onTestFinished(() => void podman('rm', '--force', '--time=0', 'extra'));
-    const injection = await applied('flap', { down: '1s', up: '500ms', interfaces: 'lo', within: 'extra' });
+    const injection = await applied(type, { ...options, within: 'extra' });
     podman('rm', '--force', '--time=0', 'extra');
     start('extra');
     await until('the replacement has an outage', () => inside('extra', 'nft', 'list', 'tables').stdout.includes('quilt_'), 60_000);

@@ -13,7 +13,7 @@ export interface ContainerSummary {
 }
 
 export interface ContainerDetails {
-  readonly State: { readonly Status: string; readonly StartedAt: string };
+  readonly State: { readonly Status: string; readonly ExitCode?: number; readonly StartedAt: string };
   readonly Config: { readonly StopSignal?: string | number };
   readonly HostConfig: { readonly AutoRemove?: boolean; readonly NetworkMode?: string; readonly RestartPolicy?: { readonly Name: string } };
 }
