@@ -12,6 +12,8 @@ import type { NodeState } from './state.ts';
 /** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
 const RETURN_MARGIN_MS = 2000;
 
+const returnWithinMs = ({ timing }: NodeState['config']): number => timing.coordinatorTimeoutMs + RETURN_MARGIN_MS;
+
 const hasReturned = ({ facts }: NodeState, node: NodeId, term: number): boolean => (facts.returned.get(node) ?? 0) >= term;
 
 /** Records when terms were superseded, and appends `returned` if this node led one of them. */
@@ -49,7 +51,7 @@ export function absentTerms(state: NodeState): number[] {
 /** Returns the first absent term whose coordinator has been gone for `extraMs` beyond the timeout. */
 export function lostTerm(state: NodeState, extraMs = 0): number | null {
   const { config, nowMs, supersededMs } = state;
-  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS + extraMs;
+  const limitMs = returnWithinMs(config) + extraMs;
   return absentTerms(state).find((term) => nowMs - (supersededMs.get(term) ?? nowMs) > limitMs) ?? null;
 }
 
@@ -59,7 +61,7 @@ export function lostTerm(state: NodeState, extraMs = 0): number | null {
  */
 export function isWithinCoordinatorTimeout({ chain, config, coordinators, nowMs, supersededMs }: NodeState, node: NodeId): boolean {
   if (chain.endReason !== 'completed') return false;
-  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS;
+  const limitMs = returnWithinMs(config);
   return supersededMs.entries().some(([term, sinceMs]) => coordinators.get(term)?.node === node && nowMs - sinceMs <= limitMs);
 }
 
@@ -74,6 +76,6 @@ export const coordinatorLossEnd = (term: number): { reason: EndReason; message: 
  */
 export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
   if (leader === null || config.isLedBySeed === true || !isSoleVoter(chain.committee, config.self) || chain.phase !== 'running') return;
-  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MARGIN_MS)
+  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > returnWithinMs(config))
     leader.abort ??= coordinatorLossEnd(leader.term);
 }
