@@ -4,8 +4,9 @@
 
 import { expect, it } from 'vitest';
 import { libraryDeclarations, SUMMARY_TYPES } from '../../tools/build-library.ts';
+import { procfsOnLinux } from '../support/prerequisites.ts';
 
-it('the public declarations are unchanged', async () => {
+it.skipIf(procfsOnLinux.isMissing)(procfsOnLinux.title('the public declarations are unchanged'), async () => {
   const text = [...libraryDeclarations()]
     .filter(([source]) => source !== SUMMARY_TYPES)
     .map(([source, declaration]) => `# ${source}\n${declaration.replace(/^\s*\/\*\*[\s\S]*?\*\/\n/gm, '')}`)

@@ -93,7 +93,11 @@ export const needFor = (reason: string): Prerequisite => ({
 /** Either build of Chromium will do, and the product prefers the headless one. */
 const programsOf = (part: SystemProgram): string[] => (part === 'chromium' ? ['chromium-headless-shell', 'chromium'] : [part]);
 
+/** For Chromium and the TypeScript compiler, whose builds for Linux cannot start without /proc. Their builds for macOS can. */
+export const procfsOnLinux: Prerequisite = needFor(process.platform === 'linux' && !hasProcfs() ? 'needs /proc on Linux' : '');
+
 export function needs(...parts: SystemProgram[]): Prerequisite {
+  if (parts.includes('chromium') && procfsOnLinux.isMissing) return procfsOnLinux;
   const missing = parts.filter((part) => declarePrograms(...programsOf(part)).length === programsOf(part).length);
   return needOf(missing, isCi() && !isBare);
 }

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { NamedServer } from '../../../../node/protocols/calls/named-server.ts';
 import { resolverOf } from '../../../../node/protocols/dns/resolver.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
-import { needFor } from '../../../support/prerequisites.ts';
+import { linux, needFor, needsAll } from '../../../support/prerequisites.ts';
 
 it.each([
   { addresses: ['2001:db8::1', '192.0.2.1'], listed: '', expected: '2001:db8::1' },
@@ -24,7 +24,8 @@ it.each([
   expect(server.first.host).toBe(expected);
 });
 
-const ipv6 = needFor(networkInterfaces().lo?.some(({ address }) => address === '::1') ? '' : 'needs Linux with IPv6');
+const hasIpv6Loopback = networkInterfaces().lo?.some(({ address }) => address === '::1');
+const ipv6 = needsAll(linux, needFor(hasIpv6Loopback ? '' : 'needs Linux with IPv6'));
 
 it.skipIf(ipv6.isMissing).each(['::1', '127.0.0.1'])(ipv6.title('calls a server on localhost that listens only at %s'), async (host) => {
   await using listener = createServer().listen(0, host);
