@@ -33,35 +33,70 @@ const RUN_ID = /^[A-Za-z0-9-]{1,40}$/;
 
 type HostCall = (host: Host, script: string) => Promise<HostResult>;
 
-export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
-  const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
-  const checkPlatform = createPlatformCheck(call);
+interface CheckedRequest {
+  readonly count: number;
+  /** The matching hosts that can run the program and store its data, each with its instance type. */
+  readonly usable: Map<Host, string>;
+  /** If the usable hosts differ in architecture, the reachable and free ones of the default architecture. Otherwise all. */
+  readonly preferred: Map<Host, string>;
+  /** An error for each matching host that is not usable. */
+  readonly mismatches: CloudError[];
+}
+
+function createHostCheck(inventory: Inventory, call: HostCall, checkPlatform: PlatformCheck) {
   const checkReadiness = createReadinessCheck(call);
-  /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
-  const findUsableHosts = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
-    const candidates = candidatesFor(request, hostsOf(request.region));
-    const checked = await mapConcurrently([...candidates.keys()], async (host) => {
-      const { architecture, mismatch } = await checkPlatform(host, request.arch);
+  // Each host is queried only once, because the choice must not change after the program has been packed for it.
+  const listings = new Map<Host, ReturnType<typeof list>>();
+  const isFree = async (host: Host, region: string): Promise<boolean> => {
+    const listing = listings.get(host) ?? list([host], call, { region, runId: null });
+    listings.set(host, listing);
+    const listed = await listing;
+    return listed.ok && listed.value.every(({ state }) => state === 'gone');
+  };
+  return async (request: CloudLaunchRequest): Promise<CheckedRequest> => {
+    const { count, region, arch } = request;
+    const checked = await mapConcurrently([...candidatesFor(request, inventory.get(region) ?? [])], async ([host, type]) => {
+      const { architecture, mismatch } = await checkPlatform(host, arch);
       return {
         host,
-        isDefault: architecture === defaultArchitecture(),
+        type,
+        architecture,
         mismatch: mismatch ?? (await checkReadiness(host, request)) ?? (await checkDisk(host, request, call)),
       };
     });
-    // A second architecture costs a download, and programs in --with folders may not run on it.
-    const defaultSuffices = checked.filter(({ isDefault, mismatch }) => isDefault && mismatch === null).length >= request.count;
-    for (const { host, isDefault, mismatch } of checked) if (mismatch !== null || (defaultSuffices && !isDefault)) candidates.delete(host);
-    return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
+    const passed = checked.filter(({ mismatch }) => mismatch === null);
+    const usable = new Map(passed.map(({ host, type }) => [host, type]));
+    const preferred = new Map(usable);
+    const isMixed = new Set(passed.map(({ architecture }) => architecture)).size > 1;
+    if (isMixed)
+      await mapConcurrently(passed, async ({ host, architecture }) => {
+        if (architecture !== defaultArchitecture() || !(await isFree(host, region))) preferred.delete(host);
+      });
+    return { count, usable, preferred, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
+  };
+}
+
+export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
+  const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
+  const checkPlatform = createPlatformCheck(call);
+  const checkHosts = createHostCheck(inventory, call, checkPlatform);
+  /** The regions whose free hosts of the default architecture do not suffice for all requests together. */
+  const mixedRegions = new Set<string>();
+  // A second architecture costs a download, and programs in --with folders may not run on it.
+  const findUsableHosts = async (request: CloudLaunchRequest): Promise<Map<Host, string>> => {
+    const { usable, preferred } = await checkHosts(request);
+    return preferred.size >= request.count && !mixedRegions.has(request.region) ? preferred : usable;
   };
   return {
     async validate(request, earlier = []) {
       const errors = validateRequest(request, inventory);
       if (errors.length > 0) return errors;
-      const { candidates, mismatches } = await findUsableHosts(request);
-      if (candidates.size < request.count) return mismatches;
+      const own = await checkHosts(request);
+      if (own.usable.size < request.count) return own.mismatches;
       const earlierInRegion = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
-      const others = await Promise.all(earlierInRegion.map(async (other) => ({ count: other.count, ...(await findUsableHosts(other)) })));
-      return checkCombinedCapacity(request.region, [...others, { count: request.count, candidates }]);
+      const checked = [...(await Promise.all(earlierInRegion.map(checkHosts))), own];
+      if (checkCombinedCapacity(request.region, checked, 'preferred').length > 0) mixedRegions.add(request.region);
+      return checkCombinedCapacity(request.region, checked, 'usable');
     },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
@@ -69,7 +104,7 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
         `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_CALLS_MAX} concurrent ssh calls`,
       ],
     }),
-    launch: async (request, signal) => launch(request, (await findUsableHosts(request)).candidates, call, signal),
+    launch: async (request, signal) => launch(request, await findUsableHosts(request), call, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
       if (!RUN_ID.test(runId))
@@ -92,7 +127,7 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
       };
     },
     async hostArchitectures(request) {
-      const { candidates } = await findUsableHosts(request);
+      const candidates = await findUsableHosts(request);
       return Promise.all([...candidates.keys()].map(async (host) => (await checkPlatform(host, request.arch)).architecture));
     },
     async bootLog({ id, region }) {
@@ -112,21 +147,17 @@ export function createSshCloud(inventory: Inventory, call: HostCall): Cloud {
 }
 
 /** A host runs one instance, so the requests of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
-function checkCombinedCapacity(
-  region: string,
-  requests: readonly { count: number; candidates: ReadonlyMap<Host, string> }[],
-): CloudError[] {
-  type Request = (typeof requests)[number];
-  const owners = new Map<Host, Request>();
-  const assignHost = (request: Request, tried: Set<Request>): boolean => {
+function checkCombinedCapacity(region: string, requests: readonly CheckedRequest[], pool: 'usable' | 'preferred'): CloudError[] {
+  const owners = new Map<Host, CheckedRequest>();
+  const assignHost = (request: CheckedRequest, tried: Set<CheckedRequest>): boolean => {
     if (tried.has(request)) return false;
     tried.add(request);
-    const hosts = [...request.candidates.keys()];
-    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => assignHost(owners.get(each) as Request, tried));
+    const hosts = [...request[pool].keys()];
+    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => assignHost(owners.get(each) as CheckedRequest, tried));
     if (host !== undefined) owners.set(host, request);
     return host !== undefined;
   };
-  const slots = requests.flatMap((request) => Array<Request>(request.count).fill(request));
+  const slots = requests.flatMap((request) => Array<CheckedRequest>(request.count).fill(request));
   const placed = slots.filter((request) => assignHost(request, new Set())).length;
   if (placed === slots.length) return [];
   return [

@@ -4,7 +4,7 @@ import { machine } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { defaultArchitecture } from '../../../../../bootstrap/bundle/platform.ts';
 import type { CloudLaunchRequest } from '../../../../../bootstrap/cloud.ts';
-import { PLATFORM_SCRIPT } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
+import { listInstancesScript, PLATFORM_SCRIPT } from '../../../../../bootstrap/clouds/ssh/host-scripts.ts';
 import { createSshCloud } from '../../../../../bootstrap/clouds/ssh/index.ts';
 
 const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: 'Linux x86_64' };
@@ -56,4 +56,28 @@ it('uses hosts of a second architecture if they are needed or requested', async 
   expect(await mixed.hostArchitectures?.(launchRequest(2))).toEqual(['arm64', 'amd64']);
   expect(await mixed.hostArchitectures?.({ ...launchRequest(1), arch: 'arm64' })).toEqual(['arm64']);
   expect(await mixed.validate({ ...launchRequest(2), arch: 'arm64' })).toMatchObject([{ code: 'QUILT_SSH_PLATFORM' }]);
+});
+
+describe('a host of the second architecture', () => {
+  const [usual, second] = defaultArchitecture() === 'amd64' ? ['x86_64', 'aarch64'] : ['aarch64', 'x86_64'];
+  const poolWith = (state: string) =>
+    createSshCloud(new Map([['lab', [state, 'second'].map((name) => ({ ...hosts[0]!, name, host: name }))]]), async ({ name }, script) => {
+      if (name === 'unreachable') return { lines: [], error: { code: 'QUILT_SSH_START', message: 'timed out', cause: 'vendor' } };
+      if (script === PLATFORM_SCRIPT) return { lines: [`Linux ${name === 'second' ? second : usual}`], error: null };
+      if (script.includes('reply started')) return { lines: [name === 'busy' ? 'busy other.order-0' : 'started'], error: null };
+      return { lines: name === 'busy' && script === listInstancesScript('x') ? ['other order-0 1 host running'] : [], error: null };
+    });
+
+  it.each(['unreachable', 'busy'])('replaces a host that is %s', async (state) => {
+    const pool = poolWith(state);
+    expect(await pool.hostArchitectures?.(launchRequest(1))).toHaveLength(2);
+    const { instances } = await pool.launch(launchRequest(1), new AbortController().signal);
+    expect(instances).toMatchObject([{ publicAddress: 'second' }]);
+  });
+
+  it('is used if two requests need it together', async () => {
+    const pool = poolWith('free');
+    expect(await pool.validate(launchRequest(1), [launchRequest(1)])).toEqual([]);
+    expect(await pool.hostArchitectures?.(launchRequest(1))).toHaveLength(2);
+  });
 });
