@@ -241,6 +241,18 @@ async function forwardToCoordinator(
   return respondLocally();
 }
 
+/** Until T0 is set, the clock shows this node's uptime. That of the coordinator would make it jump when one is elected. */
+async function fetchStatus(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
+  const response = await forwardToCoordinator(request, context, async () => {
+    await context.statistics.refreshViews();
+    return { ok: true, value: context.status() };
+  });
+  const status = response.ok ? (response.value as StatusView) : null;
+  if (status?.sinceT0Ms !== null) return response;
+  const elapsedMs = context.clock.nowMs() - context.state.bootedMs;
+  return { ok: true, value: { ...status, board: { ...status.board, elapsedMs } } };
+}
+
 /** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
 async function fetchLog(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
   const { state, forward } = context;
@@ -282,10 +294,7 @@ function finalReport({ state, statistics, isReportStored }: ControlContext): Con
 export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
   switch (request.ask) {
     case 'status':
-      return forwardToCoordinator(request, context, async () => {
-        await context.statistics.refreshViews();
-        return { ok: true, value: context.status() };
-      });
+      return fetchStatus(request, context);
     case 'report':
       return forwardToCoordinator(request, context, () => {
         const report = context.statistics.report();
