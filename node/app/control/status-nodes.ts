@@ -4,7 +4,6 @@
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { Style } from '../../results/render/terminal/style.ts';
 import { renderTable, type TerminalCell } from '../../results/render/terminal/table.ts';
-import { truncate } from '../../results/render/terminal/text.ts';
 import type { StatusNode, StatusView } from '../../runtime/control-handler.ts';
 import { formatCount, plural } from '../../stats/units.ts';
 
@@ -19,12 +18,12 @@ const isTainted = ({ state, health }: StatusNode): boolean => state === 'live' &
 function nodeRow(node: StatusNode, coordinator: string | null, style: Style): TerminalCell[] {
   const committeeRole = node.node === coordinator ? 'coordinator' : node.voter ? 'voter' : '';
   return [
-    { text: truncate(sanitizeLine(node.name), 24), paint: style.name },
+    { text: sanitizeLine(node.name), paint: style.name },
     { text: node.state, paint: node.state === 'lost' ? style.bad : String },
     { text: node.load ? plural(node.shards, 'shard') : (node.role ?? 'witness') },
     { text: committeeRole },
     { text: isTainted(node) ? 'tainted' : '', paint: style.warn },
-    { text: truncate(regionOf(node), 32), paint: style.dim },
+    { text: regionOf(node), paint: style.dim },
   ];
 }
 
@@ -57,7 +56,8 @@ export function statusNodeLines({ nodes, coordinator }: Pick<StatusView, 'nodes'
   const rank = (node: StatusNode): number => (node.node === coordinator ? 0 : node.voter ? 1 : 2);
   const sorted = nodes.toSorted((left, right) => rank(left) - rank(right) || collator.compare(left.name, right.name));
   const table = (shown: readonly StatusNode[]): string[] => {
-    const columns = Array.from({ length: 6 }, (_, index) => ({ title: '', align: 'left' as const, isFlexible: index === 5 }));
+    const column = { title: '', align: 'left' as const };
+    const columns = [{ ...column, widthMax: 24 }, column, column, column, column, { ...column, widthMax: 32, isFlexible: true }];
     const rows = shown.map((node) => nodeRow(node, coordinator, style));
     return renderTable({ columns, width, indent: 1, paintTitle: style.dim, hasTitles: false }, rows);
   };

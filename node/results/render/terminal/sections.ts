@@ -5,7 +5,7 @@ import { filterColumns, isNumeric, type Table, type TableSection } from '../view
 import { heading, type TerminalPage } from './page.ts';
 import type { Style } from './style.ts';
 import { renderTables, type TableInit, type TerminalColumn, type TerminalRow } from './table.ts';
-import { displayWidth, truncate } from './text.ts';
+import { displayWidth } from './text.ts';
 
 /** Selects the terminal's columns and short texts, removes control characters, and turns tones into colors. */
 export function terminalTable(table: Table, style: Style): { columns: TerminalColumn[]; rows: TerminalRow[] } {
@@ -17,10 +17,10 @@ export function terminalTable(table: Table, style: Style): { columns: TerminalCo
       align: isNumeric(column) ? 'right' : 'left',
     })),
     rows: rows.map((row) =>
-      row.map(({ text, short = text, tone, isBold }, index) => {
+      row.map(({ text, short = text, tone, isBold }) => {
         const color = (plain: string): string => (tone === undefined ? plain : style[tone](plain));
         return {
-          text: truncate(sanitizeLine(short), columns[index]?.widthMax ?? Number.POSITIVE_INFINITY),
+          text: sanitizeLine(short),
           paint: isBold ? (plain: string) => style.bold(color(plain)) : color,
         };
       }),

@@ -1,7 +1,7 @@
 // Lays out terminal tables, with each column as wide as its content. If a table is too wide, the optional columns are
 // dropped (highest `optional` first), and then the flexible column is truncated with an ellipsis.
 
-import { displayWidth, padLeft, padRight, splitAtWidth, truncate } from './text.ts';
+import { displayWidth, padLeft, padRight, splitAtWidth, truncatorFor } from './text.ts';
 
 export interface TerminalColumn {
   readonly title: string;
@@ -10,6 +10,8 @@ export interface TerminalColumn {
   readonly optional?: number | undefined;
   /** The column is truncated once no optional column is left. */
   readonly isFlexible?: boolean;
+  /** Wider cells are truncated even if the table has room. */
+  readonly widthMax?: number | undefined;
 }
 
 export interface TerminalCell {
@@ -34,12 +36,12 @@ const GAP = 2;
 const FLEXIBLE_MIN = 8;
 
 /** The columns that remain, with their widths. */
-type ColumnLayout = readonly { readonly index: number; readonly width: number }[];
+type ColumnLayout = readonly { readonly index: number; readonly width: number; readonly truncate: (text: string) => string }[];
 
 function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: TableInit, rows: readonly TerminalRow[]): ColumnLayout {
-  const natural = columns.map(({ title, isFlexible = false }, index) =>
+  const natural = columns.map(({ title, isFlexible = false, widthMax = Number.POSITIVE_INFINITY }, index) =>
     rows.reduce(
-      (widest, row) => Math.max(widest, displayWidth(row[index]?.text ?? '')),
+      (widest, row) => Math.max(widest, Math.min(widthMax, displayWidth(row[index]?.text ?? ''))),
       Math.max(hasTitles ? displayWidth(title) : 0, isFlexible ? flexibleWidthMin : 0),
     ),
   );
@@ -56,14 +58,16 @@ function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: Tab
   const excess = Math.max(0, total() - width);
   return kept.map((index) => {
     const isShrinkable = columns[index]!.isFlexible === true;
-    return { index, width: isShrinkable ? Math.max(FLEXIBLE_MIN, natural[index]! - excess) : natural[index]! };
+    const columnWidth = isShrinkable ? Math.max(FLEXIBLE_MIN, natural[index]! - excess) : natural[index]!;
+    const texts = rows.map((row) => row[index]?.text ?? '');
+    return { index, width: columnWidth, truncate: truncatorFor(texts, columnWidth) };
   });
 }
 
 function renderRow(init: TableInit, columnLayout: ColumnLayout, cellAt: (index: number) => TerminalCell): string {
-  const parts = columnLayout.map(({ index, width }, position) => {
+  const parts = columnLayout.map(({ index, width, truncate }, position) => {
     const { text, paint = (plain: string) => plain } = cellAt(index);
-    const truncated = truncate(text, width);
+    const truncated = truncate(text);
     // Color codes do not count toward the width. The last column needs no padding.
     if (init.columns[index]!.align === 'right') return padLeft(paint(truncated), width);
     return position === columnLayout.length - 1 ? paint(truncated) : padRight(paint(truncated), width);

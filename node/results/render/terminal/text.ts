@@ -32,6 +32,26 @@ export function truncate(text: string, width: number): string {
   return `${kept}…`;
 }
 
+/** Like `truncate`, but keeps up to `tailWidth` columns of the end after the ellipsis. */
+function truncateMiddle(text: string, width: number, tailWidth: number): string {
+  if (tailWidth <= 0 || displayWidth(text) <= width) return truncate(text, width);
+  let tail = '';
+  for (const character of [...text].reverse()) {
+    if (displayWidth(character + tail) > tailWidth) break;
+    tail = character + tail;
+  }
+  return truncate(text, width - displayWidth(tail)) + tail;
+}
+
+/** Returns a function that truncates at the end, or in the middle or at the start if that keeps more of `texts` distinct. */
+export function truncatorFor(texts: readonly string[], width: number): (text: string) => string {
+  const tailWidths = [0, Math.floor(width / 2), width - 1];
+  const tooWide = texts.filter((text) => displayWidth(text) > width);
+  const distinctCounts = tailWidths.map((tailWidth) => new Set(tooWide.map((text) => truncateMiddle(text, width, tailWidth))).size);
+  const bestTailWidth = tailWidths[distinctCounts.indexOf(Math.max(...distinctCounts))] ?? 0;
+  return (text) => truncateMiddle(text, width, bestTailWidth);
+}
+
 export const padRight = (text: string, width: number): string => text + ' '.repeat(Math.max(0, width - displayWidth(text)));
 export const padLeft = (text: string, width: number): string => ' '.repeat(Math.max(0, width - displayWidth(text))) + text;
 

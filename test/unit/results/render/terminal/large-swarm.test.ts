@@ -127,3 +127,17 @@ it('the console finds the voters and sorts them first', () => {
   expect(voters.map(roleText)).toEqual(['coordinator', ...Array.from({ length: 4 }, () => 'witness, voter')]);
   expect(sortNodes(nodes, 'role', false).slice(0, 5)).toEqual(voters);
 });
+
+it.each(['quilt-r64f86ba6c191-order-0-#-yTKPmb', 'load-generator-#.fra.example.com'])(
+  'truncated names like %s stay distinct',
+  (pattern) => {
+    const report = feed.report(600, 0);
+    const names = ['1', '2', '3'].map((number) => pattern.replace('#', number));
+    const summary = renderSummary(
+      { ...report, nodes: names.map((name) => ({ ...report.nodes[1]!, name })) },
+      { columns: 80, color: false },
+    );
+    const status = statusNodeLines({ nodes: names.map((name) => ({ ...statusNodes[6]!, name })), coordinator: null }, 80, style);
+    for (const lines of [summary, status]) expect(new Set(lines.join('\n').match(/(quilt|load)-\S*…\S*/g)).size).toBe(3);
+  },
+);
