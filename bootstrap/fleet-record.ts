@@ -56,6 +56,8 @@ export interface FleetComponents {
   readonly wallNowMs: () => number;
   /** Receives occasional progress messages for the user during long operations. */
   readonly onProgress?: (sentence: string) => void;
+  /** Whether a teardown whose credentials are rejected waits for the user to log in again. */
+  readonly awaitsLogin?: boolean;
 }
 
 export function fleetRecordOf(parts: readonly FleetPart[]): FleetRecord {

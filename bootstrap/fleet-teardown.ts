@@ -29,6 +29,8 @@ const PROGRESS_INTERVAL_MS = 30_000;
 /** Credential and permission errors do not resolve on their own, unlike an unreachable login service. */
 const FATAL_CAUSES: readonly CloudError['cause'][] = ['credentials', 'permission'];
 const FATAL_ERROR_MS = 20_000;
+/** Time for the user to notice the message and log in again. The deadline is extended by the time that this took. */
+export const LOGIN_MS_MAX = 10 * 60_000;
 
 /** Terminates all instances of the run, and deletes its record if nothing is left. Returns the problems with whatever remains. */
 export async function terminateFleet(components: FleetComponents, record: FleetRecord): Promise<readonly Problem[]> {
@@ -81,17 +83,27 @@ async function terminateInRegion(
   let emptyPolls = 0;
   let reportedMs = startedMs;
   let fatalSinceMs: number | null = null;
+  let deadlineMs = startedMs + TEARDOWN_MS_MAX;
+  let rejectedSinceMs: number | null = null;
   for (let poll = 0; poll < POLLS_MAX; poll++) {
-    if (poll > 0) await sleep(poll < FAST_POLLS ? POLL_MS : SLOW_POLL_MS);
+    if (poll > 0) await sleep(poll < FAST_POLLS && rejectedSinceMs === null ? POLL_MS : SLOW_POLL_MS);
     const nowMs = wallNowMs();
-    if (nowMs - startedMs >= TEARDOWN_MS_MAX) break;
+    if (nowMs >= deadlineMs) break;
     const lateIds = nowMs < allListedMs ? recordedInstances.map(({ id }) => id) : [];
-    const untilMs = Math.min(nowMs + PROGRESS_INTERVAL_MS, startedMs + TEARDOWN_MS_MAX);
+    const untilMs = Math.min(nowMs + PROGRESS_INTERVAL_MS, deadlineMs);
     const pollResult = await listAndTerminate(provider, { region, runId }, lateIds, untilMs);
     problems = pollResult.problems;
     emptyPolls = pollResult.alive === 0 && problems.length === 0 ? emptyPolls + 1 : 0;
     if (emptyPolls >= emptyPollsMin && (areIdsComplete || nowMs >= allListedMs)) return [];
-    fatalSinceMs = isFatal(problems) ? (fatalSinceMs ?? nowMs) : null;
+    const rejection = components.awaitsLogin === true ? problems.find(isRejectedLogin) : undefined;
+    if (rejection !== undefined) {
+      if (rejectedSinceMs === null) onProgress?.(loginRequest(rejection, runId));
+      rejectedSinceMs ??= nowMs;
+      const waitedMs = wallNowMs() - rejectedSinceMs;
+      if (waitedMs >= LOGIN_MS_MAX) break;
+      deadlineMs = startedMs + TEARDOWN_MS_MAX + waitedMs;
+    }
+    fatalSinceMs = rejection === undefined && isFatal(problems) ? (fatalSinceMs ?? nowMs) : null;
     if (fatalSinceMs !== null && wallNowMs() - fatalSinceMs >= FATAL_ERROR_MS) break;
     if (wallNowMs() - reportedMs < PROGRESS_INTERVAL_MS) continue;
     reportedMs = wallNowMs();
@@ -123,6 +135,12 @@ async function listAndTerminate(
   const { errors } = await provider.terminate(filter, [...alive, ...lateIds.filter((id) => !listedIds.has(id))], untilWallMs);
   return { alive: alive.length, problems: errors };
 }
+
+const isRejectedLogin = ({ cause }: Problem & Partial<CloudError>): boolean => cause === 'credentials';
+
+const loginRequest = ({ message }: Problem, runId: string): string =>
+  `${message}\nlog in again in another terminal: the teardown waits for ${LOGIN_MS_MAX / 60_000} minutes. If the credentials are in ` +
+  `environment variables, press Ctrl-C three times, renew them, and run quilt-swarm reap ${runId}`;
 
 const isFatal = (problems: readonly (Problem & Partial<CloudError>)[]): boolean =>
   problems.length > 0 && problems.every(({ cause }) => cause !== undefined && FATAL_CAUSES.includes(cause));

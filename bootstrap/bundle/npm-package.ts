@@ -6,8 +6,9 @@ import { hash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { childEnvironment } from '../../node/adapters/environment.ts';
+import { childEnvironment, environmentVariable } from '../../node/adapters/environment.ts';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
+import { untrustedCertificateHint } from '../../node/base/proxy-settings.ts';
 import { unpackInto } from '../../node/runtime/extras/tar-archive.ts';
 import { cacheFolder } from './cache-folder.ts';
 
@@ -24,7 +25,8 @@ const REASON_LENGTH_MAX = 300;
 
 async function download(spec: string, folder: string): Promise<void> {
   const args = ['pack', spec, `--pack-destination=${folder}`, '--ignore-scripts', '--loglevel=error', '--no-update-notifier'];
-  await promisify(execFile)('npm', args, { env: childEnvironment(), timeout: DOWNLOAD_MS_MAX });
+  const { npmVariables } = await import('../../node/adapters/proxies/npm-variables.ts');
+  await promisify(execFile)('npm', args, { env: childEnvironment(npmVariables(environmentVariable, folder)), timeout: DOWNLOAD_MS_MAX });
 }
 
 function reasonOf({ code, syscall, stderr, message }: NodeJS.ErrnoException & { stderr?: string }): string {
@@ -63,8 +65,10 @@ export async function obtainPackage(
   } catch (error) {
     // A concurrent launch was faster.
     if (existsSync(folder)) return ok(folder);
-    const hint = `check the registry and proxy settings of npm, or run npm pack ${spec} elsewhere and copy the archive to ${cache}`;
-    return fail({ code: CODE, message: `cannot obtain ${spec}: ${reasonOf(error as Error)}`, hint });
+    const reason = reasonOf(error as Error);
+    const remedy = untrustedCertificateHint(reason) ?? 'check the registry and proxy settings of npm';
+    const hint = `${remedy}, or run npm pack ${spec} elsewhere and copy the archive to ${cache}`;
+    return fail({ code: CODE, message: `cannot obtain ${spec}: ${reason}`, hint });
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

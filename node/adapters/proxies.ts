@@ -2,7 +2,7 @@
 // every other client gets its agents or its connector from here. Load runs in other processes, which never do this.
 // Every node imports this file, so the HTTP and TLS modules are loaded on demand.
 
-import type { Connector, ProxyAgents } from '../api/outbound.ts';
+import type { Connector, ProxyAgents, ProxyRoutes, Route } from '../api/outbound.ts';
 import { ok, type Result } from '../base/errors.ts';
 import { isSocks, type ProxySettings, proxySettings } from '../base/proxy-settings.ts';
 
@@ -32,8 +32,7 @@ export const activeProxies = (): Proxies | undefined => active;
 async function adopt(environment: Environment, warn: Warn): Promise<Result<null>> {
   const parsed = proxySettings(environment);
   if (!parsed.ok) return parsed;
-  const { trustConfiguredCas } = await import('../protocols/http/transport/process-cas.ts');
-  trustConfiguredCas(environment, warn);
+  await trustCas(environment, warn);
   const settings = parsed.value;
   if (settings === null) return ok(null);
   if (isSocks(settings.http) || isSocks(settings.https))
@@ -43,13 +42,31 @@ async function adopt(environment: Environment, warn: Warn): Promise<Result<null>
   return ok(null);
 }
 
-/** For commands that only join a mesh. An invalid setting is a warning, because it must not keep an operator from stopping a run. */
-export async function openConnector(environment: Environment, warn: Warn): Promise<Connector | undefined> {
+/** An invalid setting is a warning, because it must not keep an operator from stopping a run, or from one that needs no proxy. */
+async function optionalSettings(environment: Environment, warn: Warn): Promise<ProxySettings | null> {
+  if (active !== undefined) return active.settings;
   const parsed = proxySettings(environment);
   if (!parsed.ok) for (const { message, hint } of parsed.problems) warn(`warning: ${message}, so no proxy is used: ${hint}`);
-  if (!parsed.ok || parsed.value === null) return undefined;
-  if (parsed.value.https?.protocol === 'https:')
-    (await import('../protocols/http/transport/process-cas.ts')).trustConfiguredCas(environment, warn);
-  const { createConnector } = await import('./proxies/connector.ts');
-  return createConnector(parsed.value);
+  if (!parsed.ok || parsed.value === null) return null;
+  await trustCas(environment, warn);
+  return parsed.value;
+}
+
+/** For connections to nodes and enrolled hosts. It does not change the route of any other client. */
+export async function openConnector(environment: Environment, warn: Warn, likelierRoute?: Route): Promise<Connector | undefined> {
+  const settings = await optionalSettings(environment, warn);
+  return settings === null ? undefined : (await import('./proxies/connector.ts')).createConnector(settings, likelierRoute);
+}
+
+/** For an artifact store. It does not change the route of any other client, and only a launcher prefers the proxy. */
+export async function openRoutes(environment: Environment, warn: Warn): Promise<ProxyRoutes | undefined> {
+  if (active !== undefined) return { agents: active.agents, firstRoute: 'proxy' };
+  const settings = await optionalSettings(environment, warn);
+  if (settings !== null) return { agents: (await import('./proxies/agents.ts')).createAgents(settings), firstRoute: 'direct' };
+  if (adoption === undefined) await trustCas(environment, warn);
+  return undefined;
+}
+
+async function trustCas(environment: Environment, warn: Warn): Promise<void> {
+  (await import('../protocols/http/transport/process-cas.ts')).trustConfiguredCas(environment, warn);
 }

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
-import type { ProxyAgents } from '../api/outbound.ts';
+import type { ProxyRoutes } from '../api/outbound.ts';
 import { validateKey } from '../results/artifacts/address.ts';
 import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/artifacts/files.ts';
 import { pacedChunks, type UploadPacer } from '../results/artifacts/pacer.ts';
@@ -31,6 +31,7 @@ import {
   storeOk,
 } from '../results/artifacts/store.ts';
 import { type S3ProblemContext, s3CauseOf, s3HintFor, s3ProblemOf } from './s3-problems.ts';
+import { createRoutingHandler } from './s3-routes.ts';
 import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';
 
 export interface S3StoreInit {
@@ -42,7 +43,7 @@ export interface S3StoreInit {
    * default chain (profiles, instance roles).
    */
   readonly environment: (name: string) => string | undefined;
-  readonly agents?: ProxyAgents | undefined;
+  readonly routes?: ProxyRoutes | undefined;
   readonly pacer?: UploadPacer;
   readonly partBytes?: number;
   /** Parts in flight for each file. Each is held in memory. */
@@ -267,7 +268,8 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     accessKeyId === undefined || secretAccessKey === undefined
       ? {}
       : { credentials: { accessKeyId, secretAccessKey, sessionToken: environment('AWS_SESSION_TOKEN') } };
-  const requestHandler = { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX, ...init.agents };
+  const timeouts = { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX };
+  const requestHandler = init.routes === undefined ? timeouts : createRoutingHandler(timeouts, init.routes);
   // The client passes these on to the SDK's credential chain, whose SSO clients do not inherit the request handler.
   const chainOptions = { ignoreCache: true, clientConfig: { requestHandler } };
   let region: Promise<string> | undefined;
@@ -285,8 +287,6 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     ...chainOptions,
   });
   renewRejectedCredentials(client);
-  // The agents also carry the calls of other clients.
-  if (init.agents !== undefined) client.destroy = () => {};
   if (pacer !== undefined) {
     // Runs innermost, after signing and inside the retry loop, so that each attempt gets a fresh body stream.
     client.middlewareStack.add(

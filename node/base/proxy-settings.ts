@@ -14,7 +14,8 @@ export interface ProxySettings {
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 const METADATA_HOSTS = ['169.254.169.254', '169.254.170.2', '169.254.170.23', 'fd00:ec2::254', 'fd00:ec2::23', 'metadata.google.internal'];
 const PROXY_PROTOCOLS = ['http:', 'https:', 'socks:', 'socks5:'];
-const ADDRESS_HINT = 'use http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, and percent-encode the characters / ? # % in a password';
+const ADDRESS_HINT =
+  'use http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, and percent-encode the characters / \\ ? # % in the user and password';
 const IPV4 = /^\d+(\.\d+){3}$/;
 
 /** Returns null if no proxy is configured. Fails with QUILT_PROXY_ADDRESS. */
@@ -31,7 +32,7 @@ export function proxySettings(environment: (name: string) => string | undefined)
   if (http === null && https === null) return ok(null);
   const entries = read('no_proxy')
     .toLowerCase()
-    .split(/[\s,]+/)
+    .split(/[\s,;|"']+/)
     .filter(Boolean);
   return ok({ http, https, bypass: [...entries.flatMap(normalizeBypass), ...LOOPBACK_HOSTS, ...METADATA_HOSTS] });
 }
@@ -63,15 +64,25 @@ const numberOf = (address: string): number =>
   IPV4.test(address) ? address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) : Number.NaN;
 const addressOf = (value: number): string => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
 
+/** Rewrites `10.1.*` and `10.1/16`, the forms in the system settings of Windows and macOS, as `10.1.0.0/16`. */
+function expandBlock(entry: string): string {
+  const [, start, prefixLength] = /^(\d+(?:\.\d+){0,2})(?:(?:\.\*)+|\/(\d+))$/.exec(entry) ?? [];
+  if (start === undefined) return entry;
+  const octets = start.split('.');
+  return `${[...octets, 0, 0, 0].slice(0, 4).join('.')}/${prefixLength ?? 8 * octets.length}`;
+}
+
 /** A domain also matches its subdomains, and CIDR blocks are accepted, as in curl and kubectl. */
 function normalizeBypass(entry: string): string[] {
-  const [network = '', prefixLength] = entry.split('/');
+  const [network = '', prefixLength] = expandBlock(entry).split('/');
   if (prefixLength && IPV4.test(network) && Number(prefixLength) <= 32) {
     const size = 2 ** (32 - Number(prefixLength));
     const first = Math.floor(numberOf(network) / size) * size;
     return [`${addressOf(first)}-${addressOf(first + size - 1)}`];
   }
-  const name = withoutBrackets(entry).replace(/^\*?\./, '');
+  const name = withoutBrackets(entry)
+    .replace(/^https?:\/\/|\b[./]$/g, '')
+    .replace(/^\*?\.|^\*(?=\w)/, '');
   return /[a-z]/.test(name) ? [name, `.${name}`] : [name];
 }
 

@@ -5,12 +5,14 @@ import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { obtainPackage } from '../../bootstrap/bundle/npm-package.ts';
 import { ARCHITECTURES, addonPackagesOf, linuxPlatform } from '../../bootstrap/bundle/platform.ts';
+import { selfSigned } from '../../tools/self-signed.ts';
 import { unwrap } from '../support/unwrap.ts';
 
 const MANIFEST = { name: '@example/addon', version: '1.0.0', cpu: ['mips'] };
@@ -20,8 +22,8 @@ async function openRegistry() {
   mkdirSync(join(folder, 'package'));
   writeFileSync(join(folder, 'package', 'package.json'), JSON.stringify(MANIFEST));
   const archive = execFileSync('tar', ['-cz', 'package'], { cwd: folder });
-  const server = createServer(({ url, headers }, response) => {
-    const versions = { [MANIFEST.version]: { ...MANIFEST, dist: { tarball: `http://${headers.host}/addon.tgz` } } };
+  const server = createServer(({ url }, response) => {
+    const versions = { [MANIFEST.version]: { ...MANIFEST, dist: { tarball: `${process.env.npm_config_registry}/addon.tgz` } } };
     response.end(url === '/addon.tgz' ? archive : JSON.stringify({ name: MANIFEST.name, versions }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -37,7 +39,7 @@ async function openRegistry() {
   });
   const obtain = (recorded: Buffer = archive) =>
     obtainPackage({ ...MANIFEST, integrity: `sha512-${hash('sha512', recorded, 'base64')}` }, () => {});
-  return { obtain, archive, cache: join(folder, 'quilt-swarm', 'packages') };
+  return { obtain, archive, server, folder, cache: join(folder, 'quilt-swarm', 'packages') };
 }
 
 it("downloads a package from the user's registry, and needs no npm the next time", async () => {
@@ -46,6 +48,20 @@ it("downloads a package from the user's registry, and needs no npm the next time
   expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))).toEqual(MANIFEST);
   vi.stubEnv('PATH', folder);
   expect(unwrap(await obtain())).toBe(folder);
+});
+
+it('gives npm a proxy address without a scheme, and the CA of another variable', async () => {
+  const { obtain, server, folder } = await openRegistry();
+  const certificate = selfSigned('registry.test');
+  const secureServer = createTlsServer(certificate, (request, response) => server.emit('request', request, response));
+  server.on('connect', (_, socket) => socket.write('HTTP/1.1 200 OK\r\n\r\n', () => secureServer.emit('connection', socket)));
+  writeFileSync(join(folder, 'ca.pem'), certificate.cert);
+  vi.stubEnv('AWS_CA_BUNDLE', join(folder, 'ca.pem'));
+  vi.stubEnv('https_proxy', `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  vi.stubEnv('no_proxy', 'other.test');
+  vi.stubEnv('npm_config_registry', 'https://registry.test');
+  for (const scope of ['user', 'global']) vi.stubEnv(`npm_config_${scope}config`, join(folder, scope));
+  expect(await obtain()).toMatchObject({ ok: true });
 });
 
 it('rejects an archive with another hash, and keeps nothing of it', async () => {

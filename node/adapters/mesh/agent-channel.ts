@@ -22,6 +22,8 @@ const REQUEST_PROTOCOL = '/quilt-agent/1/request';
 const TUNNEL_PROTOCOL = '/quilt-agent/1/tunnel';
 const MESSAGE_BYTES_MAX = 64 * 1024;
 const DIAL_MS_MAX = 5_000;
+/** Expires first, because libp2p would replace the connector's error, which has the proxy's answer. */
+const CONNECT_MS_MAX = DIAL_MS_MAX - 500;
 const CONNECTIONS_MAX = 1024;
 
 interface KeyPair {
@@ -151,11 +153,17 @@ function dialFailure(error: unknown, isClosedByPeer: boolean): Result<never> {
   if (isClosedByPeer) return fail({ code: 'QUILT_REQUEST_REFUSED', message: 'the connection was closed' });
   const reason = /\bE[A-Z_]{4,}\b/.exec(text)?.[0] ?? 'no response';
   const hint = 'check that quilt-swarm agent runs on that host, and that firewalls allow its TCP port';
-  return fail({ code: 'QUILT_HOST_UNREACHABLE', message: `cannot be reached (${reason})`, hint });
+  const proxyReason = error instanceof Error && 'proxyReason' in error ? `, and ${error.proxyReason}` : '';
+  return fail({ code: 'QUILT_HOST_UNREACHABLE', message: `cannot be reached (${reason})${proxyReason}`, hint });
 }
 
+const withTimeLimit =
+  (connector: Connector): Connector =>
+  (destination, signal, use) =>
+    connector(destination, AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS_MAX)]), use);
+
 export async function openAgentDialer(key: KeyPair, connector?: Connector): Promise<AgentDialer> {
-  const endpoint = await createEndpoint(key, [], () => false, connector);
+  const endpoint = await createEndpoint(key, [], () => false, connector && withTimeLimit(connector));
   const tunnelTargets = new WeakMap<Connection, ListenAddress>();
   await endpoint.handle(TUNNEL_PROTOCOL, (stream, connection) => {
     const target = tunnelTargets.get(connection);
@@ -183,8 +191,8 @@ export async function openAgentDialer(key: KeyPair, connector?: Connector): Prom
         isReached ||= type.startsWith('upgrader:');
       };
       try {
-        // libp2p's own resolver would ignore /etc/hosts.
-        const host = (await lookup(address.host, { order: 'ipv4first' })).address;
+        // libp2p's own resolver would ignore /etc/hosts. A connector needs the name, which perhaps only the proxy can resolve.
+        const host = connector === undefined ? (await lookup(address.host, { order: 'ipv4first' })).address : address.host;
         const options = { force: true, signal, onProgress };
         return ok(agentConnectionOf(await endpoint.dial(multiaddr(multiaddrOf({ ...address, host })), options)));
       } catch (error) {

@@ -53,10 +53,16 @@ function dispatcherFor(settings: ProxySettings, origin: URL): Dispatcher {
   return new Pool(origin, { connect });
 }
 
+export const createAgents = (settings: ProxySettings) => ({
+  httpAgent: new http.Agent({ keepAlive: true, proxyEnv: { http_proxy: settings.http?.href, no_proxy: settings.bypass.join() } }),
+  httpsAgent: createHttpsAgent(settings),
+});
+
 /** Replaces the process's defaults, and returns the agents for libraries that would make their own. */
 export function installAgents(settings: ProxySettings): ProxyAgents {
   setGlobalDispatcher(new FetchAgent({ factory: (origin) => dispatcherFor(settings, new URL(origin)) }));
-  http.globalAgent = new http.Agent({ keepAlive: true, proxyEnv: { http_proxy: settings.http?.href, no_proxy: settings.bypass.join() } });
-  https.globalAgent = createHttpsAgent(settings);
-  return { httpAgent: http.globalAgent, httpsAgent: https.globalAgent };
+  const agents = createAgents(settings);
+  http.globalAgent = agents.httpAgent;
+  https.globalAgent = agents.httpsAgent;
+  return agents;
 }

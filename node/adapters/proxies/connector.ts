@@ -4,12 +4,10 @@
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import type { Connector } from '../../api/outbound.ts';
+import type { Connector, Route } from '../../api/outbound.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { type ProxySettings, tunnelProxyFor } from '../../base/proxy-settings.ts';
 import { HTTPS_PORT, openTunnel } from './tunnel.ts';
-
-type Route = 'proxy' | 'direct';
 
 const HEAD_START_MS = 1_500;
 const DIRECT_MS_MAX = 15_000;
@@ -60,7 +58,7 @@ async function race(proxy: URL, destination: ListenAddress, firstRoute: Route, s
 }
 
 /** If both routes fail, the error has the property `proxyReason`. */
-export function createConnector(settings: ProxySettings): Connector {
+export function createConnector(settings: ProxySettings, likelierRoute?: Route): Connector {
   const provenRoutes = new Map<string, Route>();
   const nextRoutes = new Map<string, Route>();
   return async (destination, signal, use) => {
@@ -68,7 +66,7 @@ export function createConnector(settings: ProxySettings): Connector {
     const proxy = tunnelProxyFor(settings, host, port);
     if (proxy === null) return directConnector(destination, signal, use);
     const key = `${host} ${port}`;
-    const firstRoute = provenRoutes.get(key) ?? nextRoutes.get(key) ?? (port === HTTPS_PORT ? 'proxy' : 'direct');
+    const firstRoute = provenRoutes.get(key) ?? nextRoutes.get(key) ?? likelierRoute ?? (port === HTTPS_PORT ? 'proxy' : 'direct');
     const { route, socket } = await race(proxy, destination, firstRoute, signal);
     // A middlebox may accept a connection and then drop it.
     nextRoutes.set(key, otherThan(route));

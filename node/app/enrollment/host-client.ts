@@ -1,9 +1,11 @@
 // The operator's client for one enrolled host. It connects on demand, and sends nothing to a host whose key differs
 // from the recorded one. Every problem names the host.
 
+import { environmentVariable } from '../../adapters/environment.ts';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { type AgentConnection, type AgentDialer, openAgentDialer } from '../../adapters/mesh/agent-channel.ts';
-import { activeProxies } from '../../adapters/proxies.ts';
+import { openConnector } from '../../adapters/proxies.ts';
+import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import type { HostLabels } from '../faults/scout-host.ts';
@@ -100,7 +102,7 @@ export async function openHostClients(folder: string, hosts: readonly EnrolledHo
     const hint = 'restore the file with mode 0600, or delete it, run quilt-swarm hosts add and give the new key to every agent';
     return fail(...key.problems.map((problem) => ({ ...problem, hint })));
   }
-  const dialer = await openAgentDialer(key.value, activeProxies()?.connector);
+  const dialer = await openAgentDialer(key.value, await openConnector(environmentVariable, err, 'direct'));
   const operator = key.value.nodeId;
   return ok({ operator, clients: hosts.map((host) => new HostClient(host, dialer, folder, operator)), close: dialer.close });
 }

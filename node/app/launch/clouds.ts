@@ -11,7 +11,7 @@ import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { currentLauncher } from '../../../bootstrap/launcher.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import { environmentVariable } from '../../adapters/environment.ts';
+import { environmentVariable, isCi } from '../../adapters/environment.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
 import { activeProxies, useProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -130,7 +130,7 @@ export async function openClouds(names: readonly string[], launchEnvironment: La
     remove: journals.remove,
   };
   return ok({
-    fleet: { clouds, journal, sleep, wallNowMs, onProgress: err },
+    fleet: { clouds, journal, sleep, wallNowMs, onProgress: err, awaitsLogin: !isCi() },
     typeOf: (name) => getOpened(types, name),
     cloudOf: (name) => getOpened(clouds, name),
   });

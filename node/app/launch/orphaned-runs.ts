@@ -129,8 +129,8 @@ export async function reapRun(
       const regionsToReap = results
         .filter(({ place: location, accountProblem }) => accountProblem === null || isSeen(location))
         .map(({ place: location }) => location);
-      // A single provider's result does not determine whether the record can be deleted.
-      const fleetKeepingRecord = { ...fleet, journal: { ...fleet.journal, remove() {} } };
+      // A single provider's result does not determine whether the record can be deleted. After a login, `reap` can be repeated.
+      const fleetKeepingRecord = { ...fleet, awaitsLogin: false, journal: { ...fleet.journal, remove() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
       const problems = await terminateFleet(fleetKeepingRecord, {
         runId,

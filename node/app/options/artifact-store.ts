@@ -8,7 +8,8 @@ import { InvalidArgumentError, Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { createDirStore } from '../../adapters/dir-store.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { activeProxies } from '../../adapters/proxies.ts';
+import { openRoutes } from '../../adapters/proxies.ts';
+import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { parseStoreAddress } from '../../results/artifacts/address.ts';
 import { createPacer } from '../../results/artifacts/pacer.ts';
@@ -144,5 +145,5 @@ export async function openArtifactStore({ address, environment, clock, rateBps }
   }
   const { bucket, prefix } = parsed.value;
   const { createS3Store } = await import('../../adapters/s3-store.ts');
-  return ok(createS3Store({ bucket, prefix, environment, pacer, agents: activeProxies()?.agents }));
+  return ok(createS3Store({ bucket, prefix, environment, pacer, routes: await openRoutes(environment, err) }));
 }

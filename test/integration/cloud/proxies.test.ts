@@ -14,7 +14,9 @@ import { afterAll, assert, beforeAll, beforeEach, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { openCredentialsFile } from '../../../bootstrap/clouds/gce/credentials-file.ts';
 import { openKubernetesClient } from '../../../node/adapters/kubernetes-client.ts';
+import { openTunnel } from '../../../node/adapters/proxies/tunnel.ts';
 import { activeProxies, useProxies } from '../../../node/adapters/proxies.ts';
+import { createS3Store } from '../../../node/adapters/s3-store.ts';
 import { checkCommitteeProxy } from '../../../node/app/launch/proxy-check.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { unwrap } from '../../support/unwrap.ts';
@@ -135,6 +137,33 @@ it('changes the route after the wrong peer has answered, and connects directly i
   await reach(proxy);
   status = 403;
   await reach(node);
+});
+
+it.each([
+  ['direct', 200, 0],
+  ['proxy', 200, 2],
+  ['proxy', 403, 1],
+] as const)('reaches an internal S3 store if the first route is %s and the proxy answers %i', async (firstRoute, code, tunnelCount) => {
+  status = code;
+  const variables: Record<string, string> = {
+    AWS_ENDPOINT_URL_S3: apiUrl(),
+    AWS_REGION: 'us-east-1',
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'x',
+  };
+  const routes = { agents: activeProxies()!.agents, firstRoute };
+  const store = createS3Store({ bucket: 'runs', prefix: '', environment: (name) => variables[name], routes });
+  for (const key of ['one', 'two']) expect(await store.head(key, new AbortController().signal)).toMatchObject({ value: { key } });
+  store.close();
+  expect(tunnels).toHaveLength(tunnelCount);
+});
+
+it('does not repeat a wrong password, and explains a wrong scheme', async () => {
+  const open = (start: string) => openTunnel(new URL(`${start}${HOST}:${portOf(proxy)}`), { host: HOST, port: portOf(api) });
+  await expect(open('http://me:wrong@')).rejects.toThrow('407');
+  await expect(open('http://me:wrong@')).rejects.toThrow('407');
+  expect(tunnels).toHaveLength(1);
+  await expect(open('https://')).rejects.toThrow('with http://');
 });
 
 it.each([

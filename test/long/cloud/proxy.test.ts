@@ -149,6 +149,12 @@ it.skipIf(need.isMissing)(
     expect(region.leftovers()).toEqual([]);
     expect(requestedPaths).toContain('/finished');
     await expectEnd(start(['reap', '--on', 'aws:us-east-1']), 0, '');
+    await Promise.all([
+      expectEnd(start(['report', `s3://${bucket}/runs`]), 0, 'report.html'),
+      expectEnd(start(['hosts', 'add', 'hooks.test']), 0, 'added').then(() =>
+        expectEnd(start(['hosts', 'list']), 0, 'did not connect to hooks.test:4100: status 403'),
+      ),
+    ]);
     expect(accessLog()).toMatch(/TCP_TUNNEL\/200 \d+ CONNECT 198\.51\.\d+\.\d+:443/);
     expect(accessLog()).not.toContain('/api/meetings');
   },

@@ -45,6 +45,14 @@ it.each([
   ['192.168.49.7/24', '192.168.49.255', true],
   ['192.168.49.0/24', '192.168.50.0', false],
   ['10.0.0.1-10.0.0.9', '10.0.0.9', true],
+  ['10.*;<local>', '10.2.3.4', true],
+  ['192.168.*.*', '192.168.3.4', true],
+  ['192.168.*', '192.169.3.4', false],
+  ['*.local, 172.16/12', '172.31.0.1', true],
+  ['"a|*corp.example"', 'api.corp.example', true],
+  ['https://corp.example/', 'corp.example', true],
+  ['corp.example.', 'corp.example', true],
+  ['*.', 'corp.example', false],
   ['', '[::1]', true],
 ])('NO_PROXY=%s bypasses the proxy for %s: %s', (list, host, isDirect) => {
   expect(proxyOf({ HTTPS_PROXY: 'proxy.example', NO_PROXY: list }, host) === null).toBe(isDirect);

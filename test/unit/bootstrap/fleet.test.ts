@@ -6,7 +6,13 @@ import { describe, expect, it } from 'vitest';
 import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { launchFleet } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetPart, FleetRecord } from '../../../bootstrap/fleet-record.ts';
-import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import {
+  awaitSelfTermination,
+  LIST_DELAY_MS_MAX,
+  LOGIN_MS_MAX,
+  TEARDOWN_MS_MAX,
+  terminateFleet,
+} from '../../../bootstrap/fleet-teardown.ts';
 import { parseLaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { CallKiller, Killed, type MemoryCloud, type MemoryCloudInit, memoryCloud } from '../../support/clouds/memory.ts';
 
@@ -216,6 +222,20 @@ describe('a fleet', () => {
     expect(records.has('r1')).toBe(true);
     expect(components.wallNowMs()).toBeLessThanOrEqual(msMax);
     expect(components.printed.length).toBeGreaterThanOrEqual(messagesMin);
+  });
+
+  it.each([
+    [LOGIN_MS_MAX - 5_000, []],
+    [LOGIN_MS_MAX + 60_000, ['QUILT_FLEET_LEFT', 'QUILT_CLOUD_LOGIN']],
+  ])('waits a limited time for a login that is renewed after %i ms', async (renewedMs, codes) => {
+    const { one, records, ...components } = createHarness();
+    await launchFleet(components, parts.slice(0, 1), 3, neverAborted);
+    const problems = [{ code: 'QUILT_CLOUD_LOGIN', message: 'expired', cause: 'credentials' }] as const;
+    const list: MemoryCloud['list'] = async (filter) => (components.wallNowMs() < renewedMs ? { ok: false, problems } : one.list(filter));
+    const clouds = new Map([['one', { ...one, list }]]);
+    const leftovers = await terminateFleet({ ...components, clouds, awaitsLogin: true }, records.get('r1') as FleetRecord);
+    expect(leftovers.map(({ code }) => code)).toEqual(codes);
+    expect(components.printed.filter((line) => line.includes('log in again'))).toHaveLength(1);
   });
 
   it('is recorded with its accounts and instances', async () => {

@@ -16,6 +16,16 @@ export function trustCaFile(path: string): string[] {
   return found;
 }
 
+/** Returns the certificates in the readable files that the variables name. */
+export const configuredCas = (environment: (name: string) => string | undefined): string[] =>
+  CA_VARIABLES.flatMap((name) => environment(name) ?? []).flatMap((path) => {
+    try {
+      return readFileSync(path, 'utf8').match(CERTIFICATES) ?? [];
+    } catch {
+      return [];
+    }
+  });
+
 /** An unusable file is only a warning, because the variable may be meant for another program. */
 export function trustConfiguredCas(environment: (name: string) => string | undefined, warn: (text: string) => void): void {
   for (const [path, names] of Map.groupBy(CA_VARIABLES, (name) => environment(name))) {
