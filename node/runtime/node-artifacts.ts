@@ -177,7 +177,8 @@ class ArtifactUploader implements NodeArtifacts {
   async survey({ summary, peers, restarted = [], isAuthor }: ArtifactSurveyRequest): Promise<ArtifactsSummary | null> {
     const { store } = this.#options;
     if (this.#runId === null) return null;
-    const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
+    // Scouts have no store.
+    const names = new Map(summary.nodes.filter(({ isScout }) => isScout !== true).map(({ node, name }) => [node, name]));
     const request = { store, runId: this.#runId, roster: [...names.keys()] };
     const lost = new Set(summary.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
     for (const node of restarted) lost.delete(node);

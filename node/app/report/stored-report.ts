@@ -101,7 +101,7 @@ async function rebuild(
   const rebuilt = await rebuildReport(folder, { ...options, before, windowsMin: Number.POSITIVE_INFINITY });
   if (!rebuilt.ok) return rebuilt;
   const { summary } = rebuilt.value;
-  const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
+  const names = new Map(summary.nodes.filter(({ isScout }) => isScout !== true).map(({ node, name }) => [node, name]));
   const audit = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
   if (!audit.ok) return audit;
   const storeFiles = [{ what: 'artifact store', path: `${store.address}/${runId}` }];

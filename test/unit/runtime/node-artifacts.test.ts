@@ -142,6 +142,14 @@ describe('the survey', { timeout: 30_000 }, () => {
     expect(gapsOf(await within(seed.survey({ summary, peers: () => ['lost'], isAuthor: true }), 5_000))).toEqual(['no-list lost-name']);
   });
 
+  it('expects no artifacts from a scout', async () => {
+    const seed = nodeOf('seed');
+    await within(seed.finish(), 5_000);
+    const sample = summaryWith(['seed', 'finished'], ['scout', 'finished']);
+    const summary: Summary = { ...sample, nodes: sample.nodes.map((each) => (each.node === 'scout' ? { ...each, isScout: true } : each)) };
+    expect(await within(seed.survey({ summary, peers: () => ['scout'], isAuthor: true }), 5_000)).toMatchObject({ gaps: [] });
+  });
+
   it('waits for a lost node that has restarted', async () => {
     const [seed, back] = [nodeOf('seed'), nodeOf('back')];
     await within(seed.finish(), 5_000);
