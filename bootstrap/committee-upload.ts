@@ -81,7 +81,11 @@ function put(
       pipeline(openBody(), httpRequest, (error) => error && reject(error));
     });
   const connector = activeProxies()?.connector ?? directConnector;
-  return connector({ host, port }, signal, send).catch(({ message }: Error) => message);
+  let routeNote = '';
+  return connector({ host, port }, signal, (socket) => {
+    if (connector !== directConnector && socket.remotePort !== port) routeNote = ' (through the proxy, which must not inspect this tunnel)';
+    return send(socket);
+  }).catch(({ message }: Error) => `${message}${routeNote}`);
 }
 
 export const uploadProgram = (

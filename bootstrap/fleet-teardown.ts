@@ -139,7 +139,7 @@ async function listAndTerminate(
 const isRejectedLogin = ({ cause }: Problem & Partial<CloudError>): boolean => cause === 'credentials';
 
 const loginRequest = ({ message }: Problem, runId: string): string =>
-  `${message}\nlog in again in another terminal: the teardown waits for ${LOGIN_MS_MAX / 60_000} minutes. If the credentials are in ` +
+  `${message}; log in again in another terminal: the teardown waits for ${LOGIN_MS_MAX / 60_000} minutes. If the credentials are in ` +
   `environment variables, press Ctrl-C three times, renew them, and run quilt-swarm reap ${runId}`;
 
 const isFatal = (problems: readonly (Problem & Partial<CloudError>)[]): boolean =>

@@ -62,7 +62,8 @@ export function createRoutingHandler(timeouts: Readonly<Record<string, number>>,
     const attempt = proxied.handle(request, options);
     const response = (await attempt.catch(() => null))?.response;
     const isRefused = response === undefined || (request.protocol === 'http:' && REFUSAL_STATUSES.includes(response.statusCode));
-    const canRepeat = !(request.body instanceof Readable) && options?.abortSignal?.aborted !== true;
+    const canRepeat =
+      !(request.body instanceof Readable) && (options as { abortSignal?: AbortSignal } | undefined)?.abortSignal?.aborted !== true;
     if (!isRefused || !canRepeat || !(await probe(request).final)) return attempt;
     response?.body.destroy();
     return direct.handle(request, options);
