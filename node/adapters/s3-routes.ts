@@ -5,7 +5,6 @@
 import { once } from 'node:events';
 import { connect, isIP } from 'node:net';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { S3Client } from '@aws-sdk/client-s3';
 import type { ProxyRoutes } from '../api/outbound.ts';
@@ -49,7 +48,7 @@ export function createRoutingHandler(timeouts: Readonly<Record<string, number>>,
     const key = keyOf(origin);
     if (!probes.has(key)) {
       const final = canConnectDirectly(origin, closed.signal);
-      probes.set(key, { final, early: sleep(HEAD_START_MS, false, { ref: false }) });
+      probes.set(key, { final, early: new Promise((resolve) => setTimeout(resolve, HEAD_START_MS, false).unref()) });
       setTimeout(() => probes.delete(key), PROBE_VALID_MS).unref();
     }
     return probes.get(key)!;

@@ -109,7 +109,10 @@ const PACKAGE_RULES: readonly PackageRule[] = [
   { packages: /^mediabunny$/, allowedIn: ['node/app/media/demuxer-main.ts'] },
   { packages: /^pino$/, allowedIn: ['node/adapters/logger.ts'] },
   { packages: /^highs$/, allowedIn: ['node/adapters/integer-program.ts'] },
-  { packages: /^@aws-sdk\/(client-s3|lib-storage)$/, allowedIn: ['node/adapters/s3-store.ts', 'node/adapters/s3-upload.ts'] },
+  {
+    packages: /^@aws-sdk\/(client-s3|lib-storage)$/,
+    allowedIn: ['node/adapters/s3-store.ts', 'node/adapters/s3-upload.ts', 'node/adapters/s3-routes.ts'],
+  },
   { packages: /^(@aws-sdk\/(?!client-s3$|lib-storage$)|@google-cloud\/|@smithy\/|google-auth-library$)/, allowedIn: ['bootstrap/clouds'] },
 ];
 
