@@ -1,7 +1,8 @@
 // Chooses the region and instance type of each member of a launch's committee. Members go only where the launch has load
 // instances, and are spread so that the loss of one region or one provider leaves a majority wherever that is possible.
 
-import type { LaunchRequest } from './launch-request.ts';
+import { CORE_LIMITS } from '../node/core/config.ts';
+import type { InstanceRequest, LaunchRequest } from './launch-request.ts';
 import type { PriceTable } from './prices/table.ts';
 
 type Region = Pick<LaunchRequest, 'cloud' | 'region'>;
@@ -75,6 +76,38 @@ export function concentrationWarning(committee: readonly LaunchRequest[]): strin
       if (length < majorityOf(members.length)) continue;
       return `${name} holds ${length} of the ${members.length} members: the run ends if that ${kind} fails; it takes three ${kind}s to avoid this`;
     }
+  }
+  return null;
+}
+
+/** Predicts the choice of node/core/reachability/voter-choice.ts: seeds first, spread over regions and then over providers. */
+function expectedVoters(eligible: readonly InstanceRequest[], launcherSeats: number): InstanceRequest[] {
+  const instances = eligible.flatMap((request) => Array<InstanceRequest>(Math.min(request.count, CORE_LIMITS.votersMax)).fill(request));
+  const seeds = instances.filter(({ isSeed }) => isSeed);
+  const candidates = seeds.length + launcherSeats >= 3 ? seeds : instances;
+  const seatsMax = Math.min(CORE_LIMITS.votersMax, candidates.length + launcherSeats);
+  const seats = seatsMax % 2 === 0 ? seatsMax - 1 : seatsMax;
+  const voters: InstanceRequest[] = [];
+  const rankOf = ({ cloud, region, isSeed }: InstanceRequest): number => {
+    const sameProvider = voters.filter((voter) => voter.cloud === cloud);
+    const sameRegion = sameProvider.filter((voter) => voter.region === region);
+    return (Number(!isSeed) * seats + sameRegion.length) * seats + sameProvider.length;
+  };
+  while (voters.length + launcherSeats < seats) voters.push(...candidates.sort((one, other) => rankOf(one) - rankOf(other)).splice(0, 1));
+  return voters;
+}
+
+/** Returns a warning if a launch at several providers has no full committee, and one provider will hold a majority of its voters. */
+export function voterConcentrationWarning(requests: readonly InstanceRequest[]): string | null {
+  const committeeSize = requests.reduce((sum, { count, isCommittee }) => sum + (isCommittee ? count : 0), 0);
+  if (committeeSize > 1 || new Set(requests.map(({ cloud }) => cloud)).size === 1) return null;
+  const launcherSeats = committeeSize === 0 ? 1 : 0;
+  const eligible = requests.filter(({ isSeed, isSpare, markets }) => isSeed || !(isSpare || markets.includes('spot')));
+  const voters = expectedVoters(eligible, launcherSeats);
+  const seats = voters.length + launcherSeats;
+  for (const [cloud, { length }] of Map.groupBy(voters, (voter) => voter.cloud)) {
+    if (length < majorityOf(seats)) continue;
+    return `${cloud} is expected to hold ${length} of ${seats}: the run ends if that provider fails; --committee 3 with three providers avoids this`;
   }
   return null;
 }

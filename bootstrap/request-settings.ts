@@ -102,6 +102,11 @@ export function parseRequestSettings(cloud: string, text: string): RequestSettin
     const setting = supported.includes(name) ? SETTINGS[name] : undefined;
     if (/@(spot\+?|on-demand)$/.test(word))
       return { reason: 'the market must directly follow the count', hint: 'for example aws:us-east-1:c7i.large=10@spot,address=none' };
+    if (/^(\d+\.|sg-)/.test(word))
+      return {
+        reason: `'${word}' lacks the name of its setting`,
+        hint: 'repeat the name for each value, as in firewall=A,firewall=B or allow-from=A,allow-from=B',
+      };
     if (setting === undefined) return { reason: `${cloud} has no setting '${name}'`, hint: suggestion(name, supported) };
     if (seen.has(name) && !setting.isRepeatable) return { reason: `${name} is set twice`, hint: 'remove one of them' };
     const changes = setting.parse(valueParts.join('='), settings, cloud);

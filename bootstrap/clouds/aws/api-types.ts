@@ -21,7 +21,7 @@ export interface Ec2Instance {
   readonly InstanceLifecycle?: string | undefined;
   readonly State?: { readonly Name?: string | undefined } | undefined;
   readonly StateReason?: { readonly Code?: string | undefined; readonly Message?: string | undefined } | undefined;
-  readonly Placement?: { readonly AvailabilityZone?: string | undefined } | undefined;
+  readonly Placement?: { readonly AvailabilityZone?: string | undefined; readonly Tenancy?: string | undefined } | undefined;
   readonly PublicIpAddress?: string | undefined;
   readonly PrivateIpAddress?: string | undefined;
   readonly Tags?: readonly Ec2Tag[] | undefined;
@@ -46,6 +46,7 @@ export interface Ec2Subnet {
   readonly SubnetId?: string | undefined;
   readonly VpcId?: string | undefined;
   readonly AvailabilityZone?: string | undefined;
+  readonly CidrBlock?: string;
   readonly AvailableIpAddressCount?: number | undefined;
 }
 export interface ElasticIp {

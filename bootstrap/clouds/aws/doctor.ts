@@ -10,9 +10,7 @@ import { runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findEc2Network } from './network.ts';
 import { renderPolicy } from './permissions.ts';
 import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
-import { accountAttributes, elasticIpQuota } from './validate.ts';
-
-const NO_VPC = 'none';
+import { accountAttributes, elasticIpQuota, NO_VPC } from './validate.ts';
 
 const sampleRequest = (region: string): CloudLaunchRequest => ({
   runId: 'doctor',
@@ -52,7 +50,7 @@ export async function checkEc2Region(call: CallEc2, region: string, subnetIds: r
       name: 'quota of processors', // released wording
       isOk: true,
       detail:
-        'not reported by EC2; a launch that exceeds it tries the next type or market. See "Running On-Demand Standard instances" in the Service Quotas console',
+        'not reported by EC2; launch checks it if servicequotas:GetServiceQuota is allowed. See "Running On-Demand Standard instances" in the Service Quotas console',
     },
   ];
 }

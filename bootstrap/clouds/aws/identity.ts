@@ -4,11 +4,12 @@
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
 import { domainOf, isAmazon } from './partitions.ts';
+import type { AwsClient } from './sdk.ts';
 
-export interface IdentityInit extends Pick<CloudComponents, 'environment'> {
+/** What a call to a service other than EC2 needs. */
+export interface SignedCallInit extends Pick<CloudComponents, 'environment'> {
   readonly region: string;
-  /** Returns the headers of a signed POST request. */
-  readonly sign: (service: string, url: URL, body: string) => Promise<Readonly<Record<string, string>>>;
+  readonly sign: AwsClient['sign'];
 }
 
 const BODY = 'Action=GetCallerIdentity&Version=2011-06-15';
@@ -25,7 +26,7 @@ export function identityUrlOf(environment: CloudComponents['environment'], regio
 }
 
 /** Returns the account ID. Fails with QUILT_AWS_IDENTITY. */
-export async function fetchAwsAccountId({ environment, region, sign }: IdentityInit): Promise<Result<string>> {
+export async function fetchAwsAccountId({ environment, region, sign }: SignedCallInit): Promise<Result<string>> {
   const url = new URL(identityUrlOf(environment, region));
   let detail = '';
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {

@@ -22,7 +22,7 @@ import { fetchConsoleOutput } from './console-output.ts';
 import { checkEc2Region } from './doctor.ts';
 import { dryRunLaunch } from './dry-run.ts';
 import { toEc2Error } from './errors.ts';
-import { fetchAwsAccountId } from './identity.ts';
+import { fetchAwsAccountId, type SignedCallInit } from './identity.ts';
 import { launchEc2Instances } from './launch.ts';
 import {
   type AwsLaunchSettings,
@@ -47,17 +47,20 @@ import { terminateRun } from './terminate.ts';
 import { terminationReasons } from './termination-reasons.ts';
 import { EC2_USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
 import { validateEc2Network, withRoutedSubnets } from './validate-network.ts';
+import { checkVcpuQuota, fetchVcpuQuota, type ReadVcpuQuota } from './vcpu-quota.ts';
 
 export interface AwsCloudInit extends CloudComponents {
   /** Creates the client for a region, on first use. */
   readonly sendTo: (region: string, onProviderTime: OnProviderTime) => SendToEc2;
   readonly fetchAccountId?: (region: string) => Promise<Result<string>>;
+  readonly readVcpuQuota?: ReadVcpuQuota;
   readonly settings?: AwsLaunchSettings;
   /** Subnets to use instead of the default VPC. */
   readonly subnetIds?: readonly string[];
 }
 
-export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetIds = [], ...components }: AwsCloudInit): Cloud {
+export function createAwsCloud(init: AwsCloudInit): Cloud {
+  const { sendTo, fetchAccountId, readVcpuQuota, settings = {}, subnetIds = [], ...components } = init;
   const printNote = createNotePrinter(components);
   const callers = new Map<string, CallEc2>();
   const aheadMs = new Map<string, number>();
@@ -81,7 +84,12 @@ export function createAwsCloud({ sendTo, fetchAccountId, settings = {}, subnetId
       const errors = await validateEc2Request(call, request, network.value, earlier);
       if (errors.length > 0) return errors;
       const volume = await rootVolumeFor(call, request, settings);
-      return volume.ok ? dryRunLaunch({ call, request, network: network.value, rootVolume: volume.value }, printNote) : [volume.error];
+      if (!volume.ok) return [volume.error];
+      const refusals = await Promise.all([
+        dryRunLaunch({ call, request, network: network.value, rootVolume: volume.value }, printNote),
+        readVcpuQuota === undefined ? [] : checkVcpuQuota({ call, readVcpuQuota, printNote }, request, earlier),
+      ]);
+      return refusals.flat();
     },
     plan: (request) => planOf(request, settings, subnetIds),
     async launch(request, signal) {
@@ -161,9 +169,15 @@ async function create(components: CloudComponents): Promise<Result<Cloud>> {
   if (profile !== null) logins.set(profile, login);
   const init = { ...components, login };
   const sendTo: AwsCloudInit['sendTo'] = (region, onProviderTime) => openAwsClient(sdk.value, { ...init, region, onProviderTime }).send;
-  const fetchAccountId = (region: string): Promise<Result<string>> =>
-    fetchAwsAccountId({ environment, region, sign: openAwsClient(sdk.value, { ...init, region }).sign });
-  return ok(createAwsCloud({ ...components, sendTo, fetchAccountId, settings, subnetIds }));
+  const signedCallTo = async (region: string): Promise<SignedCallInit> => {
+    const { sign, configuredEndpoint } = openAwsClient(sdk.value, { ...init, region });
+    // An endpoint in the profile redirects the other services just as the variable does.
+    const ec2Url = environment('AWS_ENDPOINT_URL_EC2') ?? (await configuredEndpoint());
+    return { region, sign, environment: (name) => (name === 'AWS_ENDPOINT_URL_EC2' ? ec2Url : environment(name)) };
+  };
+  const fetchAccountId = async (region: string): Promise<Result<string>> => fetchAwsAccountId(await signedCallTo(region));
+  const readVcpuQuota: ReadVcpuQuota = async (region, market) => fetchVcpuQuota(await signedCallTo(region), market);
+  return ok(createAwsCloud({ ...components, sendTo, fetchAccountId, readVcpuQuota, settings, subnetIds }));
 }
 
 export const cloudType: CloudType = {

@@ -10,6 +10,8 @@ export interface Subnet {
   readonly zone: string;
   /** Number of available IP addresses. */
   readonly free: number;
+  /** The IPv4 range. */
+  readonly range?: string | undefined;
 }
 
 export interface AwsNetwork {
@@ -65,10 +67,11 @@ export async function findEc2Network(call: CallEc2, region: string, subnetIds: r
         'list subnets of a single VPC',
       ),
     };
-  const subnets = rows.map(({ SubnetId = '', AvailabilityZone = '', AvailableIpAddressCount = 0 }) => ({
+  const subnets = rows.map(({ SubnetId = '', AvailabilityZone = '', AvailableIpAddressCount = 0, CidrBlock }) => ({
     id: SubnetId,
     zone: AvailabilityZone,
     free: AvailableIpAddressCount,
+    range: CidrBlock,
   }));
   return { ok: true, value: { vpcId, subnets } };
 }

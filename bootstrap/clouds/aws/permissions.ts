@@ -59,6 +59,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:DescribeSpotPriceHistory', scope: 'any', why: 'reads recent spot prices' },
   { action: 'ec2:DescribeImages', scope: 'any', why: 'validates the image and reads the size of its root volume' },
   { action: 'ec2:DescribeAccountAttributes', scope: 'any', why: 'checks the Elastic IP quota and the default VPC' },
+  { action: 'servicequotas:GetServiceQuota', scope: 'any', why: 'checks the vCPU quota' },
 ];
 
 interface Statement {

@@ -35,6 +35,7 @@ interface AwsSdk {
     readonly middlewareStack: { add(middleware: (next: Handler) => Handler, options: object): void };
     readonly config: {
       credentials(): Promise<AwsKeys>;
+      serviceConfiguredEndpoint(): Promise<string | undefined>;
       /** Returns the @smithy/core signer for a service's signing name. */
       signer(scheme: never): Promise<{ sign(request: never): Promise<{ readonly headers: Readonly<Record<string, string>> }> }>;
     };
@@ -56,7 +57,9 @@ export async function loadAwsSdk(): Promise<Result<AwsSdk>> {
 export interface AwsClient {
   readonly send: SendToEc2;
   /** Returns the headers of a POST to another service in the region, signed with the same credentials. */
-  sign(service: string, url: URL, body: string): Promise<Readonly<Record<string, string>>>;
+  sign(service: string, url: URL, body: string, headers?: Readonly<Record<string, string>>): Promise<Readonly<Record<string, string>>>;
+  /** Returns the endpoint that the profile sets for EC2, if any. */
+  configuredEndpoint(): Promise<string | undefined>;
 }
 
 /** Trims the values, because a key pasted into CI settings often ends in a line break. */
@@ -129,11 +132,12 @@ export function openAwsClient(sdk: AwsSdk, init: SdkInit): AwsClient {
   };
   return {
     send: send as SendToEc2,
-    async sign(service, url, body) {
+    configuredEndpoint: () => client.config.serviceConfiguredEndpoint(),
+    async sign(service, url, body, extraHeaders) {
       const scheme = { name: 'sigv4', signingName: service, signingRegion: region, properties: {} };
       const signer = await client.config.signer(scheme as never);
       const { protocol, hostname, port, host, pathname: path } = url;
-      const headers = { host, 'content-type': 'application/x-www-form-urlencoded; charset=utf-8' };
+      const headers = { host, 'content-type': 'application/x-www-form-urlencoded; charset=utf-8', ...extraHeaders };
       const endpointParts = { protocol, hostname, path, query: {}, ...(port === '' ? {} : { port: Number(port) }) };
       return (await signer.sign({ method: 'POST', ...endpointParts, headers, body } as never)).headers;
     },

@@ -7,14 +7,15 @@ import {
   ALL_PORTS,
   checkExistingFirewalls,
   checkRoutes,
+  isPrivateIpv4,
   type NetworkRoute,
   needsRoute,
   networkError,
 } from '../../network-checks.ts';
 import { type RouteTable, tagOf } from './api-types.ts';
-import type { CallEc2 } from './calls.ts';
+import type { CallEc2, Ec2Result } from './calls.ts';
 import type { AwsNetwork } from './network.ts';
-import { accountAttributes } from './validate.ts';
+import { accountAttributes, NO_VPC } from './validate.ts';
 
 export async function validateEc2Network(
   call: CallEc2,
@@ -22,19 +23,29 @@ export async function validateEc2Network(
   network: AwsNetwork,
   { onProgress }: Pick<CloudComponents, 'onProgress'>,
 ): Promise<readonly CloudError[]> {
-  // A default VPC comes with an internet gateway.
-  const checksRoutes = needsRoute(request) && (network.vpcId !== null || request.address === 'none');
+  // Public instances of a default VPC may reach a private host through a VPN in their image, which no route shows.
+  const mayUseOwnVpn = network.vpcId === null && request.address !== 'none' && isPrivateIpv4(request.joinsAt ?? 'internet');
+  const checksRoutes = needsRoute(request) && !mayUseOwnVpn;
   if (!checksRoutes && request.firewalls === undefined) return [];
   const attributes = network.vpcId === null ? await accountAttributes(call) : null;
-  if (attributes?.ok === false) return [attributes.error];
-  const vpcId = network.vpcId ?? attributes?.value.get('default-vpc') ?? '';
+  const skipRoutes = (action: string, error: CloudError): CloudError[] => {
+    if (error.cause !== 'permission') return [error];
+    onProgress?.(`aws ${request.region}: the routes were not checked, because ec2:${action} is not allowed`);
+    return [];
+  };
+  if (attributes?.ok === false)
+    return request.firewalls === undefined ? skipRoutes('DescribeAccountAttributes', attributes.error) : [attributes.error];
+  const vpcId = network.vpcId ?? attributes?.value.get('default-vpc') ?? NO_VPC;
   const groupErrors = await checkGroups(call, request, vpcId);
-  if (groupErrors.length > 0 || !checksRoutes) return groupErrors;
-  const tables = await call('DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] });
-  if (tables.ok) return checkSubnets(request, network, tables.value.RouteTables ?? []);
-  if (tables.error.cause !== 'permission') return [tables.error];
-  onProgress?.(`aws ${request.region}: the routes were not checked, because ec2:DescribeRouteTables is not allowed`);
-  return [];
+  // The dry run reports a missing default VPC, with its own remedy.
+  if (groupErrors.length > 0 || !checksRoutes || vpcId === NO_VPC) return groupErrors;
+  const tables = await fetchRouteTables(call, vpcId);
+  return tables.ok ? checkSubnets(request, network, tables.value) : skipRoutes('DescribeRouteTables', tables.error);
+}
+
+async function fetchRouteTables(call: CallEc2, vpcId: string): Promise<Ec2Result<readonly RouteTable[]>> {
+  const found = await call('DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] });
+  return found.ok ? { ok: true, value: found.value.RouteTables ?? [] } : found;
 }
 
 function checkSubnet(request: CloudLaunchRequest, id: string, tables: readonly RouteTable[]): CloudError[] {
@@ -56,9 +67,9 @@ function checkSubnets(request: CloudLaunchRequest, { subnets }: AwsNetwork, tabl
 /** Removes the subnets whose routes do not suit the request, so that a list may hold both public and private ones. */
 export async function withRoutedSubnets(call: CallEc2, request: CloudLaunchRequest, network: AwsNetwork): Promise<AwsNetwork> {
   if (network.vpcId === null || network.subnets.length < 2 || !needsRoute(request)) return network;
-  const tables = await call('DescribeRouteTables', { Filters: [{ Name: 'vpc-id', Values: [network.vpcId] }] });
+  const tables = await fetchRouteTables(call, network.vpcId);
   if (!tables.ok) return network;
-  const subnets = network.subnets.filter(({ id }) => checkSubnet(request, id, tables.value.RouteTables ?? []).length === 0);
+  const subnets = network.subnets.filter(({ id }) => checkSubnet(request, id, tables.value).length === 0);
   return subnets.length === 0 ? network : { ...network, subnets };
 }
 
@@ -91,5 +102,6 @@ async function checkGroups(call: CallEc2, request: CloudLaunchRequest, vpcId: st
   const missing = firewalls.filter((id) => !groups.some(({ name }) => name === id));
   if (missing.length === 0) return checkExistingFirewalls(request, `aws ${region}`, groups);
   const hint = "name a group of this VPC, or set QUILT_AWS_SUBNET to subnets of the group's VPC";
-  return [networkError(`aws ${region} has no security group ${missing.join(', ')} in ${vpcId}`, hint)];
+  const vpc = vpcId === NO_VPC ? 'a default VPC' : vpcId;
+  return [networkError(`aws ${region} has no security group ${missing.join(', ')} in ${vpc}`, hint)];
 }

@@ -3,6 +3,7 @@
 
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { networkError, rangeContains } from '../../network-checks.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
 import { isRegion } from './partitions.ts';
@@ -67,7 +68,7 @@ export async function validateEc2Request(
     checkImage(call, launchRequest),
     checkAddressQuota(call, launchRequest, earlier),
   ]);
-  return [...checks.flat(), ...checkSubnetSpace(launchRequest, network, earlier)];
+  return [...checks.flat(), ...checkSubnetSpace(launchRequest, network, earlier), ...checkSources(launchRequest, network, earlier)];
 }
 
 async function checkInstanceTypes(
@@ -146,7 +147,9 @@ export async function elasticIpQuota(call: CallEc2): Promise<Ec2Result<{ free: n
   return { ok: true, value: { max, free: max - (used.value.Addresses ?? []).length } };
 }
 
-/** Returns the account attributes. A default-vpc of 'none' means that there is no default VPC. */
+/** The attribute default-vpc of an account that has none in the region. */
+export const NO_VPC = 'none';
+
 export async function accountAttributes(call: CallEc2): Promise<Ec2Result<ReadonlyMap<string, string>>> {
   const result = await call('DescribeAccountAttributes', { AttributeNames: ['vpc-max-elastic-ips', 'default-vpc'] });
   if (!result.ok) return result;
@@ -163,4 +166,16 @@ function checkSubnetSpace(request: CloudLaunchRequest, { subnets }: AwsNetwork, 
   if (subnets.length === 0 || request.mayBePartial || needed <= free) return [];
   const message = `the launch needs ${needed} addresses in ${subnets.map(({ id }) => id).join(', ')}, but only ${free} are free`;
   return [invalid(message, 'add subnets to QUILT_AWS_SUBNET, or launch fewer, larger instances')];
+}
+
+/** The other instances of the region connect to a private committee from their addresses in the same subnets. */
+function checkSources(request: CloudLaunchRequest, { subnets }: AwsNetwork, earlier: readonly CloudLaunchRequest[]): CloudError[] {
+  const { region, allowFrom, address, bundlePort, count } = request;
+  const hasNeighbors = count > 1 || earlier.some((other) => other.region === region);
+  if (allowFrom === undefined || bundlePort === undefined || address !== 'none' || !hasNeighbors) return [];
+  const ranges = subnets.flatMap(({ range }) => range ?? []);
+  const isAdmitted = (range: string): boolean => allowFrom.some((source) => rangeContains(source, range) || rangeContains(range, source));
+  if (ranges.length === 0 || ranges.some(isAdmitted)) return [];
+  const settings = ranges.map((range) => `,allow-from=${range}`).join('');
+  return [networkError(`aws ${region}: allow-from would close the committee to the instances in its own subnets`, `add ${settings}`)];
 }

@@ -72,7 +72,10 @@ export const diskGbOf = ({ dataGB }: CloudLaunchRequest, imageGb: number): numbe
  */
 const cannotMigrate = (machineType: string): boolean => /^(a\d|g\d|ct|h\d)|-metal$/.test(machineType);
 
-/** The policy compute.requireShieldedVm demands Secure Boot. Other images, and bare-metal and TPU types, may not support it. */
+/**
+ * The policy compute.requireShieldedVm demands Secure Boot. Other images, and bare-metal and TPU types, may not support it.
+ * On Arm it depends on the image, and Google tests it with Ubuntu (GoogleCloudPlatform/cloud-image-tests, imageboot).
+ */
 export const hasSecureBoot = (request: CloudLaunchRequest, machineType: string): boolean =>
   request.hasSecureBoot ?? (request.image === null && !/^ct|-metal$/.test(machineType));
 const SHIELDED_VM = { enableSecureBoot: true, enableVtpm: true, enableIntegrityMonitoring: true };

@@ -6,7 +6,7 @@ import type { Cloud, CloudComponents, CloudError, CloudFinding, CloudLaunchReque
 import { BOOT_LOG_LINES_MAX, isAlive } from '../../cloud.ts';
 import { CURRENT_NAMESPACE, KUBERNETES, POD_TYPE_DEFAULT, parsePodLocation, parsePodType } from '../../pod-request.ts';
 import { createNotePrinter, type PrintNote } from '../../validation-notes.ts';
-import { checkQuotas, dryRunPod } from './admission.ts';
+import { type Admission, checkAdmission } from './admission.ts';
 import { CALLS, createNamespaceApi, type Job, kubernetesError, minimumRole, type NamespaceApi, type Outcome, PERMISSIONS } from './api.ts';
 import { launchPods } from './launch.ts';
 import { endOf, listIndexes, selectorOf } from './listing.ts';
@@ -53,21 +53,6 @@ function validateRequest({ region, machineTypes, markets, address, count, userDa
   return rules.filter(([holds]) => !holds).map(([, message, hint]) => kubernetesError(region, 'invalid', message, hint));
 }
 
-/** Finds a missing namespace, unknown fields, and policies that forbid the Job or its pods. */
-async function dryRun(
-  api: NamespaceApi,
-  request: CloudLaunchRequest,
-  components: CloudComponents,
-  printNote = createNotePrinter(components),
-): Promise<readonly CloudError[]> {
-  const job = toJobRequest(request, components);
-  if (!job.ok) return job.problems;
-  const manifest = jobManifest(job.value);
-  const created = await api.call<Job>('createJob', '?dryRun=All&fieldValidation=Strict', manifest);
-  if (!created.ok) return created.problems;
-  return created.value === null ? [] : dryRunPod(api, created.value, printNote);
-}
-
 /** `earlier` holds the launch's preceding requests in this namespace. */
 async function validateInNamespace(
   api: NamespaceApi,
@@ -75,16 +60,18 @@ async function validateInNamespace(
   earlier: readonly CloudLaunchRequest[],
   components: CloudComponents,
   printNote: PrintNote,
-): Promise<readonly CloudError[]> {
+): Promise<Admission> {
   const needsTunnel = request.bundlePort !== undefined && api.client.context !== null;
   const denied = await api.review(needsTunnel ? PERMISSIONS : Object.values(CALLS));
   if (denied.length > 0) {
     // The first request reports the permissions that all of them need.
     const isReported = earlier.length > 0 && (await api.review(Object.values(CALLS))).length > 0;
-    return isReported ? [] : denied;
+    return { errors: isReported ? [] : denied };
   }
-  const errors = await Promise.all([dryRun(api, request, components, printNote), checkQuotas(api, [...earlier, request], printNote)]);
-  return errors.flat();
+  const job = toJobRequest(request, components);
+  if (!job.ok) return { errors: job.problems };
+  const earlierJobs = earlier.map((other) => toJobRequest(other, components)).flatMap((other) => (other.ok ? [other.value] : []));
+  return checkAdmission(api, job.value, earlierJobs, printNote);
 }
 
 async function readPodLog(api: NamespaceApi, runId: string, id: string): Promise<Result<string>> {
@@ -160,7 +147,10 @@ async function check(api: NamespaceApi, components: CloudComponents): Promise<Cl
   if (denied.length > 0) return findings;
   const ids = { runId: 'check', orderId: 'doctor', expiresWallMs: 0, region: api.region, zones: [], image: null, userData: '' };
   const size = { machineTypes: [POD_TYPE_DEFAULT], count: 1, markets: [], address: 'none', meshPort: 0, wallMsMax: 600_000 } as const;
-  return [...findings, findingOf('job', 'a dry run of the Job was accepted', await dryRun(api, { ...ids, ...size }, components))];
+  // The sample's size says nothing about a real launch, so it is not held against the quotas.
+  const job = toJobRequest({ ...ids, ...size, mayBePartial: true }, components);
+  const errors = job.ok ? (await checkAdmission(api, job.value, [], createNotePrinter(components))).errors : job.problems;
+  return [...findings, findingOf('job', 'a dry run of the Job was accepted', errors)];
 }
 
 async function openNamespace(components: CloudComponents, region: string): Promise<Outcome<NamespaceApi>> {
@@ -175,8 +165,7 @@ async function openNamespace(components: CloudComponents, region: string): Promi
   return { ok: false, problems: [kubernetesError(region, 'credentials', message, hint)] };
 }
 
-function createKubernetesCloud(components: CloudComponents): Cloud {
-  const printNote = createNotePrinter(components);
+function createNamespaceAccess(components: CloudComponents) {
   // A namespace is opened once, so that a change of the current context does not redirect a running launch.
   const opened = new Map<string, NamespaceApi>();
   async function inNamespace<T>(
@@ -193,17 +182,26 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
   }
   const query = <T>(region: string, work: (api: NamespaceApi) => Promise<Result<T>>): Promise<Result<T>> =>
     inNamespace<Result<T>>(region, (errors) => fail(...errors), work);
+  return { inNamespace, query };
+}
+
+function createKubernetesCloud(components: CloudComponents): Cloud {
+  const printNote = createNotePrinter(components);
+  const { inNamespace, query } = createNamespaceAccess(components);
+  const regionsShortOfStorage = new Set<string>();
   return {
     hasConsistentList: true,
     async validate(request, earlier = []) {
       const invalid = validateRequest(request);
       if (invalid.length > 0) return invalid;
       const earlierHere = earlier.filter(({ region }) => region === request.region);
-      return inNamespace(
+      const { errors, avoidsStorageRequest } = await inNamespace<Admission>(
         request.region,
-        (errors) => errors,
+        (errors) => ({ errors }),
         (api) => validateInNamespace(api, request, earlierHere, components, printNote),
       );
+      if (avoidsStorageRequest) regionsShortOfStorage.add(request.region);
+      return errors;
     },
     bootLog: ({ id, region, runId }) => query(region, (api) => readPodLog(api, runId, id)),
     plan: (request) => ({ batches: [request.count], notes: [`the indexed Job ${jobNameOf(request)}, and a Secret that it owns`] }),
@@ -213,7 +211,8 @@ function createKubernetesCloud(components: CloudComponents): Cloud {
         (errors) => ({ instances: [], errors }),
         async (api) => {
           const job = toJobRequest(request, components);
-          return job.ok ? launchPods(api, job.value, components, signal) : { instances: [], errors: job.problems };
+          if (!job.ok) return { instances: [], errors: job.problems };
+          return launchPods(api, { ...job.value, avoidsStorageRequest: regionsShortOfStorage.has(request.region) }, components, signal);
         },
       ),
     list: ({ region, runId }) =>

@@ -3,6 +3,7 @@
 
 import { defaultArchitecture } from '../../bundle/platform.ts';
 import { type CloudLaunchRequest, TAG_KEYS } from '../../cloud.ts';
+import { DATA_GB_FREE } from '../../disk-size.ts';
 import { parsePodType } from '../../pod-request.ts';
 import type { Job } from './api.ts';
 import { applyPodTemplate, type Fields, fieldAt, isMapping, NODE_CONTAINER } from './pod-template.ts';
@@ -29,6 +30,8 @@ export interface JobRequest extends CloudLaunchRequest {
   readonly podFields: Fields;
   /** The user's pod template, which can also replace and remove fields. */
   readonly podTemplate?: Fields;
+  /** Set if the namespace may refuse a request for local storage. Only a small run can do without one. */
+  readonly avoidsStorageRequest?: boolean;
 }
 
 /** Merges mappings recursively. Throws if `added` would replace a value, because the launch depends on each of its own. */
@@ -60,6 +63,7 @@ function containerOf(request: JobRequest): object {
   const { image } = request;
   const [machineType = ''] = request.machineTypes;
   const hasOwnDisk = fieldAt(workVolumeOf(request.podTemplate), ['ephemeral']) !== undefined;
+  const omitsStorage = hasOwnDisk || (request.avoidsStorageRequest && (request.dataGB ?? 0) <= DATA_GB_FREE);
   const size = parsePodType(machineType);
   const limits = { cpu: String(size?.cores), memory: `${size?.memoryGiB}Gi` };
   return {
@@ -68,7 +72,7 @@ function containerOf(request: JobRequest): object {
     command: ['sh', `${BOOT_MOUNT}/boot.sh`],
     workingDir: WORK_MOUNT,
     env: [{ name: 'HOME', value: WORK_MOUNT }],
-    resources: { limits, requests: { ...limits, ...(hasOwnDisk ? {} : { 'ephemeral-storage': storageOf(request) }) } },
+    resources: { limits, requests: { ...limits, ...(omitsStorage ? {} : { 'ephemeral-storage': storageOf(request) }) } },
     securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ['ALL'] } },
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [

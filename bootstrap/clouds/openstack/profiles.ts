@@ -36,6 +36,7 @@ export type SettingsForRegion = (region: string) => Result<OpenStackSettings>;
 type Environment = CloudComponents['environment'];
 
 const FLEX_DOMAIN = 'rackspace_cloud_domain';
+const FLEX_HOST = /^keystone\.api\.\w+\.rackspacecloud\.com$/;
 const CLASSIC_URL = 'https://identity.api.rackspacecloud.com/v2.0';
 const FLEX_REGION = /^[a-z]{3}\d$/i;
 export const CLASSIC_REGIONS: readonly string[] = ['ORD', 'DFW', 'IAD', 'LON', 'SYD', 'HKG'];
@@ -67,6 +68,14 @@ const domainOf = (environment: Environment, owner: 'USER' | 'PROJECT') => {
   return id !== undefined ? { id } : name !== undefined ? { name } : { id: environment('OS_DEFAULT_DOMAIN') ?? 'default' };
 };
 
+/** Whether the OS_* variables or clouds.yaml log in to Rackspace Flex. An application credential names no domain. */
+export function hasFlexLogin(baseEnvironment: Environment): boolean {
+  const withCloud = withNamedCloud(baseEnvironment);
+  if (!withCloud.ok) return false;
+  const host = URL.parse(withCloud.value('OS_AUTH_URL') ?? '')?.hostname ?? '';
+  return FLEX_HOST.test(host) || withCloud.value('OS_USER_DOMAIN_NAME') === FLEX_DOMAIN;
+}
+
 /** The settings are the same in all regions. Fails with QUILT_OS_CREDENTIALS. */
 export function openstackSettings(baseEnvironment: Environment): Result<SettingsForRegion> {
   const withCloud = withNamedCloud(baseEnvironment);
@@ -83,7 +92,8 @@ export function openstackSettings(baseEnvironment: Environment): Result<Settings
   if (!caCertificates.ok) return caCertificates;
   const { isApplicationCredential, ...auth } = body.value;
   const login: KeystoneLogin = { form: 'v3', url: v3Url(url), body: { auth }, canDelegate: !isApplicationCredential };
-  return ok(() => ok({ login, isClassic: false, caCertificates: caCertificates.value, ...resourceSettings(environment) }));
+  const isFlex = hasFlexLogin(baseEnvironment);
+  return ok(() => ok({ login, isClassic: false, isFlex, caCertificates: caCertificates.value, ...resourceSettings(environment) }));
 }
 
 interface Auth {

@@ -3,7 +3,8 @@
 // they show the same cost and reject the same input. No provider is contacted.
 
 import { InvalidArgumentError, Option } from 'commander';
-import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
+import { concentrationWarning, placeCommittee, voterConcentrationWarning } from '../../../bootstrap/committee-placement.ts';
+import { DATA_GB_FREE } from '../../../bootstrap/disk-size.ts';
 import { INSTANCES_MAX, type InstanceRequest, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { isOneCluster, isPodRequest } from '../../../bootstrap/pod-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
@@ -160,8 +161,6 @@ function placeManually(
   return ok(seedOnRequests);
 }
 
-/** Every image has this much free space, so smaller runs neither request nor check a disk size. */
-const DATA_GB_FREE = 2;
 /**
  * The estimates up to which a pod requests one gigabyte, which is all that GKE Autopilot and many namespaces allow by
  * default. A voter's estimate includes a reserve of 1 GB that a short run does not use.
@@ -223,12 +222,14 @@ export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
   const warning = isOnlyVoter
     ? 'the run ends if this member is lost; --committee 3 survives the loss of one'
     : concentrationWarning(committee);
+  const voterWarning = voterConcentrationWarning(requests);
   const unsized = unsizedTypes(loadRequestsOf(requests));
   const lacksCommittee = committee.length === 0 && loadCount > LARGE_LAUNCH;
   return [
     ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
     ...(warning === null ? [] : [`  ${warning}`]),
     ...(lacksCommittee ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
+    ...(voterWarning === null ? [] : [`voters      ${voterWarning}`]),
     ...diskLine(requests),
     ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
     ...(minNodes < loadCount && unsized.length > 0 ? [`  this minimum is checked only when nodes join: ${unsizedText(unsized)}`] : []),

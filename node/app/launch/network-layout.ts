@@ -2,8 +2,10 @@
 // join, and whether the source ranges let them.
 
 import { isIPv4 } from 'node:net';
+import { hasFlexLogin } from '../../../bootstrap/clouds/openstack/profiles.ts';
 import { addressModeOf, type InstanceRequest, type LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { ALL_ADDRESSES, networkError } from '../../../bootstrap/network-checks.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { LaunchHost } from './host.ts';
 
@@ -13,9 +15,12 @@ export function preferPublicRequests(load: readonly LaunchRequest[]): readonly L
   return publicRequests.length > 0 ? publicRequests : load;
 }
 
+const isAtRackspace = ({ cloud }: LaunchRequest): boolean =>
+  cloud === 'rackspace' || (cloud === 'openstack' && hasFlexLogin(environmentVariable));
+
 /** Servers of Rackspace Flex share their router's address, so a member needs a floating IP. The classic cloud ignores the setting. */
 export const withCommitteeAddress = (member: LaunchRequest): LaunchRequest =>
-  member.cloud === 'rackspace' ? { ...member, settings: { address: 'reserved', ...member.settings } } : member;
+  isAtRackspace(member) ? { ...member, settings: { address: 'reserved', ...member.settings } } : member;
 
 /** On OpenStack, an ephemeral address is public only on some networks. */
 const getsPublicAddress = (request: LaunchRequest): boolean =>

@@ -199,6 +199,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
         QUILT_AWS_LAUNCH_TEMPLATE: 'ours',
       });
       expect(await configuredCloud.validate(launchRequestWith({ joinsAt: 'internet' }))).toEqual([]);
+      // Only the SDK signs the call for the vCPU quota.
+      expect(await (await openCloud(harness.fake, 'library')).validate(launchRequestWith({}))).toEqual([]);
       const templateCloud = await openCloud(harness.fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'with-role' });
       expect(await templateCloud.checkRole?.(LAB_REGION)).toEqual([]);
       expect(await harness.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);

@@ -3,13 +3,21 @@
 
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { hasSecureBoot } from '../../../bootstrap/clouds/gce/instance.ts';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { KEY_ID } from '../../support/clouds/ec2.ts';
 import { type Ec2Harness, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
 import { gceLaunchRequest, neverAborted, openGce } from '../../support/clouds/gce-harness.ts';
 import { HOST_PROJECT, NETWORKS, SUBNETWORKS } from '../../support/clouds/gce-project.ts';
-import { createOpenStackHarness, type OpenStackHarness, openStackLaunchRequest } from '../../support/clouds/openstack-harness.ts';
+import {
+  componentsOf,
+  createOpenStackHarness,
+  environmentOf,
+  type OpenStackHarness,
+  openStackLaunchRequest,
+  typeOfKind,
+} from '../../support/clouds/openstack-harness.ts';
 import { neutronError } from '../../support/clouds/openstack-project.ts';
 import { createSwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
@@ -86,6 +94,18 @@ describe('AWS', () => {
     await whileLaunched(mixed, requestWith(changes), () => expect(ec2.account.alive()).toMatchObject([{ zone: `${LAB_REGION}${zone}` }]));
   });
 
+  it.each(['ec2:DescribeRouteTables', 'ec2:DescribeAccountAttributes'])(
+    'refuses a default VPC without a gateway, given %s',
+    async (action) => {
+      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toBe('');
+      expect(await refusalOf(ec2.cloud, requestWith({ joinsAt: '100.64.0.1' }))).toBe('');
+      ec2.account.routeTables.set('main', []);
+      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toContain('the default VPC has no route to an internet gateway');
+      ec2.fake.denied.add(action);
+      expect(await refusalOf(ec2.cloud, requestWith(COMMITTEE))).toBe('');
+    },
+  );
+
   it('accepts a policy that does not allow reading the routes', async () => {
     ec2.fake.denied.add('ec2:DescribeRouteTables');
     expect(await refusalOf(cloud, requestWith(COMMITTEE))).toBe('');
@@ -138,6 +158,11 @@ describe('GCE', () => {
     expect(await refusalOf(await openGce(google), gceLaunchRequest(PRIVATE))).toMatch(expected);
   });
 
+  it('uses Secure Boot on Arm, but not on bare metal', () => {
+    const types = ['t2a-standard-2', 'c4a-standard-2', 'c4a-highmem-96-metal'];
+    expect(types.map((type) => hasSecureBoot(gceLaunchRequest(), type))).toEqual([true, true, false]);
+  });
+
   it.each<[Changes, boolean]>([
     [{}, true],
     [{ hasSecureBoot: false }, false],
@@ -183,6 +208,19 @@ describe('Rackspace Flex', () => {
   beforeEach(async () => {
     flex = await createOpenStackHarness('flex');
     return () => flex.close();
+  });
+
+  it('is recognized by the provider openstack', async () => {
+    const domain = 'rackspace_cloud_domain';
+    const openrc = {
+      ...environmentOf(flex.fake),
+      OS_USER_DOMAIN_ID: undefined,
+      OS_USER_DOMAIN_NAME: domain,
+      OS_PROJECT_DOMAIN_NAME: domain,
+    };
+    const opened = await typeOfKind('v3').create(componentsOf(flex.fake, openrc));
+    flex.fake.project.networks.shift();
+    expect(opened.ok && (await refusalOf(opened.value, requestWith()))).toContain('create a network, a subnet and a router');
   });
 
   it('asks a new project for a network, instead of using the external one', async () => {

@@ -1,13 +1,16 @@
 // Tests that a request which a policy or a quota forbids is refused with a remedy before anything is created, and that a
 // check which lacks permission is skipped with a note.
 
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import type { RunInstancesInput, SendToEc2 } from '../../../bootstrap/clouds/aws/api-types.ts';
-import { createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
+import { cloudType as aws, createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
 import { toGceError } from '../../../bootstrap/clouds/gce/errors.ts';
 import type { PolicyRule } from '../../../bootstrap/clouds/gce/policies.ts';
-import { PERMISSIONS } from '../../../bootstrap/clouds/k8s/api.ts';
+import { CALLS, PERMISSIONS } from '../../../bootstrap/clouds/k8s/api.ts';
 import { cloudType as kubernetes } from '../../../bootstrap/clouds/k8s/index.ts';
 import { KEY_ID, startFakeEc2 } from '../../support/clouds/ec2.ts';
 import { minimalEc2Client } from '../../support/clouds/ec2-client.ts';
@@ -50,6 +53,71 @@ describe('on AWS', () => {
     });
     expect(errors).toEqual([]);
     expect(notes).toContainEqual(expect.stringContaining('forbids the fallback to c7i.xlarge'));
+  });
+});
+
+describe('the vCPU quota of AWS', () => {
+  const requestWith = (changes: Changes) => gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], ...changes });
+  async function open(unsetVariable?: string) {
+    const fake = await startFakeEc2();
+    onTestFinished(fake.close);
+    Object.assign(fake.region(LAB_REGION).limits, { cores: 5, spotCores: 8 });
+    const notes: string[] = [];
+    const components = componentsOf(fake);
+    const environment = (name: string) => (name === unsetVariable ? undefined : components.environment(name));
+    const opened = await aws.create({ ...components, environment, onProgress: (note) => notes.push(note) });
+    if (!opened.ok) throw new Error('the provider did not open');
+    return { fake, notes, cloud: opened.value };
+  }
+
+  it.each<[Changes, Changes[], number]>([
+    [{}, [], 2],
+    [{ machineTypes: ['c7i.xlarge'] }, [], 1],
+    [{ machineTypes: ['c7i.xlarge', LAB_TYPE] }, [], 2],
+    [{ markets: ['spot'] }, [{ count: 1 }], 4],
+    [{ markets: ['spot', 'on-demand'] }, [{ count: 1 }, { region: 'us-east-1' }], 5],
+  ])('admits %j after %j up to %i instances', async (changes, earlier, room) => {
+    const { cloud } = await open();
+    const validate = (count: number) => cloud.validate(requestWith({ ...changes, count }), earlier.map(requestWith));
+    expect(await validate(room)).toEqual([]);
+    expect(await validate(room + 1)).toMatchObject(refusalWith('raise the EC2 quota L-'));
+  });
+
+  it("counts other running instances, and the run's own committee only once", async () => {
+    const { cloud, fake } = await open();
+    const committee = requestWith({ count: 1 });
+    await cloud.launch(committee, neverAborted);
+    fake.advance(120_000);
+    expect(await cloud.validate(requestWith({ count: 1 }), [committee])).toEqual([]);
+    const [error] = await cloud.validate(requestWith({ runId: 'other', count: 2 }));
+    expect(error?.message).toContain('room for 1 of 2 instances (on-demand: 5 allowed, 2 in use, 4 needed by the launch)');
+  });
+
+  it('only gets a note with --min-nodes or without the permission', async () => {
+    const { cloud, fake, notes } = await open();
+    expect(await cloud.validate(requestWith({ count: 9, mayBePartial: true }))).toEqual([]);
+    fake.denied.add('servicequotas:GetServiceQuota');
+    expect(await cloud.validate(requestWith({ count: 9 }))).toEqual([]);
+    expect(notes.filter((note) => note.includes('quota'))).toEqual([
+      expect.stringContaining('room for 2 of 9'),
+      expect.stringContaining('GetServiceQuota is not allowed'),
+    ]);
+  });
+
+  it('shares with STS the endpoint that a profile sets', async () => {
+    const { cloud, fake } = await open('AWS_ENDPOINT_URL_EC2');
+    const folder = mkdtempSync(join(tmpdir(), 'quilt-aws-config-'));
+    writeFileSync(join(folder, 'config'), `[profile lab]\nendpoint_url = ${fake.url}\n`);
+    vi.stubEnv('AWS_CONFIG_FILE', join(folder, 'config')).stubEnv('AWS_PROFILE', 'lab').stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+    // The request is intercepted, so that a regression cannot reach AWS.
+    const fetched = vi.spyOn(globalThis, 'fetch').mockResolvedValue(new Response('', { status: 400 }));
+    onTestFinished(() => {
+      fetched.mockRestore();
+      vi.unstubAllEnvs();
+      rmSync(folder, { recursive: true });
+    });
+    await cloud.account?.(LAB_REGION);
+    expect(fetched.mock.calls.map(([url]) => String(url))).toEqual([`${fake.url}/`]);
   });
 });
 
@@ -103,10 +171,14 @@ describe('on GCE', () => {
 
 describe('in Kubernetes', () => {
   const request = gceLaunchRequest({ region: '.', machineTypes: ['c2m4'], count: 2 });
-  async function open() {
+  async function open(podTemplate?: Record<string, unknown>) {
     const mock = await startFakeKubernetes();
     onTestFinished(mock.close);
-    const opened = await kubernetes.create(mock.components);
+    const withTemplate = podTemplate && {
+      environment: (name: string) => (name === 'QUILT_K8S_POD_TEMPLATE' ? 'pod.yaml' : undefined),
+      readPodTemplate: () => podTemplate,
+    };
+    const opened = await kubernetes.create({ ...mock.components, ...withTemplate });
     if (!opened.ok) throw new Error('the provider did not open');
     return { ...mock, cloud: opened.value };
   }
@@ -125,6 +197,51 @@ describe('in Kubernetes', () => {
     expect(await cloud.validate(request)).toEqual([]);
     expect(await cloud.validate(request, [request])).toMatchObject(refusalWith('raise the quota'));
     expect(await cloud.validate({ ...request, count: 9, mayBePartial: true })).toEqual([]);
+  });
+
+  const quotaOf = (hard: object, used = {}) => ({ metadata: { name: 'small', uid: 'q' }, spec: { hard }, status: { used } });
+  const storage = (quantity: string) => ({ 'requests.ephemeral-storage': quantity });
+
+  it.each([
+    ['a limit range', 2, []],
+    ['a quota', 99, [quotaOf(storage('5Gi'))]],
+    ['a partly used quota', 99, [quotaOf(storage('7G'), storage('2G'))]],
+  ])('%s for local storage refuses a large run, and a medium one requests none', async (_title, storageGBMax, quotas) => {
+    const { cloud, cluster, progress } = await open();
+    cluster.storageGBMax = storageGBMax;
+    cluster.objects.resourcequotas.push(...quotas);
+    const medium = { ...request, dataGB: 2 };
+    expect([await cloud.validate(medium), progress]).toEqual([[], [expect.stringContaining('could be evicted')]]);
+    expect((await cloud.launch(medium, neverAborted)).errors).toEqual([]);
+    expect(JSON.stringify(cluster.objects.jobs)).not.toContain('ephemeral-storage');
+    expect(await cloud.validate({ ...request, dataGB: 3 })).toMatchObject(refusalWith('an ephemeral volume'));
+  });
+
+  it.each([true, false])('a medium run requests storage if the Role can verify that it is admitted: %s', async (canVerify) => {
+    const { cloud, cluster } = await open();
+    if (!canVerify) cluster.granted = PERMISSIONS;
+    expect(await cloud.validate({ ...request, dataGB: 2 })).toEqual([]);
+    await cloud.launch({ ...request, dataGB: 2 }, neverAborted);
+    expect(JSON.stringify(cluster.objects.jobs).includes('"ephemeral-storage":"3G"')).toBe(canVerify);
+  });
+
+  it.each([{ 'requests.storage': '2G' }, { persistentvolumeclaims: '2' }, { 'ssd.storageclass.storage.k8s.io/requests.storage': '2Gi' }])(
+    'ephemeral volumes count against the quota %j',
+    async (hard) => {
+      const work = { name: 'work', ephemeral: { volumeClaimTemplate: { spec: { storageClassName: 'ssd' } } } };
+      const { cloud, cluster } = await open({ spec: { volumes: [work] } });
+      cluster.objects.resourcequotas.push(quotaOf({ ...hard, ...storage('0') }));
+      expect(await cloud.validate(request)).toEqual([]);
+      expect(await cloud.validate(request, [request])).toMatchObject(refusalWith('raise the quota'));
+    },
+  );
+
+  it('only a committee needs the permission to forward ports', async () => {
+    const { cloud, cluster } = await open();
+    cluster.granted = Object.values(CALLS);
+    expect(await cloud.validate(request)).toEqual([]);
+    const errors = await cloud.validate({ ...request, bundlePort: 4002 }, [request]);
+    expect(errors).toMatchObject([{ cause: 'permission', message: expect.stringContaining('pods/portforward') }]);
   });
 
   it('the Role of release 0.3 launches with notes, and only the current one reads logs', async () => {

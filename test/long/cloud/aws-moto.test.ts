@@ -127,6 +127,8 @@ describe.skipIf(!hasAwsSdk || server.isMissing)(server.title(`against ${serverNa
       const hintsFor = async (changes: Partial<CloudLaunchRequest>) => (await cloud.validate(requestWith(changes))).map(({ hint }) => hint);
       expect(await hintsFor({})).toEqual([expect.stringContaining('address=none')]);
       expect(await hintsFor({ address: 'none' })).toEqual([expect.stringContaining(',firewall=')]);
+      expect(await hintsFor({ address: 'none', count: 3, allowFrom: ['192.168.7.7/32'] })).toEqual(['add ,allow-from=10.1.0.0/28']);
+      expect(await hintsFor({ address: 'none', count: 3, allowFrom: ['10.0.0.0/8'] })).toEqual([expect.stringContaining(',firewall=')]);
       const allowed = { address: 'none', firewalls: [GroupId] } as const;
       expect(await hintsFor({ ...allowed, count: 12 })).toEqual([expect.stringContaining('add subnets')]);
       const { instances } = await launchAndTerminate(cloud, requestWith(allowed));

@@ -77,6 +77,9 @@ describe.skipIf(lab.isMissing)(lab.title('a launch on Kubernetes'), { timeout: T
 
   it('spreads its pods, hands over the shards of an evicted one, and passes', async () => {
     const namespace = await cluster.addNamespace('evicted');
+    // This limit range refuses the usual request for local storage.
+    const limits = [{ type: 'Container', max: { 'ephemeral-storage': '900M' } }];
+    await cluster.api.request('POST', namespace.pathOf('limitranges'), { metadata: { name: 'small' }, spec: { limits } });
     const template = join(harness.folder, 'pod.yaml');
     writeFileSync(template, 'metadata: { labels: { team: media } }\nspec: { containers: [{ name: node, env: [{ name: A, value: b }] }] }');
     harness.environment.QUILT_K8S_POD_TEMPLATE = template;

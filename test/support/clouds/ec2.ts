@@ -133,6 +133,7 @@ async function handleRequest(context: Context, request: IncomingMessage, respons
   const requestId = `request-${log.length}`;
   const headers = { 'content-type': 'text/xml;charset=UTF-8', date: new Date(account.dateMs()).toUTCString() };
   try {
+    if (request.headers['x-amz-target'] === 'ServiceQuotasV20190624.GetServiceQuota') return answerQuota(context, request, body, response);
     const input = readForm(body);
     const action = text(input, 'Action');
     log.push(action);
@@ -152,6 +153,15 @@ async function handleRequest(context: Context, request: IncomingMessage, respons
     const ec2Error = error instanceof Ec2Error ? error : new Ec2Error('InternalError', (error as Error).stack ?? '', 500);
     response.writeHead(ec2Error.status, headers).end(errorXml(ec2Error, requestId));
   }
+}
+
+function answerQuota({ regions, used, denied }: Context, request: IncomingMessage, body: string, response: ServerResponse): void {
+  const permission = 'servicequotas:GetServiceQuota';
+  used.add(permission);
+  const limits = regions.get(signerOf(request).region)?.limits;
+  const Value = { 'L-1216C47A': limits?.cores, 'L-34B43A08': limits?.spotCores }[JSON.parse(body).QuotaCode as string];
+  if (denied.has(permission)) response.writeHead(400).end('{"__type":"AccessDeniedException"}');
+  else response.end(JSON.stringify({ Quota: { Value } }));
 }
 
 function takeFault({ faults }: Context, action: string): Fault | undefined {
@@ -204,7 +214,7 @@ function signerOf(request: IncomingMessage): { readonly keyId: string; readonly 
   const { authorization = '' } = request.headers;
   if (authorization === '') throw new Ec2Error('MissingAuthenticationToken', 'Request is missing Authentication Token', 403);
   const pattern =
-    /^AWS4-HMAC-SHA256 Credential=([^/]+)\/\d{8}\/([^/]+)\/(?:ec2|sts)\/aws4_request, SignedHeaders=([\w;-]+), Signature=[0-9a-f]{64}$/;
+    /^AWS4-HMAC-SHA256 Credential=([^/]+)\/\d{8}\/([^/]+)\/(?:ec2|sts|servicequotas)\/aws4_request, SignedHeaders=([\w;-]+), Signature=[0-9a-f]{64}$/;
   const [, keyId, region = '', signed = ''] = pattern.exec(authorization) ?? [];
   if (keyId === undefined) throw new Ec2Error('IncompleteSignature', 'the Authorization header is not in Signature Version 4 format');
   if (ACCOUNTS[keyId] === undefined) throw new Ec2Error('AuthFailure', 'AWS was not able to validate the provided access credentials', 401);

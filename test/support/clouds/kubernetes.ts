@@ -35,6 +35,8 @@ export class FakeCluster {
   podStatus: Pod['status'] = { phase: 'Running', podIP: '10.0.0.1' };
   /** If set, Jobs get a FailedCreate event with this message in place of pods. */
   failedCreate: string | null = null;
+  /** The limit range for the local storage of a pod. */
+  storageGBMax = Number.POSITIVE_INFINITY;
   nowMs = 0;
 
   #allows = (verb: string, resource: string): boolean => this.granted.some((each) => each.verb === verb && each.resource === resource);
@@ -58,6 +60,8 @@ export class FakeCluster {
     if (namespace !== 'load') return [404, { reason: 'NotFound', message: `namespaces "${namespace}" not found` }];
     if (verb === 'create' && resource === 'pods' && this.failedCreate !== null)
       return [403, { reason: 'Forbidden', message: this.failedCreate }];
+    if (resource === 'pods' && Number(/"ephemeral-storage":"(\d+)G"/.exec(body)?.[1]) > this.storageGBMax)
+      return [422, { reason: 'Invalid', message: `must be less than or equal to ephemeral-storage limit of ${this.storageGBMax}G` }];
     if (verb === 'create') return searchParams.has('dryRun') ? [201, JSON.parse(body)] : this.#create(resource, JSON.parse(body));
     if (verb === 'delete') return this.#delete(resource, name);
     const terms = (searchParams.get('labelSelector')?.split(',') ?? []).map((term) => term.split('='));

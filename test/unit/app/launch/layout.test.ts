@@ -1,7 +1,7 @@
 // Tests what a launch adds to its load instances before anything is created: the committee and its cost, the disks, and the
 // minimum number of instances.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
 import { capacityShortfall, tooSmallProblem } from '../../../../node/app/launch/capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
@@ -88,6 +88,30 @@ describe('the committee', () => {
     expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn: ['gce:us-east1:e2-medium=2'], host: 'h' })).toEqual([]);
   });
 
+  it.each([
+    ['https://keystone.api.sjc3.rackspacecloud.com/v3/', 'reserved'],
+    ['https://keystone.example.com/v3', undefined],
+  ])('on openstack at %s gets the address %s', (url, address) => {
+    vi.stubEnv('OS_AUTH_URL', url);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { requests } = unwrap(layoutOf('openstack:SJC3:m1=2', { committee: 1 }));
+    expect(requests.map(({ settings }) => settings?.address)).toEqual([undefined, address]);
+  });
+
+  it.each([
+    [0, 'aws:a:t=9', null],
+    [0, 'aws:a:t=9 gce:a:t=2', null],
+    [0, 'aws:a:t=2 gce:a:t=1', null],
+    [0, 'aws:a:t=9 gce:a:t=1', '3 of 5'],
+    [0, 'aws:a:t=9 gce:a:t=9@spot', '4 of 5'],
+    [0, 'aws:a:t=2 aws:b:t=2 aws:c:t=2 gce:a:t=9', '3 of 5'],
+    [1, 'aws:a:t=9 gce:a:t=1 rackspace:a:t=1', '3 of 5'],
+    [1, 'aws:a:t=9 gce:a:t=2 rackspace:a:t=2', null],
+  ])('of %i with %s leaves one provider a majority of the voters: %s', (committee, on, share) => {
+    const warnings = layoutLines(unwrap(layoutOf(on, { committee }))).filter((line) => line.startsWith('voters'));
+    expect(warnings).toEqual(share === null ? [] : [expect.stringContaining(`aws is expected to hold ${share}`)]);
+  });
+
   it('is omitted from a large launch on ssh hosts, with a warning', () => {
     expect(layoutLines(unwrap(layoutOf('ssh:lab:host=60')))).toEqual([expect.stringContaining('must stay online')]);
   });
@@ -118,6 +142,15 @@ describe('the committee', () => {
 describe('disks', () => {
   it('keep their default size for a small run', () => {
     expect(unwrap(layoutOf('aws:us-east-1:c7i.large=10')).requests).toEqual([expect.not.objectContaining({ dataGB: expect.anything() })]);
+  });
+
+  it.each([
+    [20, '1m', [undefined, undefined]],
+    [20, '1h', [undefined, 2]],
+    [1, '15h', [1, 2]],
+  ])('of %i pods and their committee are sized for %s', async (count, hold, sizes) => {
+    const { requests } = unwrap(layoutOf(`k8s:lab/load:c1=${count}`, {}, await planFor(hold)));
+    expect(requests.map(({ dataGB }) => dataGB)).toEqual(sizes);
   });
 
   it('hold no history on the load instances of a search, which never vote', async () => {

@@ -31,6 +31,7 @@ it.each([
 it.each([
   ['aws:r:t=1,adress=none', 'did you mean address?'],
   ['aws:r:t=1,', "no setting ''"],
+  ['aws:r:t=1,allow-from=10.0.0.0/8,192.168.0.0/16', 'lacks the name of its setting'],
   ['aws:r:t=1,secure-boot', "aws has no setting 'secure-boot'"],
   ['aws:r:t=1,address=private', 'use address=none'],
   ['aws:r:t=1,image=a,image=b', 'set twice'],

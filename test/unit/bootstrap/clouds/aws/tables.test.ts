@@ -17,6 +17,7 @@ import {
   ec2ImageOf,
   ec2PlacementsOf,
 } from '../../../../../bootstrap/clouds/aws/run-instances.ts';
+import { quotasUrlOf } from '../../../../../bootstrap/clouds/aws/vcpu-quota.ts';
 
 const request: CloudLaunchRequest = {
   runId: 'run1',
@@ -112,6 +113,15 @@ describe('errors', () => {
     expect(hint).toContain('clock');
     expect(toEc2Error('RunInstances', error, wallMs - seconds * 1000).message).not.toContain('clock');
   });
+});
+
+it.each([
+  ['no variable', 'https://servicequotas.cn-north-1.amazonaws.com.cn'],
+  ['AWS_ENDPOINT_URL', 'http://127.0.0.1:1'],
+  ['AWS_ENDPOINT_URL_EC2', 'http://127.0.0.1:1'],
+  ['AWS_ENDPOINT_URL_SERVICE_QUOTAS', 'http://127.0.0.1:1'],
+])('with %s, the vCPU quota is requested from %s', (variable, url) => {
+  expect(quotasUrlOf((name) => (name === variable ? url : undefined), 'cn-north-1')).toBe(url);
 });
 
 describe('the caller identity', () => {
@@ -242,7 +252,7 @@ describe('the least-privilege policy', () => {
   it('has each row once and no wildcard action', () => {
     const actions = permissionRows.map(({ action }) => action);
     expect(new Set(actions).size).toBe(actions.length);
-    for (const action of Statement.flatMap(({ Action }) => Action)) expect(action).toMatch(/^(ec2|ssm|iam):[A-Za-z]+$/);
+    for (const action of Statement.flatMap(({ Action }) => Action)) expect(action).toMatch(/^(ec2|ssm|iam|servicequotas):[A-Za-z]+$/);
   });
 
   it('allows launching and terminating only with the run tag', () => {
