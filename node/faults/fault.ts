@@ -70,6 +70,8 @@ export interface TargetService extends Pick<ScoutFile, 'containerSocket' | 'kube
   readonly definition: NamedProcess;
   /** The instances that ran before the fault. */
   readonly instances: readonly ServiceInstance[];
+  /** How many of them listened on a TCP port. */
+  readonly listeningCount?: number;
   /** The resource of which the fault deprives it. */
   readonly exhausts: string | undefined;
   /** False if `scout.yaml` lets the scout only observe it. */

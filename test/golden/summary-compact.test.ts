@@ -128,6 +128,11 @@ describe('the compact summary of a large run', () => {
     for (const { message } of reasons) expect(shown.split(message)).toHaveLength(2);
   });
 
+  it('says what became of the service of a healed fault', () => {
+    const injections = [injectionOf('full', 10, 12, {}, { why: 'db exited during the fault and is not back' })];
+    expect(text(summaryOf([], { injections }))).toMatch(/full on \S+: db exited during the fault and is not back/);
+  });
+
   it('keeps every fault that was not healed, with its command', () => {
     const stuck = { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: ['nft flush ruleset'] } as const;
     const injections = [

@@ -66,7 +66,7 @@ export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map
 
 /** Says what the healing of a fault on a host waits for. */
 export const healingWaitText = (subject: string, { touched, graceMs }: Pick<InjectionHost, 'touched' | 'graceMs'>): string =>
-  `waiting for ${subject} to be healed${graceMs === undefined ? '' : `: ${touched.join(', ')} may need ${formatDuration(graceMs)} to shut down and come back`}`;
+  `waiting for ${subject} to be healed${graceMs === undefined ? '' : `: it hit ${touched.join(', ')}, and the service may need ${formatDuration(graceMs)} to come back`}`;
 
 /** Describes the active faults for the live dashboard, or returns null if there are none. */
 export function formatActiveFaults(injections: readonly Injection[], nowSwarmMs: number, isDraining = false): string | null {

@@ -101,7 +101,7 @@ const processSchema = z
       .optional()
       .describe(
         'Time for the service to start, and again for `ready` to succeed, before the fault is stuck. The default is 30s, ' +
-          'or 90s for a service to return after a crash.',
+          'or 90s for a service to return after a crash. If it is set without `ready`, a TCP server must listen again in that time.',
       ),
     clockFile: path.optional().describe("The process's `FAKETIME_TIMESTAMP_FILE`, to which the fault `clock` writes its offset."),
   })

@@ -7,7 +7,14 @@ import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
 import { matchesOf } from './process-selection.ts';
 import { isProcessRunning } from './processes.ts';
-import { awaitInstances, awaitReady, type HealResult, type RecoveryRuntime, servicesToCheck } from './recovery/service-recovery.ts';
+import {
+  awaitInstances,
+  awaitReady,
+  type HealResult,
+  type RecoveryRuntime,
+  servicesToCheck,
+  withoutDuplicates,
+} from './recovery/service-recovery.ts';
 import { type ServiceRuntime, STOP_TIMEOUT_MS } from './services.ts';
 import { SignalLog } from './signal-log.ts';
 
@@ -18,11 +25,11 @@ const RETRY_DELAY_MS = 250;
 const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
-/** `startTimeout` applies once to a start and once to `ready`. Its defaults fit into `healingMsMax`. */
+/** `startTimeout` applies once to a start and once to readiness. Its defaults fit into `healingMsMax`. */
 function startMsOf({ services = [], confirmMs }: HostChange): number {
   const waitsMs = services.map(
-    ({ definition: { ready, startTimeout = 0 }, exhausts }) =>
-      ((confirmMs ?? exhausts) === undefined ? 0 : startTimeout) + (ready === undefined ? 0 : startTimeout),
+    ({ definition: { ready, startTimeout = 0 }, exhausts, listeningCount = 0 }) =>
+      ((confirmMs ?? exhausts) === undefined ? 0 : startTimeout) + (ready === undefined && listeningCount === 0 ? 0 : startTimeout),
   );
   return Math.max(0, ...waitsMs);
 }
@@ -63,18 +70,18 @@ export async function confirmAll(result: HealResult, changes: readonly HostChang
   const inherited = runtime.overlaps?.close() ?? [];
   if (result.is === 'stuck') return result;
   const all = [...inherited, ...(first === undefined ? [] : await servicesToCheck(first, runtime))];
-  // Each service is checked once, so that it is not started twice. The check that requires its return takes precedence.
-  const services = [...Map.groupBy(all, ({ name }) => name).values()].flatMap(
-    (same) => same.find(({ exhausts }) => exhausts) ?? same.slice(0, 1),
-  );
+  const services = withoutDuplicates(all);
   const forEach = (check: typeof awaitReady) => () => Promise.all(services.map((service) => check(service, runtime)));
-  const confirmation = unconfirmed.length === 0 ? [] : [async () => [await undoAll(unconfirmed, runtime)], forEach(awaitReady)];
+  // A restarted service is watched from when it is ready. Only the check after that describes its final state.
+  const firstReadiness = async () =>
+    runtime.overlaps?.isAnyActive() ? [] : (await forEach(awaitReady)()).filter(({ is }) => is === 'stuck');
+  const confirmation = unconfirmed.length === 0 ? [] : [firstReadiness, async () => [await undoAll(unconfirmed, runtime)]];
   const outcomes: HealResult[] = [result];
   const whyOf = (some: readonly HealResult[]): string => [...new Set(some.flatMap(({ why }) => why ?? []))].join('; ');
-  for (const step of [forEach(awaitInstances), forEach(awaitReady), ...confirmation]) {
+  for (const step of [forEach(awaitInstances), ...confirmation, forEach(awaitReady)]) {
     outcomes.push(...(await step()));
     const stuck = outcomes.filter((outcome) => outcome.is === 'stuck');
-    if (stuck.length > 0) return { is: 'stuck', why: whyOf(stuck), commands: stuck.flatMap(({ commands }) => commands) };
+    if (stuck.length > 0) return { is: 'stuck', why: whyOf(stuck), commands: [...new Set(stuck.flatMap(({ commands }) => commands))] };
   }
   const why = whyOf(outcomes);
   return Object.assign({}, ...outcomes.toReversed(), why === '' ? {} : { why });

@@ -12,7 +12,7 @@ import { performAction } from '../../../node/faults/scout/actions.ts';
 import { changesOf } from '../../../node/faults/scout/fault-targets.ts';
 import { hostProbeOf } from '../../../node/faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../../node/faults/scout/journal.ts';
-import { findProcesses, processOf, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
+import { findProcesses, isProcessRunning, processOf, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
 import { traitsOf } from '../../../node/faults/scout/recovery/instance-traits.ts';
 import { SignalLog } from '../../../node/faults/scout/signal-log.ts';
 import { confirmAll, undoAll } from '../../../node/faults/scout/undo.ts';
@@ -45,14 +45,14 @@ describe.skipIf(linux.isMissing)(linux.title('after the undo of a fault'), () =>
     spared: [],
   });
 
-  /** Polling takes no time in this runtime. */
+  /** In this runtime, each wait lasts only long enough for other processes to run. */
   function runtimeOf() {
     const real = localHostRuntime();
     let skippedMs = 0;
     const nowMs = (): number => real.clock.nowMs() + skippedMs;
     const until = async (atMs: number, signal?: AbortSignal): Promise<void> => {
       if (signal === undefined) skippedMs += Math.max(0, atMs - nowMs());
-      else await real.clock.until(atMs, signal);
+      await real.clock.until(signal === undefined ? real.clock.nowMs() + 5 : atMs, signal);
     };
     return { ...real, clock: { ...real.clock, nowMs, until }, environment: { PATH: `${folder}:${real.environment.PATH}` } };
   }
@@ -142,7 +142,7 @@ describe.skipIf(linux.isMissing)(linux.title('after the undo of a fault'), () =>
     onTestFinished(() => {
       for (const each of findProcesses(web)) trySignal(each, 'SIGKILL');
     });
-    const file = scoutFileOf({ processes: { web }, allow: { faults: 'all', processes, paths: [folder] } });
+    const file = scoutFileOf({ processes: { web, alias: web }, allow: { faults: 'all', processes, paths: [folder] } });
     const context = { ...PEER_CONTEXT, host: hostProbeOf(runtimeOf()), file, tag: 'quilt_1', forMs: 0, seed: 0 };
     const changes = await changesOf(type, type.options.parse(options), context);
     if (!changes.ok) throw new Error(changes.problems[0]?.message);
@@ -160,6 +160,33 @@ describe.skipIf(linux.isMissing)(linux.title('after the undo of a fault'), () =>
     await once(victim, 'exit');
     expect(await confirmAll({ is: 'healed' }, changes, runtimeOf())).toMatchObject({ is, why: expect.stringContaining(why) });
     expect(findProcesses(byPattern())).toHaveLength(count);
+  });
+
+  it('a worker that outlives its master is replaced with it', async () => {
+    const start = ['sh', '-c', '"$@" & exec "$@"', 'sh', ...tail('state')];
+    const master = spawn('sh', start.slice(1), { stdio: 'ignore' });
+    await until('both run', () => findProcesses(byPattern()).length === 2);
+    const before = findProcesses(byPattern());
+    const changes = await plan(diskFull, { path: folder, leave: '50MB' }, { start: tail('state') });
+    master.kill();
+    await once(master, 'exit');
+    expect(await confirmAll({ is: 'healed' }, changes, runtimeOf())).toMatchObject({ why: expect.stringContaining('had to start it') });
+    expect([before.filter(isProcessRunning), findProcesses(byPattern()).length]).toEqual([[], 1]);
+  });
+
+  it.each([
+    ['1s', 'stuck', 'no longer listens'],
+    [undefined, 'healed', 'does not listen yet'],
+  ])('a server that has closed its port, with a startTimeout of %s, is %s', async (startTimeout, is, why) => {
+    const script = `const server = net.createServer().listen(0, '127.0.0.1', console.log);
+      process.stdin.on('data', () => server.close(console.log))`;
+    const server = spawn(process.execPath, ['-e', script, folder]);
+    await once(server.stdout, 'data');
+    const changes = await plan(diskFull, { path: folder, leave: '50MB' }, { pattern: ` ${folder}$`, startTimeout });
+    expect(await confirmAll({ is: 'healed' }, changes, runtimeOf())).toEqual({ is: 'healed' });
+    server.stdin.write('close');
+    await once(server.stdout, 'data');
+    expect(await confirmAll({ is: 'healed' }, changes, runtimeOf())).toMatchObject({ is, why: expect.stringContaining(why) });
   });
 
   it('an instance that another user starts during a restart is not taken for the service', async () => {

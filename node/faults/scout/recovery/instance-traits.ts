@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readlinkSync, readSync } from 'node:fs';
-import { ancestryOf, type FoundProcess, openDescriptorsOf, readTextOrEmpty } from '../processes.ts';
+import { ancestryOf, type FoundProcess, isSameProcess, lineageOf, openDescriptorsOf, readTextOrEmpty } from '../processes.ts';
 
 export interface InstanceTraits extends FoundProcess {
   /** A hash of the working folder and the command line, which may contain a password. */
@@ -18,6 +18,8 @@ export interface InstanceTraits extends FoundProcess {
 export interface ServiceInstance extends InstanceTraits {
   /** The ID of its container, or the UID of its pod. */
   readonly workload?: string;
+  /** Its other processes. */
+  readonly workers?: readonly FoundProcess[];
 }
 
 /** The kernel lists the listening sockets first. Reading all connections of a busy host would take seconds. */
@@ -67,6 +69,23 @@ export function traitsOf(found: FoundProcess): InstanceTraits {
     .digest('hex');
   const unit = unitOf(pid) === unitOf(process.pid) ? undefined : unitOf(pid);
   return { ...found, command, parent, unit, listeners: listenersOf(pid) };
+}
+
+/** Workers are alike, so a few of them show whether they listen in place of their master. */
+const WORKERS_READ_MAX = 8;
+
+export function instanceOf(root: FoundProcess, members: readonly FoundProcess[]): ServiceInstance {
+  const traits = traitsOf(root);
+  const workers = members.filter(({ pid }) => pid !== root.pid);
+  const listeners =
+    traits.listeners.length > 0 ? traits.listeners : workers.slice(0, WORKERS_READ_MAX).flatMap(({ pid }) => listenersOf(pid));
+  return { ...traits, workers, listeners };
+}
+
+/** A worker that outlives its master looks like a new instance, and holds the ports that a real one needs. */
+export function isWorkerOf(found: FoundProcess, { pid, workers = [] }: ServiceInstance): boolean {
+  const { group, isFork } = lineageOf(found.pid);
+  return (isFork && group === pid) || workers.some((each) => isSameProcess(each, found));
 }
 
 /** Returns whether `next` can be a later start of `earlier`. */

@@ -43,6 +43,10 @@ export class Overlaps {
     });
   }
 
+  isAnyActive(): boolean {
+    return this.#others().some(({ tag }) => this.#isOpen(tag));
+  }
+
   announceKill(killed: string): void {
     for (const tag of [this.#tag, ...this.#others().map((other) => other.tag)]) this.#trySend(tag, { killed });
   }

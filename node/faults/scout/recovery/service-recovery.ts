@@ -15,9 +15,18 @@ import { matchesOf, withoutProcesses } from '../process-selection.ts';
 import { isProcessRunning } from '../processes.ts';
 import { CONFIRM_MS, START_TIMEOUT_MS, SUPERVISOR_MS_MAX, startService } from '../services.ts';
 import { SignalLog } from '../signal-log.ts';
-import type { ServiceInstance } from './instance-traits.ts';
+import { isWorkerOf, type ServiceInstance } from './instance-traits.ts';
 import type { Overlaps } from './overlaps.ts';
-import { findInstances, hasOwnerStopped, missingOf, oomKillCount, systemctl, unitStateOf, whyNotReady } from './service-state.ts';
+import {
+  findInstances,
+  hasOwnerStopped,
+  hasStoppedListening,
+  missingOf,
+  oomKillCount,
+  systemctl,
+  unitStateOf,
+  whyNotReady,
+} from './service-state.ts';
 
 export type HealResult = Extract<FaultOutcome, { is: 'healed' | 'stuck' }>;
 
@@ -37,6 +46,20 @@ export async function servicesToCheck(change: HostChange, runtime: HostRuntime):
   if (cgroupOwner !== undefined && (await hasOwnerStopped(change, runtime)))
     await pollUntil(runtime.clock, RETURN_MS_MAX + SUPERVISOR_MS_MAX, () => !isProcessRunning(cgroupOwner));
   return services;
+}
+
+/** Several faults may check one entry, and several entries may select one process, which must not be started twice. */
+export function withoutDuplicates(all: readonly TargetService[]): TargetService[] {
+  const rankOf = ({ exhausts, mayStart, definition }: TargetService): number =>
+    exhausts === undefined ? 0 : 1 + Number(mayStart) + Number(mayStart && definition.start !== undefined);
+  const ranked = all.toSorted((one, other) => rankOf(other) - rankOf(one));
+  const services = ranked.filter((service) => service === ranked.find(({ name }) => name === service.name));
+  return services.map((service, index) => {
+    const checked = services
+      .slice(0, index)
+      .flatMap(({ instances }) => instances.flatMap((each) => (isProcessRunning(each) ? [] : [each, ...(each.workers ?? [])])));
+    return { ...service, instances: withoutProcesses(service.instances, checked) };
+  });
 }
 
 /** Tells a crash from a job that has finished, and from a unit, container or pod that was stopped or removed on purpose. */
@@ -61,7 +84,9 @@ async function tryStart(service: TargetService, instance: ServiceInstance, runti
   const { workload = '' } = instance;
   if (start !== undefined) {
     const signalLog = new SignalLog();
-    signalLog.record({ signal: 'SIGKILL', signaled: [instance], spared: [...spared, ...matchesOf({ finder: definition, spared })] });
+    const all = matchesOf({ finder: definition, spared });
+    const orphans = all.filter((each) => isWorkerOf(each, instance));
+    signalLog.record({ signal: 'SIGKILL', signaled: [instance, ...orphans], spared: [...spared, ...withoutProcesses(all, orphans)] });
     await startService({ start, unless: definition, withinMs: startTimeout }, { ...runtime, signalLog });
   } else if (container !== undefined) {
     const socket = socketOf(service, runtime.containers);
@@ -90,7 +115,7 @@ async function revive(service: TargetService, runtime: RecoveryRuntime): Promise
   const started = new Set<ServiceInstance>();
   let beforeStart: ServiceInstance[] = [];
   let failure = `it did not come back within ${formatDuration(startTimeout)}: start it`;
-  const isBack = await pollUntil(clock, SUPERVISOR_MS_MAX + startTimeout, async () => {
+  const isBack = async (): Promise<boolean> => {
     const current = await findInstances(service, containers);
     // What `start` brings up is the service, even with another command line.
     const hasRunStart = start !== undefined && started.size > 0;
@@ -103,11 +128,13 @@ async function revive(service: TargetService, runtime: RecoveryRuntime): Promise
     }
     if (!service.mayStart || hasRunStart || clock.nowMs() < startAtMs || overlaps?.mayHoldDown(service.name)) return false;
     beforeStart = current;
+    const startedCount = started.size;
     for (const each of start === undefined ? missing : missing.slice(0, 1))
       if (!started.has(each) && (await tryStart(service, each, runtime))) started.add(each);
-    return false;
-  });
-  if (!isBack) throw new Error(failure);
+    // A start may have used up the time, and must still be checked.
+    return started.size > startedCount && isBack();
+  };
+  if (!(await pollUntil(clock, SUPERVISOR_MS_MAX + startTimeout, isBack))) throw new Error(failure);
   return started.size > 0;
 }
 
@@ -144,17 +171,28 @@ export async function awaitInstances(service: TargetService, runtime: RecoveryRu
   }
 }
 
-/** Waits until the service's `ready` command succeeds. */
+/** Waits until the service's `ready` command succeeds or, if it has none, until it listens again. */
 export async function awaitReady(service: TargetService, runtime: RecoveryRuntime): Promise<HealResult> {
-  const { ready = [], startTimeout = START_TIMEOUT_MS } = service.definition;
+  const { name, definition } = service;
+  const { ready, startTimeout = START_TIMEOUT_MS } = definition;
+  const findFailure = async (): Promise<string | null> => {
+    if (runtime.overlaps?.wasKilled(name)) return null;
+    if (ready !== undefined) return whyNotReady(service, runtime);
+    return (await hasStoppedListening(service, runtime)) ? 'it no longer listens on a TCP port' : null;
+  };
+  // Without a time limit from its owner, a broken service cannot be told from a slow one or a standby.
+  if ((ready ?? definition.startTimeout) === undefined)
+    return (await findFailure()) === null
+      ? HEALED
+      : { is: 'healed', why: `${name} runs, but does not listen yet: set its startTimeout to wait for that` };
   let failure: string | null = null;
   let result: HealResult | undefined;
   await pollUntil(runtime.clock, startTimeout, async () => {
-    failure = await whyNotReady(service, runtime);
-    result = failure === null || runtime.overlaps?.wasKilled(service.name) ? HEALED : handOver(service, runtime);
+    failure = await findFailure();
+    result = failure === null ? HEALED : handOver(service, runtime);
     return result !== undefined;
   });
   const remedy = `repair it, or raise its startTimeout${runtime.signalLog?.abandonHint() ?? ''}`;
-  const why = `${service.name} is not ready after ${formatDuration(startTimeout)} (${failure}): ${remedy}`;
-  return result ?? { is: 'stuck', why, commands: [shellJoin(...ready)] };
+  const why = `${name} is not ready after ${formatDuration(startTimeout)} (${failure}): ${remedy}`;
+  return result ?? { is: 'stuck', why, commands: [shellJoin(...(ready ?? ['ss', '-ltnp']))] };
 }

@@ -6,8 +6,8 @@ import { findWorkloads, selectsWorkloads } from '../containers/workloads.ts';
 import { type HostRuntime, messageOf, PROGRAM_MS_MAX, pollUntil, runOrThrow, runProgram } from '../host-runtime.ts';
 import { numberAfter } from '../meters/proc-text.ts';
 import { instancesOf, isSelectedByName, matchesOf, ownAncestry, withoutProcesses } from '../process-selection.ts';
-import { type FoundProcess, isProcessRunning, readTextOrEmpty } from '../processes.ts';
-import { isSuccessor, type ServiceInstance, traitsOf } from './instance-traits.ts';
+import { ancestryOf, isProcessRunning, readTextOrEmpty } from '../processes.ts';
+import { instanceOf, isSuccessor, isWorkerOf, type ServiceInstance } from './instance-traits.ts';
 
 /** A supervisor stops the processes of a cgroup one after the other, so the main process may outlive a hog by this long. */
 const STOP_LAG_MS = 2000;
@@ -31,12 +31,31 @@ export async function hasOwnerStopped({ cgroupOwner, services: [service] = [] }:
 /** A container that replaces another has a new ID, so the selector is resolved each time. */
 export async function findInstances(service: Omit<TargetService, 'instances'>, access?: ContainerAccess): Promise<ServiceInstance[]> {
   const { definition, spared } = service;
-  if (!selectsWorkloads(definition)) return instancesOf(matchesOf({ finder: definition, spared }), definition).map(traitsOf);
+  if (!selectsWorkloads(definition)) {
+    const all = matchesOf({ finder: definition, spared });
+    const roots = instancesOf(all, definition);
+    const trees = Map.groupBy(all, ({ pid }) => {
+      const ancestry = ancestryOf(pid);
+      return roots.find((root) => ancestry.includes(root.pid)) ?? roots[0];
+    });
+    return roots.map((root) => instanceOf(root, trees.get(root) ?? []));
+  }
   const workloads = await findWorkloads(definition, service, access).catch(() => null);
-  const mainProcessOf = (id: string): FoundProcess[] => matchesOf({ finder: { containerIds: [id] }, spared }).slice(0, 1);
-  return (workloads?.all ?? []).flatMap(({ id, containerIds }) =>
-    containerIds.flatMap(mainProcessOf).map((each) => ({ ...traitsOf(each), unit: undefined, workload: id })),
+  return (workloads?.all ?? []).flatMap(({ id: workload, containerIds }) =>
+    containerIds.flatMap((id) => {
+      const all = matchesOf({ finder: { containerIds: [id] }, spared });
+      return all.slice(0, 1).map((root) => ({ ...instanceOf(root, all), unit: undefined, workload }));
+    }),
   );
+}
+
+const listeningCountOf = (all: readonly ServiceInstance[]): number => all.filter(({ listeners }) => listeners.length > 0).length;
+
+/** Any port will do, because a member of a cluster may return in another role. */
+export async function hasStoppedListening(service: TargetService, { containers }: HostRuntime): Promise<boolean> {
+  const { listeningCount = 0 } = service;
+  const current = listeningCount === 0 ? [] : await findInstances(service, containers);
+  return listeningCountOf(current) < Math.min(listeningCount, current.length);
 }
 
 /** Returns the entry that a fault names. If it names none but exhausts a resource of the host, returns all entries that run. */
@@ -57,7 +76,8 @@ export async function servicesOf(
       exhausts,
       mayStart: allow.processes === 'all' || allow.processes.includes(name),
     };
-    return { ...service, instances: await findInstances(service, host.containers) };
+    const instances = await findInstances(service, host.containers);
+    return { ...service, instances, listeningCount: listeningCountOf(instances) };
   });
   return (await Promise.all(services)).filter(({ name, instances }) => name === named || instances.length > 0);
 }
@@ -67,7 +87,9 @@ export function missingOf({ definition, instances }: TargetService, current: rea
   const newcomers = new Set(withoutProcesses(current, instances));
   return instances.filter((earlier) => {
     if (isProcessRunning(earlier)) return false;
-    const successor = [...newcomers].find((next) => !isSelectedByName(definition) || isSuccessor(next, earlier));
+    const successor = [...newcomers].find(
+      (next) => !isSelectedByName(definition) || (isSuccessor(next, earlier) && !isWorkerOf(next, earlier)),
+    );
     return successor === undefined || !newcomers.delete(successor);
   });
 }

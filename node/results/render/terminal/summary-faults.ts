@@ -50,16 +50,27 @@ function severityOf(injection: InjectionSummary): number {
   return impact === null || impact.outcome === 'unknown' ? Number.MAX_SAFE_INTEGER - 2 : (impact.recoveryMs ?? -1);
 }
 
-/** Returns only the table, in time order. With many faults, it lists the most severe ones and all that were not healed. */
+/** The table does not show that a fault ended early, or what became of its service. */
+function healingRemarkLines(plays: readonly InjectionSummary[], page: TerminalPage): string[] {
+  const remarks = plays
+    .filter(({ miss }) => miss === undefined)
+    .flatMap((play) =>
+      play.hosts.flatMap(({ name, state, why }) => (state === 'healed' && why !== '' ? `${injectionName(play)} on ${name}: ${why}` : [])),
+    );
+  const shown = remarks.slice(0, COMPACT_INJECTIONS_SHOWN);
+  return [
+    ...shown.flatMap((text) => wrap(sanitizeLine(text), page.truncateAt - 6)).map((line) => `    ${line}`),
+    ...omittedLines(remarks.length - shown.length, 'remark', page),
+  ];
+}
+
+/** Returns the table, in time order. With many faults, it lists the most severe ones and all that were not healed. */
 export function compactImpactLines({ faults }: Summary, page: TerminalPage): string[] {
   if (faults === undefined || faults.plays.length === 0) return [];
   const { plays } = faults;
   const worst = new Set(plays.toSorted((left, right) => severityOf(right) - severityOf(left)).slice(0, COMPACT_INJECTIONS_SHOWN));
-  return impactTableLines(
-    faults,
-    plays.filter((injection) => worst.has(injection) || isUnhealed(injection)),
-    page,
-  );
+  const shown = plays.filter((injection) => worst.has(injection) || isUnhealed(injection));
+  return [...impactTableLines(faults, shown, page), ...healingRemarkLines(plays, page)];
 }
 
 export function impactLines({ faults }: Summary, page: TerminalPage): string[] {
