@@ -1,9 +1,8 @@
 #!/bin/sh
 # Packs the program for two architectures on x64, and runs its arm64 part under emulation: first `doctor`, which tests the native
-# addons, and then a node that joins an x64 seed and generates the load of a scenario.
+# addons, and then a node that joins an x64 seed with the line of --join-command, and generates the load of a scenario.
 #
-# It needs Debian's qemu-user-static and libstdc++6-arm64-cross, and Linux 6.7 or newer, where the emulator can be registered
-# in a user namespace without affecting the machine. QEMU names another copy of the emulator.
+# It needs what as-arm64.sh needs, and a free core.
 set -eu
 if [ "${1:-}" != inside ]; then
   folder=$(mktemp -d)
@@ -13,17 +12,12 @@ if [ "${1:-}" != inside ]; then
   exit
 fi
 
+lab=$(cd "$(dirname "$0")" && pwd)
 cd "$2"
 tar -xzf bundle.tar.gz
 ip link set lo up
-mkdir binfmt bin
-mount -t binfmt_misc none binfmt
-# The machine type of an ELF file is at offset 18.
-printf '%s\n' ":arm64:M:18:\\xb7\\x00::${QEMU:-$(command -v qemu-aarch64-static)}:F" >binfmt/register
-export QEMU_LD_PREFIX="${QEMU_LD_PREFIX:-/usr/aarch64-linux-gnu}" QEMU_CPU=neoverse-n1 QUILT_WORKERS=1
-printf '#!/bin/sh\necho Linux aarch64\n' >bin/uname
-chmod +x bin/uname
-emulated() { PATH="$PWD/bin:$PATH" "$@"; }
+emulated() { "$lab/as-arm64.sh" "$PWD" "$@"; }
+export QUILT_WORKERS=1
 
 emulated ./quilt-swarm doctor | tee doctor.txt
 grep -q 'linux arm64' doctor.txt
@@ -43,11 +37,11 @@ thresholds:
 END
 ./quilt-swarm target --port 8080 >/dev/null &
 mkfifo output
-./quilt-swarm seed --expect-nodes 1 --scenario scenario.yaml --data seed --listen /ip4/127.0.0.1/tcp/4001 >output &
+./quilt-swarm seed --join-command --arch arm64 --expect-nodes 1 --scenario scenario.yaml --data seed --listen /ip4/127.0.0.1/tcp/4001 >output &
 seed=$!
 {
-  read -r ticket
-  emulated ./quilt-swarm join "$ticket" --data node --listen /ip4/127.0.0.1/tcp/4003 &
+  while read -r line && [ "${line%% *}" != env ]; do :; done
+  emulated sh -c "$line --data node --listen /ip4/127.0.0.1/tcp/4003" &
   tee summary.txt
 } <output
 # An emulated node may be slow enough to taint the run.

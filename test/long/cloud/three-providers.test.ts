@@ -15,6 +15,7 @@ import {
   needsProviderNetworks,
   openProviderNetworks,
   type ProviderNetworks,
+  startInNamespace,
 } from '../../support/clouds/provider-networks.ts';
 import { thinRuntimeEnvironment } from '../../support/clouds/thin-runtime.ts';
 import { expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
@@ -43,15 +44,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
 
   function startCommand(machine: Namespace, args: readonly string[], variables = {}) {
     const env = { PATH: process.env.PATH, HOME: harness.folder, ...variables };
-    const child = spawn('ip', [...machine.exec, process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...args], {
-      cwd: harness.folder,
-      env,
-    });
-    const text = { out: '', err: '' };
-    child.stdout.on('data', (bytes) => (text.out += bytes));
-    child.stderr.on('data', (bytes) => (text.err += bytes));
-    const ended = new Promise<number>((resolve) => child.once('close', (code) => resolve(code ?? -1)));
-    return { child, out: () => text.out, err: () => text.err, ended };
+    return startInNamespace(machine, [process.execPath, join(harness.dist, 'quilt-swarm.mjs'), ...args], { cwd: harness.folder, env });
   }
 
   function start(name: string, vendor: TestProvider, ...args: string[]) {

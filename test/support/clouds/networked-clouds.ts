@@ -1,6 +1,6 @@
 // Joins the mocks of EC2, GCE and Rackspace Flex to simulated provider networks. Each instance of a mock gets a machine with the
 // addresses that the API reports, which runs the boot script from its user data. The rest of cloud-init, with the kill timer and
-// the self-deletion, is left to boot.test.ts. The launcher's machine is behind the NAT of an office.
+// the self-deletion, is left to boot.test.ts. The launcher's machine is behind the NAT of an office by default.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { KEY_ID, startFakeEc2 } from './ec2.ts';
 import { wireInstance } from './ec2-actions.ts';
-import type { Region } from './ec2-region.ts';
+import { MACHINE_TYPES, type Region } from './ec2-region.ts';
 import { text } from './ec2-wire.ts';
 import { startFakeGoogle } from './gce.ts';
 import type { GoogleProject } from './gce-project.ts';
@@ -27,6 +27,7 @@ interface MockInstance {
   readonly privateAddress: string;
   readonly publicAddress: string | undefined;
   readonly userData: string;
+  readonly isArm64?: boolean;
   /** Tells the mock that the instance has powered off. */
   readonly onPowerOff?: () => void;
 }
@@ -50,6 +51,7 @@ const listInstances = (aws: Region, gce: GoogleProject, flex: FakeProject): Mock
     privateAddress: text(wireInstance(aws, instance), 'privateIpAddress'),
     publicAddress: wireInstance(aws, instance).ipAddress as string | undefined,
     userData: decode(instance.request.UserData),
+    isArm64: MACHINE_TYPES[text(instance.request, 'InstanceType')]?.architecture === 'arm64',
     onPowerOff: () => aws.end(instance),
   })),
   ...[...gce.machines.values()].map(({ body, lastOctet }) => ({
@@ -67,18 +69,27 @@ const listInstances = (aws: Region, gce: GoogleProject, flex: FakeProject): Mock
   })),
 ];
 
+/** Returns the prefix of a command that runs on an emulated Arm machine. */
+const asArm64 = (folder: string): string[] => [
+  'env',
+  ...['QEMU', 'QEMU_LD_PREFIX'].map((name) => `${name}=${process.env[name] ?? ''}`),
+  join(import.meta.dirname, '../../../tools/lab/as-arm64.sh'),
+  folder,
+];
+
 /** The machine shares this computer's kernel and files, so its script gets a folder and a console of its own, and cannot power off. */
 function boot(
   networks: ProviderNetworks,
   folder: string,
-  { provider, privateAddress, userData, onPowerOff }: MockInstance,
+  { provider, privateAddress, userData, isArm64, onPowerOff }: MockInstance,
 ): BootedInstance {
   const config = JSON.parse(/#cloud-config\n(.*?\n\})/s.exec(userData)?.[1] ?? '') as { write_files: [{ content: string }] };
   const script = config.write_files[0].content.replaceAll(BOOT_FOLDER, folder).replaceAll('/dev/console', '/dev/null');
   const machine = networks.addMachine(provider, privateAddress);
   mkdirSync(folder);
   const env = { PATH: process.env.PATH, HOME: folder };
-  const child = spawn('ip', [...machine.exec, 'sh', '-c', `poweroff() { :; }; sync() { :; }\n${script}`], { env, stdio: 'ignore' });
+  const shell = [...machine.exec, ...(isArm64 ? asArm64(folder) : []), 'sh'];
+  const child = spawn('ip', [...shell, '-c', `poweroff() { :; }; sync() { :; }\n${script}`], { env, stdio: 'ignore' });
   child.once('exit', () => onPowerOff?.());
   return { ...machine, provider, folder, isCommittee: script.includes('--as-seed') };
 }
@@ -99,7 +110,7 @@ async function forwardInto(namespace: Namespace, folder: string, urls: readonly 
 }
 
 /** The mocks stop when the test finishes. */
-export async function startNetworkedClouds(networks: ProviderNetworks, folder: string) {
+export async function startNetworkedClouds(networks: ProviderNetworks, folder: string, laptopNetwork = 'office') {
   const [ec2, google, flex] = await Promise.all([startFakeEc2(), startFakeGoogle(), startFakeOpenStack('flex')]);
   // The launcher is another process, and has the real time.
   vi.useRealTimers();
@@ -127,11 +138,12 @@ export async function startNetworkedClouds(networks: ProviderNetworks, folder: s
     clearInterval(ticker);
     await Promise.all([ec2.close(), google.close(), flex.close()]);
   });
-  const laptop = networks.addMachine('office', '10.200.0.2');
+  const laptop = networks.addMachine(laptopNetwork, '10.200.0.2');
   await forwardInto(laptop, folder, [ec2.url, google.url, flex.url]);
   const awsLogin = { AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'not-a-secret', AWS_EC2_METADATA_DISABLED: 'true' };
   return {
     laptop,
+    aws,
     /** Holds only endpoints and credentials. */
     environment: { AWS_ENDPOINT_URL: ec2.url, ...awsLogin, ...google.environment, ...environmentOf(flex) },
     instances: () => [...instances.values()],

@@ -4,7 +4,7 @@
 //
 // No namespace has a link to the real network. All names include the process ID so that parallel tests do not collide.
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, type SpawnOptionsWithoutStdio, spawn, spawnSync } from 'node:child_process';
 import { processOf, trySignal } from '../../../node/faults/scout/processes.ts';
 import { needsNetworkNamespace } from '../faults/network-namespace.ts';
 import type { Prerequisite } from '../prerequisites.ts';
@@ -12,6 +12,7 @@ import type { Prerequisite } from '../prerequisites.ts';
 export interface Namespace {
   /** The arguments of `ip` that run a command in the namespace. `ip` replaces itself with that command. */
   readonly exec: readonly string[];
+  commandLines(): string[];
   /** Kills all of its processes. */
   kill(): void;
 }
@@ -45,12 +46,24 @@ const gatewayRules = (sharedAddress: string): string => `table ip lab {
 const ip = (command: string, ...args: string[]): string =>
   execFileSync('ip', [...command.split(' '), ...args], { encoding: 'utf8', stdio: 'pipe' });
 
+const pidsIn = (name: string): string[] => ip(`netns pids ${name}`).match(/\d+/g) ?? [];
+
 const namespaceOf = (name: string): Namespace => ({
   exec: ['netns', 'exec', name],
+  commandLines: () => pidsIn(name).map((pid) => spawnSync('cat', [`/proc/${pid}/cmdline`], { encoding: 'utf8' }).stdout),
   kill() {
-    for (const pid of ip(`netns pids ${name}`).match(/\d+/g) ?? []) trySignal(processOf(Number(pid)), 'SIGKILL');
+    for (const pid of pidsIn(name)) trySignal(processOf(Number(pid)), 'SIGKILL');
   },
 });
+
+export function startInNamespace({ exec }: Namespace, command: readonly string[], options: SpawnOptionsWithoutStdio) {
+  const child = spawn('ip', [...exec, ...command], options);
+  const text = { out: '', err: '' };
+  child.stdout.on('data', (bytes) => (text.out += bytes));
+  child.stderr.on('data', (bytes) => (text.err += bytes));
+  const ended = new Promise<number>((resolve) => child.once('close', (code) => resolve(code ?? -1)));
+  return { child, out: () => text.out, err: () => text.err, ended };
+}
 
 /** Links a namespace to the one that routes for it, where the link has the name of the child. */
 function connect(parent: string, parentAddress: string, child: string, childAddress: string): void {
