@@ -133,6 +133,9 @@ export class Watchdog {
     if (this.#isRemoved && first !== undefined && (await hasOwnerStopped(first, runtime))) {
       this.#isRemoved = false;
       this.#endReason = 'it ended early, because the service stopped';
+    } else if (first?.cgroupOwner !== undefined && first.oomKills === undefined && !isProcessRunning(first.cgroupOwner)) {
+      // The healing can overtake the reading that would have noticed the stop.
+      this.#endReason = [this.#endReason, 'the service stopped during the fault'].filter(Boolean).join('; ');
     }
     if (healResult.is === 'healed') {
       // A later cycle may have emptied the log, from which another healer would continue.

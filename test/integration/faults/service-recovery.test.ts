@@ -108,6 +108,11 @@ describe.skipIf(linux.isMissing)(linux.title('after the undo of a fault'), () =>
     expect(last).toHaveProperty('hits', { count: 0, ...removal });
   });
 
+  it('a stop of the service is reported even if the healing comes before the next reading', async () => {
+    const last = await slowDisk({ cgroupOwner: EXITED }, (watchdog) => watchdog.end('asked'));
+    expect(last).toMatchObject({ ending: { is: 'healed', why: expect.stringContaining('asked; the service stopped') } });
+  });
+
   const confirmLeak = (oomKills: number) =>
     confirmAll(
       { is: 'healed' },
