@@ -61,7 +61,7 @@ export function createKeystoneSessions(
   { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>,
   readLogin: () => KeystoneLogin | null,
 ): KeystoneSessions {
-  const logInAgain = createRenewingLogin(login, readLogin);
+  const logInAgain = createRenewingLogin(login, readLogin, createCautiousLogin(wallNowMs));
   let current: KeystoneSession | null = null;
   let pending: ReturnType<KeystoneSessions['get']> | null = null;
   return {
@@ -84,16 +84,39 @@ export function createKeystoneSessions(
 /** Keystone responds with 404 for a deleted application credential. */
 const REJECTED_STATUSES: readonly (number | null)[] = [401, 404];
 
-function createRenewingLogin(firstLogin: KeystoneLogin, readLogin: () => KeystoneLogin | null): KeystoneSessions['get'] {
+/** Directories commonly lock an account after five or six wrong passwords, and a teardown waits ten minutes for a new one. */
+const REJECTIONS_BEFORE_PAUSE = 2;
+const REJECTED_PAUSE_MS = 5 * 60_000;
+
+/** Repeats the last rejection instead of sending the same credentials again and again. */
+function createCautiousLogin(wallNowMs: () => number): typeof logIn {
+  const rejections = new Map<string, { readonly count: number; readonly atMs: number; readonly error: OpenStackApiError }>();
+  return async (login) => {
+    const key = JSON.stringify(login.body);
+    const last = rejections.get(key);
+    const isPaused = last !== undefined && last.count >= REJECTIONS_BEFORE_PAUSE && wallNowMs() < last.atMs + REJECTED_PAUSE_MS;
+    if (isPaused) return { error: last.error };
+    const outcome = await logIn(login);
+    if ('session' in outcome) rejections.delete(key);
+    else if (outcome.error.status === 401) rejections.set(key, { count: (last?.count ?? 0) + 1, atMs: wallNowMs(), error: outcome.error });
+    return outcome;
+  };
+}
+
+function createRenewingLogin(
+  firstLogin: KeystoneLogin,
+  readLogin: () => KeystoneLogin | null,
+  tryLogin: typeof logIn,
+): KeystoneSessions['get'] {
   let login = firstLogin;
   let projectId: string | undefined;
   return async () => {
-    const outcome = await logIn(login);
+    const outcome = await tryLogin(login);
     if ('session' in outcome) projectId = outcome.session.projectId;
     if ('session' in outcome || !REJECTED_STATUSES.includes(outcome.error.status)) return outcome;
     const renewed = readLogin();
     if (renewed?.url !== login.url || isDeepStrictEqual(renewed, login)) return outcome;
-    const renewedOutcome = await logIn(renewed);
+    const renewedOutcome = await tryLogin(renewed);
     if ('error' in renewedOutcome) return renewedOutcome;
     projectId ??= renewedOutcome.session.projectId;
     // Another project would list no instances of the run, which would look like a complete teardown.
