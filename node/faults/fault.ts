@@ -187,6 +187,8 @@ export interface HostChange {
   readonly instances?: number;
   /** The scout sets this on the first change of a fault. */
   readonly services?: readonly TargetService[];
+  /** The time that the check of a slow service may take, if an overlapping fault passes that check to this one. */
+  readonly inheritedCheckMs?: number;
   /** The service that the change leaves to its supervisor. Faults that overlap with it do not wait for that service. */
   readonly kills?: string;
   /** Set if the scout does not know what the change does, so that it may have stopped any service. */

@@ -5,6 +5,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { ok, type Result } from '../../base/errors.ts';
+import { healingMsMax } from '../../core/fault-injection.ts';
 import type { HostChange, HostFaultContext, HostFaultType, HostProbe } from '../fault.ts';
 import { containerChanges } from './containers/container-changes.ts';
 import { selectWorkloads } from './containers/workloads.ts';
@@ -69,7 +70,10 @@ export async function changesOf(
   // An instantaneous fault leaves the recovery to the supervisor.
   if (!changes.ok || type.isInstantaneous?.(options)) return changes;
   const services = await servicesOf(name, type.exhausts, context);
-  return ok(changes.value.map((change, index) => (index === 0 && services.length > 0 ? { ...change, services } : change)));
+  // `startTimeout` applies once to a start and once to readiness. Any fault has the time to check a service that starts quickly.
+  const inheritedCheckMs = 2 * Math.max(0, ...Object.values(context.file.processes).map(({ startTimeout = 0 }) => startTimeout));
+  const checks = { ...(services.length > 0 && { services }), ...(inheritedCheckMs >= healingMsMax() && { inheritedCheckMs }) };
+  return ok(changes.value.map((change, index) => (index === 0 ? { ...change, ...checks } : change)));
 }
 
 export const invisibleRejection = (name: string) =>

@@ -26,12 +26,12 @@ const SETTLE_MS = 1000;
 const SETTLE_MS_SLOW = 30_000;
 
 /** `startTimeout` applies once to a start and once to readiness. Its defaults fit into `healingMsMax`. */
-function startMsOf({ services = [], confirmMs }: HostChange): number {
+function startMsOf({ services = [], confirmMs, inheritedCheckMs = 0 }: HostChange): number {
   const waitsMs = services.map(
     ({ definition: { ready, startTimeout = 0 }, exhausts, listeningCount = 0 }) =>
       ((confirmMs ?? exhausts) === undefined ? 0 : startTimeout) + (ready === undefined && listeningCount === 0 ? 0 : startTimeout),
   );
-  return Math.max(0, ...waitsMs);
+  return Math.max(inheritedCheckMs, ...waitsMs);
 }
 
 export const graceMsOf = (changes: readonly HostChange[]): number =>

@@ -183,6 +183,13 @@ describe.skipIf(linux.isMissing)(linux.title('a fault on a host'), () => {
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
   });
 
+  it('has the time to check a slow service for an overlapping fault', async () => {
+    executor = open({ startTimeout: '5m' });
+    const copy = inject(executor, faultOf('command', 'copy'));
+    expect(await copy.first).toMatchObject({ is: 'applied', graceMs: 600_000 });
+    expect(await copy.heal()).toMatchObject({ is: 'healed' });
+  });
+
   it('does not start a service that an overlapping kill has left to its supervisor', async () => {
     const limit = inject(executor, faultOf('descriptors', 'mixer'));
     await limit.first;
