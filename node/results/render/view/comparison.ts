@@ -205,7 +205,6 @@ export function requestComparison(first: Summary, second: Summary, comparison: R
   return {
     title: 'Requests',
     note: 'first → second',
-    leading: ['request', 'failure rate', 'p95', 'p95 change'],
     ...buildTable(requestPairs(first, second), [
       { title: 'request', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: (pair) => requestOf(pair).name },
       { title: 'type', kind: 'text', isNote: true, optional: 4, tone: 'dim', cell: (pair) => requestOf(pair).type },

@@ -44,7 +44,6 @@ export type RunTitles = readonly [first: string, second: string];
 const RUN_TITLES: RunTitles = ['first', 'second'];
 
 export const differenceTable = (differences: readonly Difference[], titles = RUN_TITLES): Table => ({
-  leading: ['statistic', 'verdict'],
   ...buildTable(differences, [
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: differenceName },
     { title: titles[0], optional: 1, cell: (row) => valueText(row, row.first) },

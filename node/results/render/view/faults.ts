@@ -48,7 +48,6 @@ export function impactTable(injections: readonly InjectionSummary[]): TableSecti
   const overlapColumns: TableColumn[] = hasOverlaps ? [{ title: 'overlaps', kind: 'text', isFlexible: true }] : [];
   return {
     title: 'Fault impact',
-    leading: ['fault', 'recovery'],
     columns: [...IMPACT_TITLES.map(columnOf).filter(isShown), ...overlapColumns],
     rows: injections.map((injection) => [
       ...impactRow(injection).filter(isShown),

@@ -123,7 +123,6 @@ export function browserTable({ webrtc }: Summary): TableSection {
   return {
     title: 'Browser comparison',
     note: rows.every(({ isAlike }) => isAlike) ? 'simulated participants match' : 'simulated participants do not match',
-    leading: ['metric'],
     ...buildTable(rows, [
       { title: 'result', short: '', kind: 'status', cell: ({ isAlike }) => (isAlike ? MATCH : MISMATCH) },
       { title: 'metric', short: '', kind: 'text', isFlexible: true, cell: ({ metric }) => metric },

@@ -40,6 +40,5 @@ const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
 
 export const requestTable = (requests: readonly RequestSummary[]): TableSection => ({
   title: 'Requests',
-  leading: ['request', 'per second', 'failed', 'p95'],
   ...buildTable(requests, COLUMNS),
 });

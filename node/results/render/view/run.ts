@@ -99,7 +99,6 @@ export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummar
   return {
     title: 'Errors',
     note: totals.join(', '),
-    leading: ['cause'],
     ...buildTable(causes, [
       { title: 'count', short: '', isBold: true, cell: ({ count }) => formatCount(count) },
       { title: 'cause', short: '', kind: 'text', tone: 'bad', cell: ({ cause }) => cause },

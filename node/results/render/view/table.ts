@@ -40,8 +40,6 @@ export interface TableColumn {
 export interface Table {
   readonly columns: readonly TableColumn[];
   readonly rows: readonly (readonly TableCell[])[];
-  /** Titles of the columns that web pages move to the front, because a phone shows only the first few. */
-  readonly leading?: readonly string[];
 }
 
 export interface TableSection extends Table {
@@ -78,11 +76,10 @@ export interface WebCell extends TableCell {
   readonly note: string;
 }
 
-/** Arranges a table for the HTML report and the console: merges the note columns and moves the leading ones to the front. */
+/** Arranges a table for the HTML report and the console, which merge each note column into the one before it. */
 export function webTable(table: Table): { readonly columns: readonly TableColumn[]; readonly rows: readonly (readonly WebCell[])[] } {
-  const { columns, rows, leading = [] } = documentTable(table);
-  const rank = ({ title }: TableColumn): number => (leading.includes(title) ? leading.indexOf(title) : leading.length);
-  const shown = [...columns.entries()].filter(([, { isNote }]) => !isNote).sort(([, left], [, right]) => rank(left) - rank(right));
+  const { columns, rows } = documentTable(table);
+  const shown = [...columns.entries()].filter(([, { isNote }]) => !isNote);
   const cellAt = (row: readonly TableCell[], index: number): WebCell => {
     const cell = row[index] ?? { text: '' };
     const next = columns[index + 1];

@@ -29,7 +29,9 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
   const [showsAll, setShowsAll] = useState(false);
   const { columns, rows } = webTable(table);
   const shownRows = showsAll ? rows : rows.slice(0, initialRows);
-  const nameLength = nameLengthOf(rows.map(([cell]) => ({ name: cell?.text ?? '' })));
+  const firstTextColumn = columns.findIndex(({ kind }) => kind === 'text');
+  const nameColumn = Math.max(0, firstTextColumn);
+  const nameLength = nameLengthOf(rows.map((cells) => ({ name: cells[nameColumn]?.text ?? '' })));
   const numeric = columns.map(isNumeric);
   return (
     <div class="scroll">
@@ -49,10 +51,10 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
             // The rows never reorder independently of their content, so the index is a safe key.
             <tr key={row}>
               {cells.map(({ text, note, tone = 'name' }, column) => {
-                const Cell = column === 0 ? 'th' : 'td';
+                const Cell = column === nameColumn ? 'th' : 'td';
                 const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
                 return (
-                  <Cell key={columns[column]?.title} class={classes} {...(column === 0 ? { scope: 'row' } : {})}>
+                  <Cell key={columns[column]?.title} class={classes} {...(column === nameColumn ? { scope: 'row' } : {})}>
                     <UntrustedText text={text} max={numeric[column] ? numberLengthMax : nameLength} />
                     {note !== '' && <span class="dim"> {displayText(note, 48)}</span>}
                     {(toneLabels[tone] ?? text) !== text && <span class="hidden"> {toneLabels[tone]}</span>}
