@@ -64,6 +64,8 @@ export interface RequestRows {
   readonly where?: Tags;
   /** Series with this tag are steps of another request, and do not count. */
   readonly except?: string;
+  /** The rows count messages that arrive without a request. Headlines show them apart from the requests. */
+  readonly isReceived?: boolean;
 }
 
 /**

@@ -74,7 +74,7 @@ const declarations = [
     help: "time from the scheduled sending of another endpoint's message until it arrived",
     details: 'Between nodes, it is accurate to half the shortest round trip to the coordinator.',
     isBetweenNodes: true,
-    requests: { name: 'delivery', split: 'transport', passed: 'ws_delivery_ratio' },
+    requests: { name: 'delivery', split: 'transport', passed: 'ws_delivery_ratio', isReceived: true },
   },
   {
     name: 'ws_delivery_ratio',

@@ -13,6 +13,8 @@ import {
   type RequestTally,
   requestCount,
   requestName,
+  type SplitTotal,
+  splitTotal,
 } from './request-tally.ts';
 
 /** Each request takes up to 10 kB per stored second. */
@@ -31,6 +33,7 @@ interface Slot {
 interface RecentRow {
   readonly type: string;
   readonly name: string;
+  readonly isReceived: boolean;
   readonly slots: (Slot | undefined)[];
   /** Samples since tracking began. Sorting by this count keeps the row order stable. */
   seen: number;
@@ -50,13 +53,13 @@ export const trackRecentRequests = (rules: RequestRules, newestStartMs: number):
   fromSecond: Math.floor(newestStartMs / 1000) + 1,
 });
 
-function rowOf(recent: RecentRequests, type: string, name: string): RecentRow {
+function rowOf(recent: RecentRequests, type: string, name: string, isReceived = false): RecentRow {
   const { rows } = recent;
   const key = `${type}\u001f${name}`;
   const found = rows.get(key);
   if (found !== undefined) return found;
-  if (rows.size >= ROWS_MAX && type !== '') return rowOf(recent, '', 'others');
-  const created: RecentRow = { type, name, slots: new Array<Slot | undefined>(SLOTS).fill(undefined), seen: 0 };
+  if (rows.size >= ROWS_MAX && type !== '') return rowOf(recent, '', isReceived ? 'other deliveries' : 'others', isReceived);
+  const created: RecentRow = { type, name, isReceived, slots: new Array<Slot | undefined>(SLOTS).fill(undefined), seen: 0 };
   rows.set(key, created);
   return created;
 }
@@ -83,7 +86,7 @@ export function addRecent(recent: RecentRequests, startMs: number, { metric, tag
   for (const rule of recent.rules.get(metric) ?? []) {
     const name = requestName(rule, tags);
     if (name === null || data.kind === 'gauge') continue;
-    const row = rowOf(recent, rule.type, name);
+    const row = rowOf(recent, rule.type, name, rule.rows.isReceived);
     const tally = tallyAt(row, Math.floor(startMs / 1000));
     if (tally === null) continue;
     if (data.kind !== 'trend') addSums(tally, rule.part, data);
@@ -107,6 +110,19 @@ const ratesOf = (tally: RequestTally, count: number, seconds: number): Dashboard
   p95Ms: tally.latency.count === 0 ? null : valueAtPercentile(tally.latency, 95),
 });
 
+interface RowSum {
+  readonly sum: RequestTally;
+  readonly count: number;
+  readonly isReceived: boolean;
+}
+
+function totalOf(rows: readonly RowSum[], seconds: number): DashboardTotal {
+  const tally = createRequestTally();
+  for (const { sum } of rows) mergeRequestTally(tally, sum);
+  const totalCount = rows.reduce((total, { count }) => total + count, 0);
+  return ratesOf(tally, totalCount, seconds);
+}
+
 /**
  * The requests of the `spanS` seconds up to `lastSecond`: the failing and the most frequent ones by name, and the total
  * of all. Null if there were none, or if the load has lasted less than a second, which is too short for a rate.
@@ -114,26 +130,24 @@ const ratesOf = (tally: RequestTally, count: number, seconds: number): Dashboard
 export function recentRequests(
   { rows, fromSecond }: RecentRequests,
   { lastSecond, spanS, loadStartS }: RecentInterval,
-): { readonly requests: readonly DashboardRequest[]; readonly total: DashboardTotal } | null {
+): ({ readonly requests: readonly DashboardRequest[] } & SplitTotal<DashboardTotal>) | null {
   const firstSecond = Math.max(lastSecond - spanS + 1, fromSecond);
   const seconds = lastSecond + 1 - Math.max(firstSecond, loadStartS ?? firstSecond);
   if (seconds < 1) return null;
   const requests: DashboardRequest[] = [];
-  const totalTally = createRequestTally();
-  let totalCount = 0;
+  const sums: RowSum[] = [];
   const sorted = [...rows].sort(([leftKey, left], [rightKey, right]) => right.seen - left.seen || (leftKey < rightKey ? -1 : 1));
-  for (const [, { type, name, slots }] of sorted) {
+  for (const [, { type, name, isReceived, slots }] of sorted) {
     const sum = createRequestTally();
     for (const slot of slots)
       if (slot !== undefined && slot.second >= firstSecond && slot.second <= lastSecond) mergeRequestTally(sum, slot.tally);
     const count = requestCount(sum.latency.count, sum);
     if (count === 0) continue;
-    mergeRequestTally(totalTally, sum);
-    totalCount += count;
+    sums.push({ sum, count, isReceived });
     requests.push({ name, type, ...ratesOf(sum, count, seconds) });
   }
   const shown = new Set(requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0)).slice(0, SHOWN_MAX));
-  return totalCount === 0
+  return sums.length === 0
     ? null
-    : { requests: requests.filter((request) => shown.has(request)), total: ratesOf(totalTally, totalCount, seconds) };
+    : { requests: requests.filter((request) => shown.has(request)), ...splitTotal(sums, (part) => totalOf(part, seconds)) };
 }

@@ -85,3 +85,23 @@ export function mergeRequestTally(into: RequestTally, from: RequestTally): void 
 
 export const requestCount = (latencies: number, { counted, judged, failed }: RequestSums): number =>
   Math.max(latencies, counted, judged, failed);
+
+/** A total, and its two parts if it includes received messages. */
+export interface SplitTotal<Total> {
+  readonly total?: Total | undefined;
+  readonly sent?: Total | undefined;
+  readonly received?: Total | undefined;
+}
+
+export function splitTotal<Row extends Pick<RequestRows, 'isReceived'>, Total>(
+  rows: readonly Row[],
+  totalOf: (rows: readonly Row[]) => Total,
+): SplitTotal<Total> {
+  const { sent, received } = Object.groupBy(rows, ({ isReceived }) => (isReceived ? 'received' : 'sent'));
+  const total = totalOf(rows);
+  return received === undefined ? { total } : { total, received: totalOf(received), ...(sent && { sent: totalOf(sent) }) };
+}
+
+/** Returns the total of the requests alone, or undefined if there were none. */
+export const sentPartOf = <Total>({ total, sent, received }: SplitTotal<Total>): Total | undefined =>
+  received === undefined ? total : sent;

@@ -66,6 +66,14 @@ export const dashboardViewSchema = named(
       .strictObject(requestRateFields)
       .optional()
       .describe('Recent statistics of all requests, including those omitted from `requests`. Absent while there are none.'),
+    received: z
+      .strictObject(requestRateFields)
+      .optional()
+      .describe('The part of `total` that is deliveries of published messages. Absent while there are none.'),
+    sent: z
+      .strictObject(requestRateFields)
+      .optional()
+      .describe('The rest of `total`. Absent without `received`, or while there is no rest.'),
     quality: rows('Recent media and streaming quality. Absent while there are no samples.', {
       type: text('Endpoint type that measured the values.'),
       values: rows('Quality statistics.', {

@@ -212,5 +212,9 @@ export const requestsSummarySchema = z
       ),
     leftOut: count('Requests that appear only in the "N others" row.'),
     total: requestSummarySchema.optional().describe('Total over all requests. Absent in runs of earlier releases.'),
+    received: requestSummarySchema
+      .optional()
+      .describe('The part of `total` that is deliveries of published messages. Absent if there are none.'),
+    sent: requestSummarySchema.optional().describe('The rest of `total`. Absent without `received`, or if there is no rest.'),
   })
   .describe('Statistics by request. Absent if no endpoint made requests, and in runs of earlier releases.');

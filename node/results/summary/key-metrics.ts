@@ -1,7 +1,8 @@
 // The key metrics with which the HTML report and the console begin: request rate, p95 latency and failure rate, followed
 // by media and streaming quality. A metric that was not measured is left out or explained, never shown as zero.
 
-import { formatCount, formatMs, formatPercent, formatRate, formatValue } from '../../stats/units.ts';
+import { formatCount, formatMs, formatPercent, formatRate, formatValue, plural } from '../../stats/units.ts';
+import { sentPartOf } from '../aggregate/request-tally.ts';
 import {
   type CategorySummary,
   type DashboardView,
@@ -20,8 +21,9 @@ export interface KeyMetric {
 }
 
 const QUALITY_PER_TYPE_MAX = 2;
-/** Together with the three request metrics, this fills one row of tiles on a desktop. */
 const QUALITY_MAX = 3;
+/** One row of tiles on a desktop. */
+const METRICS_MAX = 6;
 
 const latencyMetric = (p95Ms: number | null, detail: string): KeyMetric =>
   p95Ms === null
@@ -72,14 +74,16 @@ export function messageRow({ requests }: Summary): { readonly name: string; read
 
 function requestMetrics(summary: Summary): KeyMetric[] {
   const { requests } = summary;
-  const rows: readonly RequestCounts[] = requests?.rows.filter(({ group }) => group === null) ?? httpCounts(summary);
+  const sent = requests && sentPartOf(requests);
+  if (sent === undefined && requests?.received !== undefined) return [];
+  const rows: readonly RequestCounts[] = sent ? [sent] : (requests?.rows.filter(({ group }) => group === null) ?? httpCounts(summary));
   if (rows.length === 0) return [];
   const sum = (read: (row: RequestCounts) => number): number => rows.reduce((total, row) => total + read(row), 0);
   const failed = sum((row) => row.failed);
   const evaluated = sum((row) => row.judged ?? row.count);
   // Summaries of older versions have no total, and percentiles cannot be merged from the rows.
-  const p95s = (requests?.total === undefined ? rows : [requests.total]).flatMap(({ p95 }) => p95 ?? []);
-  const scope = requests?.total === undefined && rows.length > 1 ? 'slowest request' : 'all requests';
+  const p95s = rows.flatMap(({ p95 }) => p95 ?? []);
+  const scope = rows.length > 1 ? 'slowest request' : 'all requests';
   const messages = messageRow(summary);
   const failureRate = {
     label: 'Failure rate',
@@ -98,6 +102,20 @@ function requestMetrics(summary: Summary): KeyMetric[] {
       : latencyMetric(p95s.length === 0 ? null : Math.max(...p95s), requests === undefined ? 'HTTP requests' : scope),
     ...(evaluated === 0 ? [] : [failureRate]),
   ];
+}
+
+/** `expectedPerS` includes the messages that did not arrive. */
+const receivedMetric = (expectedPerS: number, missingFraction: number, detail: string): KeyMetric => ({
+  label: 'Received per second',
+  value: formatRate(expectedPerS * (1 - missingFraction)),
+  detail: missingFraction > 0 ? `${formatPercent(missingFraction)} of messages missing` : detail,
+  isBad: missingFraction > 0,
+});
+
+function receivedMetrics({ requests }: Summary): KeyMetric[] {
+  if (requests?.received === undefined) return [];
+  const { count, ratePerS, failed } = requests.received;
+  return [receivedMetric(ratePerS, failed / count, plural(count, 'message'))];
 }
 
 /** For endpoint types without requests, such as `rtp` and `exec`: their first latency, and how many endpoints failed. */
@@ -124,21 +142,30 @@ export function keyMetrics(summary: Summary): KeyMetric[] {
       type: category,
       values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
     }));
-  return [...(requests.length > 0 ? requests : endpointMetrics(summary)), ...qualityMetrics(quality)];
+  return [...(requests.length > 0 ? requests : endpointMetrics(summary)), ...receivedMetrics(summary), ...qualityMetrics(quality)].slice(
+    0,
+    METRICS_MAX,
+  );
 }
 
 /** The same metrics during a run, over its last seconds. */
-export function liveKeyMetrics({ total, quality = [], groups }: DashboardView): KeyMetric[] {
+export function liveKeyMetrics(view: DashboardView): KeyMetric[] {
+  const { received, quality = [], groups } = view;
   const recentLabel = `last ${RECENT_S} s`;
-  if (total === undefined) {
+  const messages =
+    received === undefined ? [] : [receivedMetric(received.ratePerS, received.failedPerS / received.ratePerS, `messages, ${recentLabel}`)];
+  const others = [...messages, ...qualityMetrics(quality)];
+  const sent = sentPartOf(view);
+  if (sent === undefined && received !== undefined) return [latencyMetric(received.p95Ms, `per delivery, ${recentLabel}`), ...others];
+  if (sent === undefined) {
     const p95s = groups.flatMap(({ p95Ms }) => p95Ms ?? []);
-    return [...(p95s.length === 0 ? [] : [latencyMetric(Math.max(...p95s), `slowest group, ${recentLabel}`)]), ...qualityMetrics(quality)];
+    return [...(p95s.length === 0 ? [] : [latencyMetric(Math.max(...p95s), `slowest group, ${recentLabel}`)]), ...others];
   }
-  const { ratePerS, failedPerS, p95Ms } = total;
+  const { ratePerS, failedPerS, p95Ms } = sent;
   return [
     { label: 'Requests per second', value: formatRate(ratePerS), detail: recentLabel },
     latencyMetric(p95Ms, recentLabel),
     { label: 'Failure rate', value: formatPercent(failedPerS / ratePerS), detail: recentLabel, isBad: failedPerS > 0 },
-    ...qualityMetrics(quality),
-  ];
+    ...others,
+  ].slice(0, METRICS_MAX);
 }

@@ -7,7 +7,15 @@ import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { plural } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { mergeSeriesTotals } from '../aggregate/aggregate-query.ts';
-import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
+import {
+  addSums,
+  type RequestRule,
+  type RequestSums,
+  requestCount,
+  requestName,
+  requestRules,
+  splitTotal,
+} from '../aggregate/request-tally.ts';
 import type { RequestSummary, RequestsSummary } from '../schemas/summary-types.ts';
 
 /** Maximum number of rows in each part of the table, excluding the combined row. */
@@ -22,6 +30,7 @@ interface RequestTotals {
   readonly judged: number;
   readonly failed: number;
   readonly redirects: number;
+  readonly isReceived?: boolean;
   readonly latencies: readonly Histogram[];
 }
 
@@ -77,10 +86,11 @@ function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): Reque
   return [...found.values()].map((row) => {
     const { name, group, failed, latencies } = row;
     const { type, isEachJudged } = row.rule;
+    const { isReceived } = row.rule.rows;
     const count = counts.get(row) ?? 0;
     const followed = mergeSeriesTotals(aggregate, hopsByRow.get(`${name}\u001f${group}`) ?? []);
     const redirects = followed?.kind === 'counter' ? followed.sum : 0;
-    return { name, type, group, count, redirects, judged: isEachJudged ? count : row.judged, failed, latencies };
+    return { name, type, group, count, redirects, judged: isEachJudged ? count : row.judged, failed, latencies, isReceived };
   });
 }
 
@@ -141,6 +151,8 @@ export function summarizeRequests(aggregate: Aggregate, types: readonly TypeMetr
   return {
     rows: [...limitRows(overall, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
     leftOut: Math.max(0, overall.length - REQUESTS_MAX),
-    total: summaryOf(combineRows(overall, { name: 'all', type: '', group: null }), durationMs),
+    ...splitTotal([...requests.values()].flat(), (rows) =>
+      summaryOf(combineRows(rows, { name: 'all', type: '', group: null }), durationMs),
+    ),
   };
 }

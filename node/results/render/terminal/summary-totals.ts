@@ -2,7 +2,8 @@
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatPercent, formatRate, plural, truncatedList } from '../../../stats/units.ts';
-import type { Summary } from '../../schemas/summary-types.ts';
+import { sentPartOf } from '../../aggregate/request-tally.ts';
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { messageRow } from '../../summary/key-metrics.ts';
 import { failureRate } from '../view/requests.ts';
 import { artifactStateText, costText } from '../view/run.ts';
@@ -18,17 +19,30 @@ export const labeled = (label: string, lines: readonly string[], { style }: Term
   lines.map((line, index) => `    ${padRight(style.dim(index === 0 ? label : ''), LABEL_WIDTH)}${line}`);
 
 function requestItems(summary: Summary): string[] {
-  const { requests } = summary;
-  if (requests?.total === undefined) return [];
-  const { count, ratePerS, failed, p95 } = requests.total;
-  const messages = messageRow(summary);
+  const sent = summary.requests && sentPartOf(summary.requests);
+  if (sent === undefined) return [];
+  const { count, ratePerS, failed, p95 } = sent;
+  const leadingRow = messageRow(summary);
+  const hasOwnLine = leadingRow?.name === 'delivery' && summary.requests?.received !== undefined;
+  const messages = hasOwnLine ? null : leadingRow;
   const latency = messages === null ? p95 !== null && `p95 ${formatMs(p95)}` : `${messages.name} p95 ${formatMs(messages.p95)}`;
-  const failedRate = failureRate(requests.total);
+  const failedRate = failureRate(sent);
   return [
     formatCount(count),
     `${formatRate(ratePerS)}/s`,
     ...(failedRate === null ? [] : [`${formatPercent(failedRate)} failed${failed === 0 ? '' : ` (${formatCount(failed)})`}`]),
     ...(latency === false ? [] : [latency]),
+  ];
+}
+
+function receivedItems(received: RequestSummary | undefined): string[] {
+  if (received === undefined) return [];
+  const { count, ratePerS, failed, p95 } = received;
+  return [
+    plural(count - failed, 'message'),
+    `${formatRate(ratePerS * (1 - failed / count))}/s`,
+    ...(failed === 0 ? [] : [`${formatCount(failed)} missing`]),
+    ...(p95 === null ? [] : [`delivery p95 ${formatMs(p95)}`]),
   ];
 }
 
@@ -64,6 +78,7 @@ export function totalLines(summary: Summary, page: TerminalPage): string[] {
   const { artifacts } = summary;
   return [
     ...labeled('requests', wrapItems(requestItems(summary), room).map(page.style.bold), page),
+    ...labeled('received', wrapItems(receivedItems(summary.requests?.received), room).map(page.style.bold), page),
     ...labeled('checks', wrapSentence(checkText(summary)), page),
     ...labeled('users', wrapItems(loadItems(summary), room), page),
     ...labeled('cost', wrapSentence(costText(summary)), page),

@@ -7,6 +7,8 @@ import { httpMetrics } from '../../../../node/protocols/http/metrics.ts';
 import { createWebsocketSeries, websocketMetrics } from '../../../../node/protocols/websocket/metrics.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
+import { totalItems } from '../../../../node/results/render/terminal/live/dashboard-results.ts';
+import { liveKeyMetrics } from '../../../../node/results/summary/key-metrics.ts';
 import { summarizeRequests } from '../../../../node/results/summary/request-rows.ts';
 import { transportNotes } from '../../../../node/results/summary/transport-notes.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
@@ -41,6 +43,27 @@ it('counts requests once where two types share their metrics', () => {
   addSecond(aggregate, 1, (recorder) => recordRequests(recorder, 'search', 5, 20, 1));
   const twoTypes = [...types, { type: 'other', metrics: httpMetrics }];
   expect(summarizeRequests(aggregate, twoTypes, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
+});
+
+it('counts deliveries apart from requests, and keeps both in the total', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const facts = { ...sampleDashboardFacts(), t0SwarmMs: 0, types: [...types, { type: 'websocket', metrics: websocketMetrics }] };
+  for (let second = 1; second <= 10; second++) {
+    addSecond(aggregate, second, (recorder) => {
+      recordRequests(recorder, 'delivery', 2, 200, 1);
+      for (let index = 0; index < 100; index++) recorder.rate('ws_delivery_ratio').add(index < 90);
+      for (let index = 0; index < 90; index++) recorder.trend('ws_delivery').record(2);
+    });
+    dashboardView(aggregate, facts);
+  }
+  expect(summarizeRequests(aggregate, facts.types, 10_000)).toMatchObject({
+    total: { count: 1020, failed: 110 },
+    sent: { count: 20, failed: 10, p95: 200 },
+    received: { count: 1000, failed: 100, p95: 2 },
+  });
+  const view = dashboardView(aggregate, facts);
+  expect(totalItems(view).join(', ')).toBe('2 requests/s, 50.0 % failed, p95 200 ms, 90 received/s, 10.0 % missing, delivery p95 2.00 ms');
+  expect(liveKeyMetrics(view)).toContainEqual(expect.objectContaining({ label: 'Received per second', value: '90', isBad: true }));
 });
 
 it('breaks sockets down by transport', () => {

@@ -50,7 +50,7 @@ describe('the key metrics of a finished run', () => {
   const rows = [request({}), request({ name: 'buy', failed: 50, p95: 900 }), request({ group: 'counted in the first row' })];
 
   it('are the rate, p95 and failure rate of all requests', () => {
-    expect(texts({ requests: { rows, leftOut: 0, total: request({ p95: 700 }) } })).toEqual([
+    expect(texts({ requests: { rows, leftOut: 0, total: request({ count: 200, ratePerS: 20, failed: 50, p95: 700 }) } })).toEqual([
       'Requests per second: 20 (200 in total)',
       'p95 latency: 700 ms (all requests)',
       'Failure rate: 25.0 % (50 failed)',

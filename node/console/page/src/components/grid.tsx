@@ -29,7 +29,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
   const [showsAll, setShowsAll] = useState(false);
   const { columns, rows } = webTable(table);
   const shownRows = showsAll ? rows : rows.slice(0, initialRows);
-  const firstTextColumn = columns.findIndex(({ kind }) => kind === 'text');
+  const firstTextColumn = columns.findIndex(({ kind }) => kind === 'text' || kind === 'prose');
   const nameColumn = Math.max(0, firstTextColumn);
   const nameLength = nameLengthOf(rows.map((cells) => ({ name: cells[nameColumn]?.text ?? '' })));
   const numeric = columns.map(isNumeric);

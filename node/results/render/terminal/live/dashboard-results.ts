@@ -3,6 +3,7 @@
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import { formatMs, formatPercent, formatRate, plural } from '../../../../stats/units.ts';
 import type { DashboardRequest, DashboardTotal } from '../../../aggregate/recent-requests.ts';
+import { sentPartOf } from '../../../aggregate/request-tally.ts';
 import { type DashboardView, RECENT_S } from '../../../schemas/summary-types.ts';
 import { thresholdTable } from '../../view/run.ts';
 import { qualityLines } from '../quality-lines.ts';
@@ -25,14 +26,25 @@ const RECENT_LABEL = `last ${RECENT_S} s`;
 const failedText = ({ failedPerS, ratePerS }: DashboardTotal): string => formatPercent(Math.min(1, failedPerS / ratePerS));
 const p95Text = ({ p95Ms }: DashboardTotal): string => (p95Ms === null ? '-' : formatMs(p95Ms));
 
-export const totalItems = (total: DashboardTotal): string[] => [
-  `${formatRate(total.ratePerS)} requests/s`,
-  `${failedText(total)} failed`,
-  `p95 ${p95Text(total)}`,
-];
+export function totalItems(view: DashboardView): string[] {
+  const sent = sentPartOf(view);
+  const requestItems =
+    sent === undefined ? [] : [`${formatRate(sent.ratePerS)} requests/s`, `${failedText(sent)} failed`, `p95 ${p95Text(sent)}`];
+  return [...requestItems, ...receivedItems(view)];
+}
 
-/** Three lines with a chart of one column per second, or one line where rows are scarce. */
-export function totalSection({ total }: DashboardView, { totals }: DashboardHistory, columns: number, style: Style): DashboardSection {
+const receivedItems = ({ received }: DashboardView): string[] =>
+  received === undefined
+    ? []
+    : [
+        `${formatRate(received.ratePerS - received.failedPerS)} received/s`,
+        `${failedText(received)} missing`,
+        `delivery p95 ${p95Text(received)}`,
+      ];
+
+/** Three lines with a chart of one column per second, or one line where rows are scarce. Without requests, they show the deliveries. */
+export function totalSection(view: DashboardView, { totals }: DashboardHistory, columns: number, style: Style): DashboardSection {
+  const total = view.sent ?? view.total;
   if (total === undefined) return EMPTY;
   const paintFailed = total.failedPerS > 0 ? style.bad : style.bold;
   const seconds = columns - LABEL_WIDTH - VALUE_WIDTH - 4;
@@ -44,12 +56,17 @@ export function totalSection({ total }: DashboardView, { totals }: DashboardHist
     return ` ${padRight(label, LABEL_WIDTH)}${padLeft(paint(value), VALUE_WIDTH)}  ${style.dim(chart)}`.trimEnd();
   };
   const renderThreeLines = (): string[] => [
-    line('requests/s', formatRate(total.ratePerS), ({ ratePerS }) => ratePerS),
+    line(sentPartOf(view) === undefined ? 'messages/s' : 'requests/s', formatRate(total.ratePerS), ({ ratePerS }) => ratePerS),
     line('failed', failedText(total), ({ failedPerS, ratePerS }) => failedPerS / ratePerS, paintFailed),
     line('p95', p95Text(total), ({ p95Ms }) => p95Ms),
   ];
-  const singleLine = ` ${paintFailed(truncate(totalItems(total).join(' · '), columns - 1))}`;
-  return { height: columns < TABLE_COLUMNS_MIN ? 1 : 3, render: (rows) => (rows < 3 ? [singleLine] : renderThreeLines()) };
+  const singleLine = ` ${paintFailed(truncate(totalItems(view).join(' · '), columns - 1))}`;
+  const paintReceived = view.received?.failedPerS ? style.bad : style.dim;
+  const receivedLines = view.sent === undefined ? [] : [` ${paintReceived(truncate(receivedItems(view).join(' · '), columns - 1))}`];
+  return {
+    height: columns < TABLE_COLUMNS_MIN ? 1 : 3 + receivedLines.length,
+    render: (rows) => (rows < 3 ? [singleLine] : [...renderThreeLines(), ...receivedLines].slice(0, rows)),
+  };
 }
 
 /** Drops the colors of a line that is still too wide, because only plain text can be truncated. */

@@ -147,7 +147,7 @@ export function renderPlain(view: DashboardView): string {
   const explanation = PHASES[view.phase].text;
   const parts = [
     `${view.phase} ${clockText(view)}`,
-    ...(view.total === undefined ? [] : [totalItems(view.total).join(', ')]),
+    ...(view.total === undefined ? [] : [totalItems(view).join(', ')]),
     ...(explanation === null ? [] : [explanation]),
     endpointsText(view),
     `nodes ${view.nodesLive}/${view.nodesExpected}`,

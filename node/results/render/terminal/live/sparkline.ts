@@ -18,7 +18,9 @@ export interface DashboardHistory {
 
 export const NO_HISTORY: DashboardHistory = { groups: new Map(), totals: [] };
 
-export function extendHistory(history: DashboardHistory, { groups, total }: DashboardView): DashboardHistory {
+export function extendHistory(history: DashboardHistory, view: DashboardView): DashboardHistory {
+  const { groups } = view;
+  const total = view.sent ?? view.total;
   return {
     groups: new Map(groups.map(({ group, p95Ms }) => [group, [...(history.groups.get(group) ?? []), p95Ms].slice(-SPARK_S)])),
     totals: total === undefined && history.totals.length === 0 ? [] : [...history.totals, total ?? null].slice(-SPARK_S),
