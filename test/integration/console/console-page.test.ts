@@ -7,6 +7,8 @@ import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
+import { reportPage } from '../../../node/results/render/html/report-page.ts';
+import { analysisOf } from '../../support/console/page-analysis.ts';
 import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../../support/console-demo/feed.ts';
@@ -16,6 +18,7 @@ import { needs } from '../../support/prerequisites.ts';
 const chromium = needs('chromium');
 const BUNDLE_BYTES_MAX = 300_000;
 const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
+const LAPTOP = { width: 1280, height: 800 };
 
 let harness: PageHarness;
 
@@ -27,6 +30,16 @@ async function open(
   const { demo, page } = await harness.open(init, { viewport });
   await page.goto(`${demo.url}/${hash}`);
   return { demo, page };
+}
+
+/** Expects four plots on the first screen whose time axes line up. */
+async function expectStackOnFirstScreen(page: Page, plotSelector: string): Promise<void> {
+  const plots = page.locator('.stack').locator(plotSelector);
+  await plots.nth(3).waitFor();
+  const boxes = await plots.evaluateAll((elements) => elements.map((element) => element.getBoundingClientRect().toJSON()));
+  expect(boxes).toHaveLength(4);
+  expect(new Set(boxes.map(({ left, right }) => `${left} ${right}`)).size).toBe(1);
+  expect(boxes[3].bottom).toBeLessThan(LAPTOP.height);
 }
 
 describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromium"), () => {
@@ -71,6 +84,25 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(download.suggestedFilename()).toMatch(/^report-\w+\.html$/);
     expect(readFileSync(await download.path(), 'utf8')).toBe('<h1>a</h1>');
     expect(await page.locator('.loading').count()).toBe(0);
+  });
+
+  it('begins the HTML report with stacked charts, and unfolds a table without problems for printing and links', async () => {
+    const { page, demo } = await harness.open({}, { viewport: LAPTOP });
+    const analysis = analysisOf();
+    const thresholds = analysis.summary.thresholds.map((threshold) => ({ ...threshold, state: 'pass' as const }));
+    const events = [{ atMs: 3000, level: 'warning', kind: 'fault', text: 'kill' } as const];
+    const body = reportPage({ ...analysis, summary: { ...analysis.summary, thresholds, events } });
+    await page.route('**/report.html', (route) => route.fulfill({ contentType: 'text/html', body }));
+    await page.goto(`${demo.url}/report.html`);
+    await expectStackOnFirstScreen(page, 'svg');
+    expect(await page.locator('.stack path.band.bad').count()).toBe(4);
+    const isUnfolded = (): Promise<boolean> => page.locator('#thresholds table').evaluate((table) => table.checkVisibility());
+    await page.emulateMedia({ media: 'print' });
+    expect(await isUnfolded()).toBe(true);
+    await page.emulateMedia({ media: 'screen' });
+    expect(await isUnfolded()).toBe(false);
+    await page.getByRole('link', { name: 'Thresholds' }).click();
+    expect(await isUnfolded()).toBe(true);
   });
 
   it('defaults to the number of nodes that `run` would start', async () => {

@@ -62,6 +62,7 @@ export function analysisOf({ points = 10, stepMs = 1000, nodes = 1, metrics = 2,
       atMs,
       groups: names(groups).map((group) => ({ group, owned: values, active: values, started: values, failed: values })),
       metrics: rollups.map((rollup) => ({ ...rollup, kind: 'trend', perS: values, p50: values, p95: values, p99: values, max: values })),
+      causes: [{ side: 'target', group: text, cause: text, perS: values }],
       hosts: rollups.map(({ metric, unit, group }) => ({
         host: group,
         service: metric,

@@ -2,6 +2,7 @@
 // sections disappear. A component that truncates its content states how much it omitted.
 
 import { formatCount } from '../../../stats/units.ts';
+import { foldLabel } from '../view/folding.ts';
 import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
 import { type Html, type HtmlContent, html, renderHtml } from './html.ts';
 
@@ -18,6 +19,8 @@ export const badge = (tone: HtmlTone, text: HtmlContent): Html => html`<span cla
 export const note = (text: HtmlContent): Html => html`<p class="note">${text}</p>`;
 export const code = (text: string): Html => html`<code>${text}</code>`;
 export const grid = (charts: HtmlContent): HtmlContent => hasContent(charts) && html`<div class="charts">${charts}</div>`;
+/** Stacks charts that have the same x axis, and labels that axis only once. */
+export const stack = (charts: HtmlContent): HtmlContent => hasContent(charts) && html`<div class="stack">${charts}</div>`;
 export const titled = (title: string, body: HtmlContent): HtmlContent => hasContent(body) && html`<h3>${title}</h3>${body}`;
 
 export const banner = (tone: HtmlTone, headline: HtmlContent, body?: HtmlContent): Html =>
@@ -83,4 +86,11 @@ export function modelTable(model: Table, openCount = Number.POSITIVE_INFINITY): 
   const headers = columns.map((column) => `${isNumeric(column) ? '>' : ''}${column.title}`);
   const cells = rows.map((row) => row.map((cell, index) => modelCell(cell, columns[index])));
   return longTable(headers, cells, openCount);
+}
+
+/** Like `modelTable`, but folds a table in which everything is fine. Printing unfolds it, and so does a link to its section. */
+export function foldedIfFine(model: Table, openCount?: number): HtmlContent {
+  const label = foldLabel(model);
+  const content = modelTable(model, openCount);
+  return label === null || model.rows.length === 0 ? content : html`<details class="fine"><summary>${label}</summary>${content}</details>`;
 }

@@ -9,15 +9,16 @@ import { deliveryTable } from '../view/delivery.ts';
 import { locationTable } from '../view/nodes.ts';
 import { overallRequests, requestTable } from '../view/requests.ts';
 import { eventTable } from '../view/run.ts';
-import { code, collapsible, labeledValues, modelTable, note } from './components.ts';
+import { code, collapsible, foldedIfFine, labeledValues, modelTable, note } from './components.ts';
 import { htmlDocument } from './document.ts';
 import { type HtmlContent, html } from './html.ts';
 import { reportContextOf } from './report-context.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
+import { loadSection } from './run-load.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { conversationSection, mediaSection } from './run-metrics.ts';
-import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { changesSection, faultsSection, thresholdsSection, verdictSection } from './run-outcome.ts';
 
 function requestsSection({ summary }: Analysis): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
@@ -27,7 +28,7 @@ function requestsSection({ summary }: Analysis): HtmlContent {
 function deliverySection({ summary }: Analysis): HtmlContent {
   const explanation =
     'Delivered is the fraction of the expected time in which a stream was usable. A stream has stopped if it was lost and did not recover.';
-  return summary.delivery !== undefined && [modelTable(deliveryTable(summary.delivery), 20), note(explanation)];
+  return summary.delivery !== undefined && [foldedIfFine(deliveryTable(summary.delivery), 20), note(explanation)];
 }
 
 function locationsSection({ summary }: Analysis): HtmlContent {

@@ -17,15 +17,21 @@ function breakdown(dimension: string, failureRows: readonly FailureRow[]): HtmlC
   );
 }
 
+/** Draws one line for each cause. A run without errors has a line at zero, with gaps where nothing was measured. */
+export function errorChart(view: ReportContext): HtmlContent {
+  const { targetTotal, generatorTotal } = view.summary.errors;
+  const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
+  const lines = [...causes].map(([name, columns]) => view.line(name, sumColumns(columns.map(({ perS }) => perS))));
+  const zeros = view.timeline.atMs.map(() => 0);
+  return timeChart(view, 'Errors per second', 'count', targetTotal + generatorTotal === 0 ? [view.line('no errors', zeros)] : lines);
+}
+
 export function failuresSection(view: ReportContext): HtmlContent {
   const { errors, run } = view.summary;
   if (errors.targetTotal + errors.generatorTotal === 0)
     return run.durationMs > 0 && note('No errors from the target or the load generator.');
   const { byCause, byType, byRegion, byNode } = view.failures;
-  const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
-  const lines = [...causes].map(([name, columns]) => view.line(name, sumColumns(columns.map(({ perS }) => perS))));
   return [
-    timeChart(view, 'Errors per second', 'count', lines),
     grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
     titled('Examples', modelTable(errorTable(errors), 8)),
   ];

@@ -8,7 +8,7 @@ import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-ty
 import { hostTable } from '../view/faults.ts';
 import { byImportance, nodeTable } from '../view/nodes.ts';
 import type { ChartLine } from './chart.ts';
-import { collapsible, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
+import { collapsible, foldedIfFine, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { formatPeriod, gallery, isExternalSource, type ReportContext, timeChart } from './report-context.ts';
 import { missingList } from './run-outcome.ts';
@@ -49,7 +49,7 @@ export function generatorSection(view: ReportContext): HtmlContent {
     grid(charts),
     nodeSource !== undefined && collapsible('By node', sourceCharts(view, nodeSource, NODE_CHARTS_MAX)),
     titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),
-    titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
+    titled('Nodes', foldedIfFine(nodeTable(nodes.toSorted(byImportance)), 12)),
   ];
 }
 

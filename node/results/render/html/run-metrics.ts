@@ -5,7 +5,7 @@ import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { conversationProblemTable, conversationTable } from '../view/conversation.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../view/metrics.ts';
 import { pictureTable } from '../view/pictures.ts';
-import { collapsible, modelTable, note, titled } from './components.ts';
+import { collapsible, foldedIfFine, modelTable, note, titled } from './components.ts';
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 
@@ -26,7 +26,7 @@ export function conversationSection(view: ReportContext): HtmlContent {
   const explanation = `The members of a meeting take turns to send a short mark, which the others must hear. Results are ${groups.note}.`;
   return (
     groups.rows.length > 0 && [
-      modelTable(groups, 20),
+      foldedIfFine(groups, 20),
       note(explanation),
       titled(problems.title, modelTable(problems, 12)),
       gallery(view.metrics.filter(isConversationMetric), (metricSummary) => qualityChart(view, metricSummary)),
@@ -34,20 +34,33 @@ export function conversationSection(view: ReportContext): HtmlContent {
   );
 }
 
-export function mediaSection(view: ReportContext): HtmlContent {
+/** Returns the scores first, and then the rates. */
+function mediaMetrics(view: ReportContext): MetricSummary[] {
   const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
-  const media = view.metrics
+  return view.metrics
     .filter((metric) => isMediaMetric(metric) && !isConversationMetric(metric))
     .sort((left, right) => rank(left) - rank(right));
+}
+
+/** Draws the scores of all groups. For media without a score, such as HLS, it draws the first media metric. */
+export function mainQualityChart(view: ReportContext): Html | null {
+  const scores = view.quality.filter(({ unit }) => unit === 'mos');
+  const lines = scores.map(({ name, tags, atMs, values }) => ({ name: `${tags.group ?? ''} ${name}`, x: atMs, y: values }));
+  const [first] = mediaMetrics(view);
+  return timeChart(view, 'Media quality', 'mos', lines, 'mean score') ?? (first === undefined ? null : qualityChart(view, first));
+}
+
+export function mediaSection(view: ReportContext): HtmlContent {
+  const media = mediaMetrics(view);
   const [streams, browsers] = [worstStreamTable(view.summary), browserTable(view.summary)];
   const transports = transportTable(view.summary);
   const pictures = pictureTable(view.summary.pictures);
   return [
-    titled(`${pictures.title} ${pictures.note}`, modelTable(pictures)),
+    titled(`${pictures.title} ${pictures.note}`, foldedIfFine(pictures)),
     titled(transports.title, modelTable(transports)),
     gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
     metricsContent(media),
     collapsible(`${streams.title}: ${streams.note}`, modelTable(streams)),
-    titled(`${browsers.title}: ${browsers.note}`, modelTable(browsers)),
+    titled(`${browsers.title}: ${browsers.note}`, foldedIfFine(browsers)),
   ];
 }

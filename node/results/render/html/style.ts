@@ -16,9 +16,12 @@ export const STYLE = html`<style>
 } }
 * { box-sizing: border-box; print-color-adjust: exact; }
 body {
-  max-width: 1200px; margin: 0 auto; padding: 32px 24px; background: var(--bg); color: var(--text); overflow-wrap: break-word;
+  max-width: 1200px; margin: 0 auto; padding: 16px 24px; background: var(--bg); color: var(--text); overflow-wrap: break-word;
   font: 14px/1.45 system-ui, -apple-system, "Segoe UI", Roboto, "Noto Sans", sans-serif; font-variant-numeric: tabular-nums;
 }
+header { display: flex; flex-wrap: wrap; align-items: baseline; gap: 0 16px; }
+header > * { min-width: 0; }
+header .note { flex-basis: 100%; margin: 0; }
 h1 { margin: 0; font-size: 28px; }
 h2 { margin: 0 0 12px; font-size: 18px; }
 h3 { margin: 24px 0 4px; font-size: 14px; }
@@ -32,6 +35,8 @@ a:hover { text-decoration: underline; }
 nav { display: flex; flex-wrap: wrap; gap: 4px 14px; margin: 12px 0; font-size: 12px; }
 section { margin: 16px 0; padding: 20px; background: var(--card); border: 1px solid var(--border); border-radius: 10px; }
 summary { padding: 4px 0; cursor: pointer; }
+:target > .fine::details-content { content-visibility: visible; }
+:target > .fine > summary { list-style: none; pointer-events: none; }
 code, pre { font: 12.5px/1.5 ui-monospace, Menlo, Consolas, monospace; }
 pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-space: pre-wrap; }
 .note, dt, small, th, .legend, .axis, .plot { color: var(--dim); font-weight: 400; }
@@ -42,6 +47,9 @@ pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-spa
 .calm { color: var(--dim); --soft: var(--calm-soft); }
 .badge { padding: 2px 8px; background: var(--soft); border-radius: 10px; font-size: 12px; font-weight: 600; white-space: nowrap; }
 .banner { margin: 12px 0; padding: 12px 16px; background: var(--soft); border-left: 4px solid; border-radius: 6px; }
+#verdict > h2 { position: absolute; clip-path: inset(50%); }
+#verdict > h2 + .banner { margin-top: 0; }
+.banner .note { margin-bottom: 0; }
 .banner > strong { font-size: 20px; }
 .banner > div { color: var(--text); }
 .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 8px; margin: 12px 0; }
@@ -74,7 +82,7 @@ td.n { white-space: nowrap; }
 figure { min-width: 0; margin: 12px 0; }
 .charts > figure { display: grid; grid-row: span 3; grid-template: subgrid / minmax(0, 1fr); }
 figcaption { font-size: 13px; font-weight: 600; }
-.plot { position: relative; height: 176px; margin: 16px 20px 24px 0; font-size: 11px; }
+.plot { position: relative; height: 176px; margin: 16px 20px 24px var(--gutter); font-size: 11px; }
 .plot span { position: absolute; white-space: nowrap; }
 .y span { right: calc(100% + 6px); transform: translateY(50%); }
 .x span { top: calc(100% + 6px); transform: translateX(-50%); }
@@ -101,6 +109,17 @@ i.band { height: 10px; background: currentColor; opacity: .3; }
 .legend i.points { width: 8px; height: 8px; background: currentColor; border-radius: 50%; }
 .legend i.mark { width: 0; height: 12px; border-left: 2px dotted; }
 .legend i.heat { width: 48px; height: 10px; background: linear-gradient(to right, var(--calm-soft), var(--c0)); }
+.events { display: contents; }
+.stack .plot { height: 64px; margin-left: 10ch; }
+.stack figure:not(:last-child) .events, .stack .y span:not(:first-child, :last-child) { display: none; }
+@media (min-width: 900px) {
+  .stack { position: relative; padding-bottom: 36px; }
+  .stack figure { display: grid; grid-template: auto 1fr / 320px minmax(0, 1fr); margin: 0; }
+  .stack .plot { grid-area: 1 / 2 / 3; contain: size; height: auto; min-height: 60px; margin-block: 9px; }
+  .stack .legend { margin: 0; }
+  .stack .events { position: absolute; right: 20px; bottom: 0; display: flex; gap: 14px; }
+  .stack figure:not(:last-child) .x { display: none; }
+}
 @media screen and (max-width: 600px) {
   body { padding: 16px 8px; }
   header, nav { padding: 0 12px; }

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { scaleOf, timeAxis, unitAxis } from '../../../../../node/results/render/html/axis.ts';
 import { chart } from '../../../../../node/results/render/html/chart.ts';
-import { table } from '../../../../../node/results/render/html/components.ts';
+import { foldedIfFine, table } from '../../../../../node/results/render/html/components.ts';
 import { renderHtml } from '../../../../../node/results/render/html/html.ts';
 import { reportContextOf } from '../../../../../node/results/render/html/report-context.ts';
 import { reportPage } from '../../../../../node/results/render/html/report-page.ts';
@@ -73,6 +73,16 @@ describe('the HTML report', () => {
     const analysis = analysisOf();
     const view = reportContextOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
     expect(view.line('', [9, 1, 2, 3]).y).toEqual([null, 1, 2, null, 3]);
+  });
+
+  it.each([
+    [{ text: '0' }, true],
+    [{ text: '1', tone: 'bad' }, false],
+    [{ text: '1', tone: 'warn' }, false],
+    [{ text: '-' }, false],
+  ] as const)('folds a table only if everything was measured and is fine: %j', (cell, isFolded) => {
+    const content = foldedIfFine({ columns: [{ title: 'failed' }], rows: [[{ text: '0' }], [cell]] });
+    expect(renderHtml(content).includes('<details')).toBe(isFolded);
   });
 
   it('states how many rows a table omitted', () => {
