@@ -12,7 +12,7 @@ import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
-import type { ClientFaultKind, ExpectedUse, HeldConnections } from '../plan/scenario-types.ts';
+import type { ClientFaultKind, ExpectedUse, HeldConnections, TraceContextOptions } from '../plan/scenario-types.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
@@ -103,6 +103,8 @@ export interface EndpointType<Options = unknown> {
   readonly iterates?: boolean;
   /** Requires that the endpoints also call `context.iterations.end`. */
   readonly iterationPlan?: (options: Options) => IterationPlan;
+  /** True if the type passes `GroupContext.traceContext` to its clients. */
+  readonly sendsTraceContext?: boolean;
   /** True if a session may be a task that ends by itself. A handover then gives it time to do so. */
   readonly mayEndItself?: boolean;
   /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
@@ -203,6 +205,8 @@ export interface GroupContext<Options> {
   readonly log?: ((text: string) => void) | undefined;
   /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
   readonly trace?: Trace | undefined;
+  /** Present if requests carry a `traceparent` header. Pass it to `loadConnectionSettings`. */
+  readonly traceContext?: TraceContextOptions | undefined;
 }
 
 export interface EndpointFactory {

@@ -18,13 +18,15 @@ export interface ErrorFields {
   readonly code?: string;
   /** The TLS library's explanation of a failed handshake. */
   readonly tlsError?: string;
+  /** The W3C `traceparent` header of the request. */
+  readonly traceparent?: string;
 }
 
 /** Counts an error under a short stable cause, with one example for the report. */
 export type ReportError = (cause: string, example: string, fields?: ErrorFields) => void;
 
-/** Keeps all fields together within the 512 characters that a window allows for one text. */
-const FIELD_LENGTH_MAX = { address: 120, request: 120, code: 50, tlsError: 120 } as const;
+/** Keeps the fields that occur together within the 512 characters that a window allows for one text. */
+const FIELD_LENGTH_MAX = { address: 120, request: 120, code: 50, tlsError: 120, traceparent: 55 } as const;
 
 /** Returns the known fields of an untrusted object, truncated. Unknown fields and stages, which a later release may add, are dropped. */
 export function boundedFields(fields: Readonly<Partial<Record<keyof ErrorFields, unknown>>>): ErrorFields {
@@ -35,3 +37,11 @@ export function boundedFields(fields: Readonly<Partial<Record<keyof ErrorFields,
   });
   return { ...(stage && { stage }), ...Object.fromEntries(texts) };
 }
+
+/** Returns undefined without a valid `traceparent`. A user's own header can be any text. */
+export const traceIdOf = (fields: ErrorFields | undefined): string | undefined =>
+  fields?.traceparent?.match(/^[\da-f]{2}-([\da-f]{32})-[\da-f]{16}-[\da-f]{2}$/)?.[1];
+
+/** Whether the request asked the target to record its trace, which is the lowest bit of the flags. */
+export const hasSampledTrace = (fields: ErrorFields | undefined): boolean =>
+  fields?.traceparent !== undefined && Number.parseInt(fields.traceparent.slice(-2), 16) % 2 === 1;

@@ -181,6 +181,11 @@ export interface ValidMeetings {
 
 export const meetingCalls = (calls: ValidMeetings['provision'] | undefined): readonly MeetingCall[] => [calls ?? []].flat();
 
+export interface TraceContextOptions {
+  /** The fraction of traces that have the sampled flag, from 0 to 1. */
+  readonly sampling: number;
+}
+
 export interface ValidPolicies {
   readonly onNodeLoss: NodeLossPolicy;
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
@@ -224,6 +229,8 @@ export interface ValidScenario {
   readonly thresholds: readonly Threshold[];
   /** Absent without a warm-up, so that the plan hash of such a scenario does not depend on this field. */
   readonly warmUpMs?: number;
+  /** Absent unless the scenario sets it, for the same reason. */
+  readonly traceContext?: TraceContextOptions;
   /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
   readonly faultSchedule?: FaultSchedule;
   readonly policies: ValidPolicies;

@@ -36,6 +36,7 @@ export interface EndpointKind {
   readonly names?: readonly string[];
   readonly clientFaults?: readonly ClientFaultKind[];
   readonly iterates?: boolean;
+  readonly sendsTraceContext?: boolean;
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   costMillicores(options: any): number;
   // biome-ignore lint/suspicious/noExplicitAny: as above.

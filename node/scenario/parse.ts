@@ -44,6 +44,7 @@ import { checkRun, checkWarmUp } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { withoutUnusedTcpLinks } from './validate/tcp-links.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
+import { traceContextWarnings } from './validate/trace-context.ts';
 import { withVerificationCost } from './validate/verification-cost.ts';
 import { checkUnverifiedThresholds, checkVerifiedMeetings, validMeetingsOf } from './validate/verified-meetings.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
@@ -175,6 +176,8 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   const [setup, teardown] = (['setup', 'teardown'] as const).map((hook) => checkHook(state, hook, state.tree[hook], context));
   const { groups, emitted } = groupsOf(state, context);
   state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
+  const traceContext = section('traceContext', scalarSections.traceContext);
+  if (traceContext && state.findings.length === 0) state.warnings.push(...traceContextWarnings(groups, inputs.kinds));
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
@@ -206,6 +209,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     groups: withoutUnusedTcpLinks(run.groups, faults),
     thresholds,
     ...(warmUpMs ? { warmUpMs } : {}),
+    ...(traceContext && { traceContext }),
     ...(faultSchedule ? { faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,

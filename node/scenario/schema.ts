@@ -488,6 +488,12 @@ export const scalarSections = {
     .describe('Random seed. The same seed and file produce the same arrivals, session lengths, pauses, think times and random values.'),
   policies: policiesSchema.prefault({}).describe('How the run reacts when a node fails.'),
   tags: labelsSchema.default({}).describe('Tags added to every sample of the run and to its summary.'),
+  traceContext: z
+    .strictObject({
+      sampling: percentageSchema.describe('Percentage of the requests that ask the target to record their trace, such as `1%`.'),
+    })
+    .optional()
+    .describe('Sends a W3C `traceparent` header with every HTTP request and WebSocket handshake of the built-in clients.'),
   shards: z
     .strictObject({
       endpoints: z

@@ -4,7 +4,7 @@
 // "other", and reported. What thresholds select is never affected (overflow.ts). Secrets are redacted here, when a
 // series is resolved and when an example is kept, so recording a sample does no such work.
 
-import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
+import { boundedFields, type ErrorFields, hasSampledTrace } from '../base/error-fields.ts';
 import { NO_REDACTION, type Redactor } from '../base/redactor.ts';
 import {
   createHistogram,
@@ -216,8 +216,11 @@ function countError(store: Store, side: ErrorCount['side'], group: string, rawCa
     key = `${side}:${recordedCause}`;
   }
   const found = causes.get(key);
-  if (found !== undefined) found.count += 1;
-  else {
+  if (found !== undefined) {
+    found.count += 1;
+    // Only a sampled trace can be found in the user's tracing system.
+    if (hasSampledTrace(fields) && !hasSampledTrace(found.fields)) Object.assign(found, sampleOf(store, example, fields));
+  } else {
     causes.set(key, { side, group, cause: recordedCause, count: 1, ...sampleOf(store, example, fields) });
   }
 }

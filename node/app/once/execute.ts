@@ -53,7 +53,16 @@ export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutco
   const plainTypes = await loadWorkerTypes();
   const types = new Map([...plainTypes].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
-  const ready = await setUpWorker(setup, { types, statistics, redactor, clock: timers, wallNowMs, health, onGeneratorError: () => {} });
+  const ready = await setUpWorker(setup, {
+    types,
+    statistics,
+    redactor,
+    clock: timers,
+    wallNowMs,
+    health,
+    onGeneratorError: () => {},
+    samplesEveryTrace: true,
+  });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget, runValues, setupData } = ready.value;
   const parts = groups.flatMap((group) => group.parts);

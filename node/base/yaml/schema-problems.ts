@@ -203,6 +203,7 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
 /** Hints for maps that are often mistakenly written as a single value. */
 const MINIMAL_MAP_HINTS = new Map<unknown, string>([
   ['register', 'write register: {}, or remove it'],
+  ['traceContext', 'write traceContext: { sampling: 1% }'],
   ['pin', "write pin: { digits: '1234#' }"],
 ]);
 
@@ -217,7 +218,7 @@ const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hin
 });
 
 const percentageHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
-  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1)))
+  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut|sample|sampling)$/.test(String(path.at(-1)))
     ? 'write it as a percentage: 2%'
     : undefined;
 

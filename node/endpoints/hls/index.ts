@@ -102,6 +102,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  traceContext,
 }: GroupContext<HlsOptions>): Promise<ClientFactory<PlayerControls>> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
@@ -113,7 +114,7 @@ async function prepare({
     wallNowMs,
     admitTarget,
     trace,
-    link: loadConnectionSettings(options, readFile),
+    link: loadConnectionSettings(options, readFile, traceContext),
   });
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {
@@ -139,5 +140,6 @@ export const endpointType: EndpointType<HlsOptions> = {
     options: { ...options, before: withoutThinkTimes(options.before), repeat: false },
     notJoined: 'playback did not start',
   }),
+  sendsTraceContext: true,
   prepare,
 };

@@ -70,6 +70,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  traceContext,
 }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const journey = compileJourney(options, recorder, readFile);
@@ -79,7 +80,7 @@ async function prepare({
   if (options.proxy !== undefined) admitTarget(options.proxy);
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
   const socketMetrics = createSocketMetrics(recorder);
-  const connectionSettings = loadConnectionSettings(options, readFile);
+  const connectionSettings = loadConnectionSettings(options, readFile, traceContext);
   const transport = createHttpTransport({
     clock,
     admitTarget,
@@ -146,5 +147,6 @@ export const endpointType: EndpointType<HttpOptions> = {
   iterates: true,
   iterationPlan: (options) => ({ ...iterationPlanOf(options), intervalMsMin: iterationIntervalMsMin(options) }),
   once: journeyOnce,
+  sendsTraceContext: true,
   prepare,
 };

@@ -180,5 +180,6 @@ export const endpointType: EndpointType<ScriptOptions> & { readonly clients: (op
     endsItself: true,
     notJoined: 'the iteration did not complete',
   }),
+  sendsTraceContext: true,
   prepare,
 };

@@ -82,6 +82,7 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  traceContext,
   plan,
 }: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
@@ -92,12 +93,14 @@ async function prepare({
     ...shared,
     options: stream,
     series: createHlsSeries(recorder),
-    link: loadConnectionSettings(stream, readFile),
+    link: loadConnectionSettings(stream, readFile, traceContext),
   });
   const group: ViewerGroup = {
     hlsGroup,
     socketGroup:
-      socket === undefined ? null : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile) }),
+      socket === undefined
+        ? null
+        : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile, traceContext) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };
@@ -126,5 +129,6 @@ export const endpointType: EndpointType<ViewerOptions> = {
   uplinkBps: ({ socket }) => UPLINK_BPS + (socket === undefined ? 0 : sendingBps(socket)),
   connections,
   once,
+  sendsTraceContext: true,
   prepare,
 };

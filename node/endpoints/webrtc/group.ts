@@ -59,13 +59,13 @@ export async function prepareWebrtcGroup(
   context: GroupContext<WebrtcOptions>,
   onPair: (quality: PairQuality) => void,
 ): Promise<WebrtcGroup> {
-  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
+  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace, traceContext } = context;
   const { signaling, signalingOptions, capabilities, subscription } = webrtcBehaviorOf(options);
   const sends = loadPublishProfile(options, scenarioFolder);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile);
+  const link = loadConnectionSettings(options, readFile, traceContext);
   const metricsOf = (name: string): RequestMetrics => ({
     add({ ended, dueMs, endMs }, isExpected) {
       if (ended !== 'interrupted') series.request(name, ended === 'answered' ? endMs - dueMs : null, isExpected === false);

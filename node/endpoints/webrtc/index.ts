@@ -99,5 +99,6 @@ export const endpointType: EndpointType<WebrtcOptions> = {
   costMillicores,
   expectedUse: (options) => ({ millicores: costMillicores(options) * MEASURED_COST_FACTOR }),
   uplinkBps,
+  sendsTraceContext: true,
   prepare,
 };

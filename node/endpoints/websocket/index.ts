@@ -52,10 +52,11 @@ async function prepare({
   admitTarget,
   scenarioFolder,
   trace,
+  traceContext,
   plan,
 }: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile);
+  const link = loadConnectionSettings(options, readFile, traceContext);
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const transport = createHttpTransport({
     clock,
@@ -110,5 +111,6 @@ export const endpointType: EndpointType<WebsocketOptions> = {
   },
   once: (options, stayMs) =>
     sessionOnce({ ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after) }, stayMs),
+  sendsTraceContext: true,
   prepare,
 };

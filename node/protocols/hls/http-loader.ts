@@ -7,7 +7,7 @@ import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
 import { REDIRECT_STATUSES } from '../http/redirect.ts';
-import { describeResponse, requestErrorOf } from '../http/request-error.ts';
+import { describeResponse, requestErrorOf, traceFields } from '../http/request-error.ts';
 import type { ReadThrottle } from '../http/transport/read-throttle.ts';
 import type { HttpTransport } from '../http/transport/transport.ts';
 import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
@@ -149,7 +149,7 @@ export class HttpLoader implements HlsLoader {
     const { side, cause, example, fields } =
       defect === null
         ? requestErrorOf(label, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
-        : { side: 'target', cause: defect.cause, example: `${label}: ${defect.detail}`, fields: {} };
+        : { side: 'target', cause: defect.cause, example: `${label}: ${defect.detail}`, fields: traceFields(response) };
     series.error(cause);
     if (side === 'target') fail(cause, example, { ...fields, request: name });
     else reportGeneratorError(cause, example);

@@ -9,6 +9,7 @@ import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
 import { traceRequest, traceResponse } from './trace.ts';
+import { continueTrace, startTrace, traceparentIn, withTraceparent } from './trace-context.ts';
 import { type CertificateOwner, type ConnectionSettings, settingsFor } from './transport/connection-settings.ts';
 import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
 import type { ReadThrottle } from './transport/read-throttle.ts';
@@ -74,6 +75,7 @@ export class HttpClient implements ExchangeOwner {
     const { transport, cookies } = this.#init;
     const { origin } = request;
     this.#request = request;
+    const redirectedTrace = redirects > 0 ? this.#exchange.generatedTraceparent : undefined;
     if (this.#exchange.isAbandoned) this.#exchange = new HttpExchange(transport.clock, this);
     const exchange = this.#exchange;
     const deadlineMs = dueMs + timeoutMs;
@@ -84,9 +86,15 @@ export class HttpClient implements ExchangeOwner {
     if (!transport.isAdmitted(origin)) return exchange.refuse(request, options);
     transport.sweeper.add(exchange);
     const headers = cookies === null ? request.headers : withCookies(request.headers, request, cookies, options.nowMs);
+    const { traceContext } = transport.link;
+    if (traceContext !== undefined) {
+      const own = traceparentIn(headers);
+      exchange.traceparent = own ?? (redirectedTrace === undefined ? startTrace(traceContext) : continueTrace(redirectedTrace));
+      exchange.generatedTraceparent = own === undefined ? exchange.traceparent : undefined;
+    }
     const dispatcher = transport.connections.dispatcherOf(this.#connections, origin);
     if (transport.trace !== undefined) {
-      traceRequest(transport.trace, request, headers);
+      traceRequest(transport.trace, request, withTraceparent(headers, exchange.traceparent));
       // The trace shows every body. One that would only be counted is not subject to the limits of shared memory.
       if (body !== 'text') Object.assign(options, { body: 'text', memory: null });
     }

@@ -73,6 +73,9 @@ export class HttpExchange implements HttpResponse {
   ended: RequestEnd = 'refused';
   request = noRequest;
   redirects = 0;
+  traceparent: string | undefined;
+  /** The same, unless the user set it. The connection adds it, so that the cached encoding of the other headers stays valid. */
+  generatedTraceparent: string | undefined;
   status = 0;
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;

@@ -19,7 +19,7 @@ import type { CookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
 import { emptyListOf, missingItemFieldOf, renderRequest } from './render.ts';
-import { requestErrorOf } from './request-error.ts';
+import { requestErrorOf, traceFields } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
 import type { HttpTransport } from './transport/transport.ts';
@@ -435,7 +435,10 @@ export class HttpSession implements RequestObserver {
       isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked);
       if (!passed && !(check.needsBody && problem !== null))
-        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, { request: name });
+        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, {
+          request: name,
+          ...traceFields(response),
+        });
     }
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
@@ -451,7 +454,7 @@ export class HttpSession implements RequestObserver {
         // After an unexpected status or an unreadable body, a missing value is not a separate error.
         if (problem !== null || !this.#isExpected) continue;
         const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(compiled, response)}`;
-        this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
+        this.#context.fail(`capture-failed:${capture.name}`, example, { request: name, ...traceFields(response) });
       } else {
         this.#captured[capture.key] = value;
         this.#context.noteValue?.(capture.key, value);
@@ -469,7 +472,7 @@ export class HttpSession implements RequestObserver {
       this.#recordCheck(check, passed, event);
       if (passed) continue;
       const example = `${name} sent the event: ${this.#excerptEvent(event.text, response)}`;
-      this.#context.fail(`check-failed:${check.name}`, example, { request: name });
+      this.#context.fail(`check-failed:${check.name}`, example, { request: name, ...traceFields(response) });
     }
     return isRight;
   }

@@ -26,6 +26,10 @@ export class StreamError extends Error {
   }
 }
 
+/** A request that was never sent has no trace to look for. */
+export const traceFields = ({ traceparent, sentMs }: HttpResponse): ErrorFields =>
+  traceparent === undefined || Number.isNaN(sentMs) ? {} : { traceparent };
+
 export function requestFields(name: string, { request, sentMs }: HttpResponse): ErrorFields & { readonly address: string } {
   const { origin } = request;
   return { stage: Number.isNaN(sentMs) ? 'connect' : 'response', address: origin.slice(origin.indexOf('//') + 2), request: name };
@@ -39,7 +43,7 @@ export function requestErrorOf(
 ): RequestError {
   const { ended, status, endMs, dueMs } = response;
   const isArriving = (ended === 'timeout' || ended === 'interrupted') && response.isArriving(endMs, IN_FLIGHT_MS);
-  const fields = { ...requestFields(name, response), ...(isArriving && { stage: 'body' as const }) };
+  const fields = { ...requestFields(name, response), ...traceFields(response), ...(isArriving && { stage: 'body' as const }) };
   if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
   const label = `${name} at ${fields.address}`;
   if (response.error instanceof StreamError)

@@ -60,6 +60,8 @@ export interface HttpResponse {
   readonly request: HttpRequest;
   /** Number of redirects that led to this request. */
   readonly redirects: number;
+  /** The request's `traceparent` header, which contains its trace ID. Undefined without `traceContext`. */
+  readonly traceparent?: string | undefined;
   /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;

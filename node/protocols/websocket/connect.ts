@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { withCookies } from '../http/cookies.ts';
+import { startTrace, traceparentIn, withTraceparent } from '../http/trace-context.ts';
 import { linuxCalls } from '../media/udp/linux-calls.ts';
 import type { ReassemblyBudget } from './codec/websocket.ts';
 import { cookieUrlOf, type WebSocketConnectionGroup, type WebSocketConnectionInit, type WebSocketConnector } from './connection.ts';
@@ -71,7 +72,13 @@ export function handshakeConnectorFor(kind: WebSocketClientKind, group: WebSocke
   const { clock, trace, subprotocols } = group;
   const client = clientOf(kind, group);
   const connect = trace === undefined ? client : traceHandshake(client, trace, subprotocols);
-  return (init, listener) => connect(withJarCookies(init, clock), listener);
+  return (init, listener) => connect(withTraceContext(withJarCookies(init, clock), group), listener);
+}
+
+function withTraceContext(init: WebSocketConnectionInit, { link: { traceContext } }: WebSocketConnectionGroup): WebSocketConnectionInit {
+  if (traceContext === undefined) return init;
+  const traceparent = traceparentIn(init.headers) ?? startTrace(traceContext);
+  return { ...init, traceparent, headers: withTraceparent(init.headers, traceparent) };
 }
 
 export function withJarCookies(init: WebSocketConnectionInit, clock: Clock): WebSocketConnectionInit {

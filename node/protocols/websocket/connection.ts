@@ -38,6 +38,8 @@ export interface WebSocketConnectionInit {
   readonly url: string;
   /** Headers of the upgrade request, as alternating names and values. */
   readonly headers: readonly string[];
+  /** The value of that header, which the connector sets if the scenario has `traceContext`. */
+  readonly traceparent?: string;
   /** Replaces the group's settings, for a user with its own certificate. */
   readonly link?: ConnectionSettings;
   readonly tcpLink?: ImpairedLink | undefined;
@@ -183,7 +185,7 @@ export function statusFailure(
     side: 'target',
     cause: `status-${status}`,
     example: `the WebSocket handshake returned ${status}${bodySuffix(body, headers, secrets)}`,
-    fields: { stage: 'upgrade', address },
+    fields: { stage: 'upgrade', address, ...(init.traceparent && { traceparent: init.traceparent }) },
     retryAfterMs: retryAfterMs(headers),
     // The body is copied because its buffer belongs to the connection.
     response: { status, headers, body: Buffer.from(body.subarray(0, EXCERPT_SOURCE_BYTES)) },

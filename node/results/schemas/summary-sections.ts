@@ -24,6 +24,7 @@ export const errorsSummarySchema = named(
           request: text('Request name.').optional(),
           code: text('Error code of the system or the TLS library.').optional(),
           tlsError: text('Error message of the TLS library.').optional(),
+          traceparent: text('W3C `traceparent` header of the request, if the scenario has `traceContext`.').optional(),
         })
         .describe('Structured details of the example.')
         .optional(),

@@ -92,6 +92,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly admitTarget: TargetAllowlist;
   readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
+  readonly traceContext?: GroupContext<unknown>['traceContext'];
   readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
@@ -183,6 +184,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     health,
     log: init.log,
     runId: init.runId,
+    traceContext: init.traceContext,
     plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

@@ -10,7 +10,7 @@ import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
-import type { MeetingCall } from '../../plan/scenario-types.ts';
+import type { MeetingCall, TraceContextOptions } from '../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
@@ -35,6 +35,7 @@ export interface ProvisionInit {
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
   readonly trace?: Trace | undefined;
+  readonly traceContext?: TraceContextOptions | undefined;
   /** A request was sent but not answered, so the target may have carried it out. */
   readonly onUnanswered?: ((meeting: number, problem: string) => void) | undefined;
 }
@@ -145,7 +146,8 @@ function createCaller(init: ProvisionInit, options: MeetingCall): Caller {
   // An empty `json:` means no body here.
   const call = compileRequest({ ...options, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
-  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(options, readFile) } as const;
+  const link = loadConnectionSettings(options, readFile, init.traceContext);
+  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link } as const;
   const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
   let nextAtMs = 0;
 

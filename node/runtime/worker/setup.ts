@@ -35,6 +35,8 @@ export interface WorkerSetupDependencies {
   /** Returns the operator's commands so far. Absent outside a swarm. */
   readonly scalesNow?: () => readonly ScaleCommand[];
   readonly log?: (text: string) => void;
+  /** Overrides the sampling rate of a scenario with `traceContext`. */
+  readonly samplesEveryTrace?: boolean;
   readonly onGeneratorError: (cause: string) => void;
 }
 
@@ -57,26 +59,28 @@ export async function setUpWorker(
   const files = createBundleFiles(scenarioFolder);
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...dependencies.types.values()], files });
   if (!parsed.ok) return parsed;
-  dependencies.statistics.protect(selectorsOf(parsed.value));
+  const overridesSampling = dependencies.samplesEveryTrace && parsed.value.traceContext !== undefined;
+  const scenario = overridesSampling ? { ...parsed.value, traceContext: { sampling: 1 } } : parsed.value;
+  dependencies.statistics.protect(selectorsOf(scenario));
   const { redactor } = dependencies;
-  const { secrets } = parsed.value;
+  const { secrets } = scenario;
   for (const value of secrets.values) redactor.add(value);
   withholdFromPrograms(secrets);
   dependencies.statistics.redactWith(redactor, createTagRedactor(redactor, new Map(secrets.tagValues)));
   const admitTarget = createAdmission(targets);
-  const runValues = createRunValues(parsed.value, dependencies.wallNowMs, runId);
+  const runValues = createRunValues(scenario, dependencies.wallNowMs, runId);
   const groups: WorkerGroup[] = [];
   const workerLevels: LevelCounts = { active: 0, activePeak: 0 };
   const setupData = new SetupData(redactor, secrets.setup);
   const { statistics, clock, wallNowMs, health, onGeneratorError } = dependencies;
-  const plan = dependencies.scalesNow && createLivePlan(parsed.value, dependencies.scalesNow);
+  const plan = dependencies.scalesNow && createLivePlan(scenario, dependencies.scalesNow);
   const initOf = (group: ValidGroup, type: EndpointType): GroupInit => ({
     group,
     type,
     clients: (group.clients ?? []).map(({ name, type, behavior }) => ({ name, kind: dependencies.types.get(type)!, options: behavior })),
-    seed: parsed.value.seed,
+    seed: scenario.seed,
     runValues,
-    countEndpoints: () => slotCountOf(parsed.value, group),
+    countEndpoints: () => slotCountOf(scenario, group),
     statistics,
     redactor,
     secretNames: new Set(secrets.references[group.name]),
@@ -89,14 +93,15 @@ export async function setUpWorker(
     plan,
     log: dependencies.log,
     runId,
-    selectors: selectorsOf({ ...parsed.value, ...secrets.unredacted }),
+    traceContext: scenario.traceContext,
+    selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
     setupData: () => setupData.result.groups[group.name]?.data,
     workFolder,
     scenarioFolder,
     onGeneratorError,
   });
   await resolveTargetNames(targets, clock, statistics.tagged({}));
-  for (const group of parsed.value.groups) {
+  for (const group of scenario.groups) {
     const type = dependencies.types.get(runnerTypeOf(group));
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
     try {
@@ -113,7 +118,7 @@ export async function setUpWorker(
       health: { taint: () => {}, socketDrops: () => {} },
       workerLevels: { active: 0, activePeak: 0 },
     });
-  return ok({ scenario: parsed.value, groups, admitTarget, runValues, setupData, prepareUnmeasured });
+  return ok({ scenario, groups, admitTarget, runValues, setupData, prepareUnmeasured });
 }
 
 /** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */

@@ -42,10 +42,10 @@ export class HttpService {
   readonly #constantFields: readonly string[] | undefined;
 
   constructor(group: ScriptGroup) {
-    const { options, recorder, clock, admitTarget, scenarioFolder, trace } = group.context;
+    const { options, recorder, clock, admitTarget, scenarioFolder, trace, traceContext } = group.context;
     const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
     if (options.proxy !== undefined) admitTarget(options.proxy);
-    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)));
+    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), traceContext);
     const metrics = createSocketMetrics(recorder);
     this.transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, metrics, trace });
     this.routes = new Routes(group, (tagged, name, method) => ({

@@ -4,6 +4,7 @@
 import { getCiphers, type SecureContext } from 'node:tls';
 import type { Problem, Result } from '../../../base/errors.ts';
 import type { LinkOptions } from '../../../plan/http-call-schema.ts';
+import type { TraceContextOptions } from '../../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { FileReader } from '../request-body.ts';
 import {
@@ -34,6 +35,8 @@ export interface ConnectionSettings {
   readonly http2: boolean | 'prior-knowledge';
   /** Set if each user has its own client certificate. Use it through `settingsFor`. */
   readonly userContextOf?: (values: TemplateValues) => SecureContext | null;
+  /** Present if requests and WebSocket handshakes carry a `traceparent` header. */
+  readonly traceContext?: TraceContextOptions | undefined;
 }
 
 export interface CertificateOwner {
@@ -74,8 +77,10 @@ function userContexts(tls: TlsOptions, readFile: FileReader): NonNullable<Connec
 export function loadConnectionSettings(
   { insecureTls = false, tls = {}, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
   readFile: FileReader,
+  traceContext?: TraceContextOptions,
 ): ConnectionSettings {
   return {
+    traceContext,
     isVerified: !insecureTls,
     secureContext: secureContextOf(sharedTlsOptions(tls), readFile),
     ...(hasUserCertificates(tls) && { userContextOf: userContexts(tls, readFile) }),

@@ -20,6 +20,7 @@ import {
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
+import { TRACEPARENT } from '../trace-context.ts';
 import type { HttpRequest } from '../types.ts';
 import type { ForwardProxy } from './connection-settings.ts';
 import { lookupWaitMs } from './dial.ts';
@@ -116,7 +117,9 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     }
     this.#exchange = exchange;
     this.#request = request.body !== undefined && isChunked(request.headers) ? { ...request, body: chunkedBody(request.body) } : request;
-    this.#head = head;
+    const traceparent = exchange.generatedTraceparent;
+    // The field goes before the empty line that ends the head.
+    this.#head = traceparent === undefined ? head : `${head.slice(0, -2)}${TRACEPARENT}: ${traceparent}\r\n\r\n`;
     const isStale = this.#socket !== null && this.#init.nowMs() - this.#idleSinceMs > this.#idleMsMax;
     if (isStale) this.#closeSocket();
     if (this.#socket !== null) this.#send(this.#socket);

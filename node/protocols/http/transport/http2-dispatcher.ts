@@ -197,7 +197,11 @@ class Http2ClientConnection {
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
     this.#isSpent = !this.#init.keepAlive;
-    stream.id = this.#client.request({ method, path, scheme: this.#scheme, authority: this.#authority, fields, body: chunks }, stream);
+    const traceparent = exchange.generatedTraceparent;
+    stream.id = this.#client.request(
+      { method, path, scheme: this.#scheme, authority: this.#authority, fields, traceparent, body: chunks },
+      stream,
+    );
   }
 
   cancel(id: number): void {

@@ -7,6 +7,7 @@ import type { BodyReader, HttpExchange } from '../../http/exchange.ts';
 import { describeResponse, requestErrorOf, requestFields } from '../../http/request-error.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
 import { traceRequest, traceResponse } from '../../http/trace.ts';
+import { withTraceparent } from '../../http/trace-context.ts';
 import type { HttpResponse } from '../../http/types.ts';
 import { type ConnectFailure, type PendingHandshake, pendingAt, type WebSocketConnectionInit } from '../connection.ts';
 import { targetFailure } from './failures.ts';
@@ -52,15 +53,14 @@ export class TransportClient {
     const { headers, cookies } = this.#init;
     const request = httpRequestOf(described, headers);
     const nowMs = clock.nowMs();
-    // The trace shows the messages instead of the body, because it can mask their secrets only without the framing.
-    if (trace !== undefined)
-      traceRequest(
-        trace,
-        { ...request, body: undefined },
-        cookies ? withCookies(request.headers, request, cookies, nowMs) : request.headers,
-      );
     const options = { timeoutMs, redirectsMax: REDIRECTS_MAX, body: 'beginning', expect: SUCCESS } as const;
-    return this.#client.send(request, nowMs, options, reader).then((response) => {
+    const pending = this.#client.send(request, nowMs, options, reader);
+    if (trace !== undefined) {
+      const fields = cookies ? withCookies(request.headers, request, cookies, nowMs) : request.headers;
+      // The trace shows the messages instead of the body, because it can mask their secrets only without the framing.
+      traceRequest(trace, { ...request, body: undefined }, withTraceparent(fields, this.response.traceparent));
+    }
+    return pending.then((response) => {
       const failure = this.#failureOf(described, response);
       const isTraced = response.ended !== 'interrupted' && (reader === null || failure !== null);
       if (trace !== undefined && isTraced) traceResponse(trace, response as HttpExchange);

@@ -5,7 +5,7 @@ import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../../stats/units.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { byTrouble, locationTable, nodeTable } from '../view/nodes.ts';
-import { errorTable, eventTable } from '../view/run.ts';
+import { errorTable, eventTable, traceText } from '../view/run.ts';
 import { omittedLines, type TerminalPage } from './page.ts';
 import { sectionHeading, sectionLines, tableLines } from './sections.ts';
 import { displayWidth, truncate, wrap } from './text.ts';
@@ -21,6 +21,7 @@ interface Cause {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
+  readonly trace: string;
   readonly groups: string[];
   count: number;
 }
@@ -28,8 +29,8 @@ interface Cause {
 /** Sums each cause over all groups, and sorts by count in descending order. The example comes from the group with the most errors. */
 function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   const merged = new Map<string, Cause>();
-  for (const { side, group, cause, count, example } of causes) {
-    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, groups: [], count: 0 };
+  for (const { side, group, cause, count, example, fields } of causes) {
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, trace: traceText(fields), groups: [], count: 0 };
     merged.set(`${side} ${cause}`, found);
     found.count += count;
     found.groups.push(group);
@@ -45,13 +46,13 @@ export function compactErrorLines({ errors, load }: Summary, page: TerminalPage)
   const shown = causes.slice(0, COMPACT_CAUSES_SHOWN);
   const countWidth = formatCount(shown[0]?.count ?? 0).length;
   const room = truncateAt - countWidth - 8;
-  const lines = shown.flatMap(({ side, cause, example, groups, count }) => {
+  const lines = shown.flatMap(({ side, cause, example, trace, groups, count }) => {
     const name = truncate(sanitizeLine(cause), room);
     const inGroups =
       load.groups.length > 1 ? ` in ${truncatedList(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
     const locations = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
     const [first = '', ...rest] = wrap(sanitizeLine(example), room);
-    const exampleLines = [first, truncate(rest.join(' '), room)].filter((line) => line !== '');
+    const exampleLines = [first, truncate(rest.join(' '), room), trace && `trace ID ${trace}`].filter((line) => line !== '');
     return [
       `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${locations}`,
       ...exampleLines.map((line) => `    ${' '.repeat(countWidth)}  ${style.dim(line)}`),

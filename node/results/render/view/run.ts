@@ -1,5 +1,6 @@
 // The tables and totals that describe a run as a whole: thresholds, load, errors, events, files, artifacts and cost.
 
+import { type ErrorFields, hasSampledTrace, traceIdOf } from '../../../base/error-fields.ts';
 import {
   formatBytes,
   formatCount,
@@ -90,6 +91,19 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
   };
 }
 
+/** Names the trace of an error's example. It is empty if there is none. */
+export function traceText(fields: ErrorFields | undefined): string {
+  const traceId = traceIdOf(fields);
+  return traceId === undefined ? '' : `${traceId}${hasSampledTrace(fields) ? '' : ' (not sampled)'}`;
+}
+
+const TRACE_COLUMN = {
+  title: 'trace ID',
+  short: '',
+  kind: 'text',
+  cell: ({ fields }: ErrorsSummary['causes'][number]) => traceText(fields),
+} as const;
+
 export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummary): TableSection {
   const totals = [
     ...(targetTotal > 0 ? [`${formatCount(targetTotal)} from the target`] : []),
@@ -105,6 +119,7 @@ export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummar
       { title: 'side', short: '', kind: 'text', cell: ({ side }) => sideCell(side) },
       { title: 'group', short: '', kind: 'text', tone: 'name', cell: ({ group }) => group },
       { title: 'example', short: '', kind: 'prose', isFlexible: true, tone: 'dim', cell: ({ example }) => example },
+      ...(causes.some(({ fields }) => traceIdOf(fields)) ? [TRACE_COLUMN] : []),
     ]),
   };
 }

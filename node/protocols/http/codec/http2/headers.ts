@@ -14,6 +14,8 @@ export interface Http2RequestHead {
   readonly path: string;
   /** Alternating lower-case names and values. */
   readonly fields: readonly string[];
+  /** It never repeats, so it stays out of the cached block and the dynamic table. */
+  readonly traceparent?: string | undefined;
 }
 
 /** Fields that HTTP/2 forbids or expresses differently (RFC 9113, 8.2.2 and 8.3.1), or that are computed here. */
@@ -47,7 +49,7 @@ export class RequestHeaderEncoder {
   }
 
   /** `bodyBytes` is null if there is no body. */
-  encode({ method, scheme, authority, path, fields }: Http2RequestHead, bodyBytes: number | null): Buffer {
+  encode({ method, scheme, authority, path, fields, traceparent }: Http2RequestHead, bodyBytes: number | null): Buffer {
     if (this.#cachedFields.fields !== fields) this.#cachedFields = readFields(fields);
     const cached = this.#cachedFields;
     const leadingFields: HeaderField[] = [
@@ -57,6 +59,7 @@ export class RequestHeaderEncoder {
       [':path', path],
     ];
     if (bodyBytes !== null || METHODS_WITH_BODY.has(method)) leadingFields.push(['content-length', String(bodyBytes ?? 0)]);
+    if (traceparent !== undefined) leadingFields.push(['traceparent', traceparent]);
     // Encoded first, because they may change the dynamic table that the other fields refer to.
     const leadingBlock = this.#encoder.encode(leadingFields, (name) => (name === ':authority' ? 'indexed' : 'not-indexed'));
     const { changes } = this.#encoder;
