@@ -13,6 +13,7 @@ import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
 import type { ClientFaultKind, ExpectedUse, HeldConnections, TraceContextOptions } from '../plan/scenario-types.ts';
+import type { AttemptReporter } from '../stats/attempt-rows.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
@@ -294,7 +295,7 @@ export interface SessionIterations {
   readonly rng: Rng;
 }
 
-export interface EndpointContext extends SecretKeeper {
+export interface EndpointContext extends AttemptReporter, SecretKeeper {
   readonly endpointIndex: number;
   readonly sessionIndex: number;
   /**

@@ -17,13 +17,16 @@ const RATE_RATIO_MIN = 10;
 const divergence = (observed: number, expected: number): number =>
   observed * Math.log(observed / expected) + (observed === 1 ? 0 : (1 - observed) * Math.log((1 - observed) / (1 - expected)));
 
-/** Returns the keys that have nearly all events, at most half of the keys. Keys without exposure are ignored. */
-export function concentratedKeys<Key>(counts: ReadonlyMap<Key, ExposedCount>): Key[] {
+/**
+ * Returns the keys that have nearly all events, at most half of the keys. Keys without exposure are ignored. If there are
+ * such keys, `evidence` is the negative logarithm of the p-value.
+ */
+export function concentrationOf<Key>(counts: ReadonlyMap<Key, ExposedCount>, significance: number): { keys: Key[]; evidence: number } {
   const ranked = [...counts].filter(([, { exposure }]) => exposure > 0).sort(([, a], [, b]) => b.count / b.exposure - a.count / a.exposure);
   const totalCount = ranked.reduce((sum, [, { count }]) => sum + count, 0);
   const totalExposure = ranked.reduce((sum, [, { exposure }]) => sum + exposure, 0);
-  if (ranked.length < 2 || totalCount === 0) return [];
-  let best = { size: 0, evidence: -Math.log(SIGNIFICANCE) };
+  if (ranked.length < 2 || totalCount === 0) return { keys: [], evidence: 0 };
+  let best = { size: 0, evidence: -Math.log(significance) };
   let count = 0;
   let exposure = 0;
   for (const [index, [, added]] of ranked.slice(0, Math.ceil(ranked.length / 2)).entries()) {
@@ -35,5 +38,7 @@ export function concentratedKeys<Key>(counts: ReadonlyMap<Key, ExposedCount>): K
     const evidence = totalCount * divergence(count / totalCount, exposure / totalExposure) - size * Math.log(ranked.length);
     if (evidence > best.evidence) best = { size, evidence };
   }
-  return ranked.slice(0, best.size).map(([key]) => key);
+  return { keys: ranked.slice(0, best.size).map(([key]) => key), evidence: best.evidence };
 }
+
+export const concentratedKeys = <Key>(counts: ReadonlyMap<Key, ExposedCount>): Key[] => concentrationOf(counts, SIGNIFICANCE).keys;

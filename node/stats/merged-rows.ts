@@ -2,6 +2,7 @@
 // its group and the group's size, so that a reader of stored windows can check that a group is complete. The marker is
 // not a metric; the aggregate and the outputs skip it.
 
+import { ATTEMPT_ROW } from './attempt-rows.ts';
 import { isMachineRow } from './machine-rows.ts';
 import { SESSION_ROW } from './session-rows.ts';
 import type { Series, Window } from './stats-types.ts';
@@ -32,4 +33,4 @@ export const isMerged = (window: Window): boolean => groupPositionOf(window) !==
 
 /** In a merged window, an additive series is the sum over the group and does not describe the window's own node. */
 export const isAdditive = (series: Series): boolean =>
-  series.data.kind !== 'gauge' && !isMachineRow(series) && series.metric !== SESSION_ROW.meetings;
+  series.data.kind !== 'gauge' && !isMachineRow(series) && series.metric !== SESSION_ROW.meetings && series.metric !== ATTEMPT_ROW.all;

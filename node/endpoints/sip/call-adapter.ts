@@ -50,6 +50,10 @@ export class SipCallAdapter implements TransferCall {
     return this.#sdp.streams;
   }
 
+  get route() {
+    return this.direction === 'out' ? (this.#call as SipOutgoingCall).route : undefined;
+  }
+
   get listener(): CallListener | null {
     return this.#listener;
   }

@@ -18,6 +18,7 @@ import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, PeerInit, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import { transportLabels } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
@@ -473,6 +474,8 @@ export class Visit implements SignalingHost {
     this.client.close();
     this.#closePeers();
     if (failure !== null) this.#report(failure);
+    const isCounted = failure === null ? this.#hasJoined : failure.side !== 'generator';
+    if (isCounted) this.#init.context.countAttempt?.('call', failure !== null, { labels: transportLabels(this.#transport) });
     if (this.#hasJoined) series.dropped.add(failure !== null);
     else if (failure !== null) {
       series.joinFailed.add(true);

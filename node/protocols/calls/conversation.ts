@@ -510,6 +510,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#outcome = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
     if (side === 'generator') this.#expectations.close();
+    else this.#context.countAttempt?.('call', true, this.#call.route);
     reportCallError({ cause, detail, fields, side }, this.#group.series, this.#context);
   }
 
@@ -547,6 +548,7 @@ export class Conversation<C extends Call> implements CallListener {
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
     else {
       series.callFailed[this.#direction].add(end.kind === 'failed');
+      if (end.kind !== 'failed') this.#context.countAttempt?.('call', false, this.#call.route);
       if (this.#direction === 'out') this.#group.expectedRejections?.rate.add(this.#isRejected);
     }
     if (end.kind !== 'failed' && (this.#hungUpMs ?? clock.nowMs()) - this.#answeredMs < MEDIA_CALL_MS_MIN) this.#expectations.suspend();

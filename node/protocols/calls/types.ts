@@ -6,6 +6,7 @@
 // logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { MeetingMember } from '../meetings/member.ts';
 import type { CallExpectations } from './call-expectations.ts';
@@ -52,6 +53,8 @@ export interface IncomingCallHandler<C extends Call = Call> {
 export interface Call {
   readonly direction: 'out' | 'in';
   readonly media: CallMedia;
+  /** The servers that have handled the call, if they are known. */
+  readonly route?: AttemptRoute | undefined;
   /** Must be called immediately after the call is placed or received. Events are never emitted synchronously from a method call. */
   listen(listener: CallListener): void;
   /** Holds or resumes the call. `done` is called when the peer has accepted or rejected the request. */

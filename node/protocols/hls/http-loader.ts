@@ -3,6 +3,7 @@
 
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { ReportError } from '../../base/error-fields.ts';
+import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
@@ -29,6 +30,7 @@ export interface HttpLoaderContext {
   readonly tcpLink?: ImpairedLink | undefined;
   readonly delayMs: number;
   readonly memory: BodyMemoryBudget;
+  readonly attempts?: AttemptReporter;
   readonly fail: ReportError;
   readonly reportGeneratorError: (cause: string, example: string) => void;
 }
@@ -84,6 +86,7 @@ export class HttpLoader implements HlsLoader {
     // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
     if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
+    if (isOk && !isRangeIgnored) this.#context.attempts?.countAttempt?.('request', false, response.route);
     if (ended === 'failed') this.#reportError(name, response, defect);
     if (isRangeIgnored)
       this.#reportError(name, response, {
@@ -151,8 +154,9 @@ export class HttpLoader implements HlsLoader {
         ? requestErrorOf(label, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
         : { side: 'target', cause: defect.cause, example: `${label}: ${defect.detail}`, fields: traceFields(response) };
     series.error(cause);
-    if (side === 'target') fail(cause, example, { ...fields, request: name });
-    else reportGeneratorError(cause, example);
+    if (side !== 'target') return reportGeneratorError(cause, example);
+    this.#context.attempts?.countAttempt?.('request', true, response.route);
+    fail(cause, example, { ...fields, request: name });
   }
 }
 

@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
+import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { redirectedRequest } from './redirect.ts';
@@ -72,6 +73,7 @@ const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], 
 export class HttpExchange implements HttpResponse {
   ended: RequestEnd = 'refused';
   request = noRequest;
+  route: AttemptRoute | undefined;
   redirects = 0;
   traceparent: string | undefined;
   /** The same, unless the user set it. The connection adds it, so that the cached encoding of the other headers stays valid. */
@@ -161,6 +163,7 @@ export class HttpExchange implements HttpResponse {
     this.#memory = memory;
     this.request = request;
     this.redirects = redirects;
+    this.route = undefined;
     this.status = 0;
     this.httpVersion = '1.1';
     this.error = null;
@@ -279,9 +282,10 @@ export class HttpExchange implements HttpResponse {
   }
 
   /** Records that the request is being sent. `transfer` can abort it. */
-  sent(transfer: AbortableTransfer): void {
+  sent(transfer: AbortableTransfer, route?: AttemptRoute): void {
     if (!this.#isOpen) return transfer.abort(new Error('aborted before it was sent'));
     this.#transfer = transfer;
+    this.route = route;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
   begin(status: number, fields: () => IncomingHttpHeaders, atMs = this.#clock.nowMs()): void {

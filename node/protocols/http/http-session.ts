@@ -10,6 +10,7 @@ import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Rng } from '../../base/rng.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
+import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { DigestAuthenticator } from './auth.ts';
 import { type CheckedResponse, lazyJson, type ResponseCheck } from './checks.ts';
@@ -26,7 +27,7 @@ import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
 
 /** The part of an endpoint's context that is needed to make requests. */
-export interface HttpSessionContext extends SecretKeeper {
+export interface HttpSessionContext extends SecretKeeper, AttemptReporter {
   /** Template values other than captures. */
   readonly values: TemplateValues;
   /** Reports an error of the target. */
@@ -289,6 +290,7 @@ export class HttpSession implements RequestObserver {
     const content = this.#runChecksAndCaptures(compiled, response);
     if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right');
     this.#account(this.#isExpected && content === 'right');
+    this.#context.countAttempt?.('request', this.#hasLastFailed, response.route);
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
   }
@@ -382,7 +384,10 @@ export class HttpSession implements RequestObserver {
   #reportFailure(compiled: CompiledRequest, response: HttpResponse): void {
     const { side, cause, example, fields } = requestErrorOf(compiled.name, response, () => this.#describe(compiled, response));
     if (side !== 'target') return this.#reportGeneratorError(cause, example);
-    if (response.ended !== 'answered') this.#account(false);
+    if (response.ended !== 'answered') {
+      this.#account(false);
+      this.#context.countAttempt?.('request', true, response.route);
+    }
     const hint = response.ended === 'answered' ? this.#hint(response) : '';
     // A long body must not push the hint beyond the length that a report keeps.
     this.#context.fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);

@@ -3,6 +3,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { StatusRange } from '../../plan/option-schemas.ts';
+import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 
 /** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
 export interface SplitUrl {
@@ -62,6 +63,8 @@ export interface HttpResponse {
   readonly redirects: number;
   /** The request's `traceparent` header, which contains its trace ID. Undefined without `traceContext`. */
   readonly traceparent?: string | undefined;
+  /** Identifies the connection that the request was sent on, if it was sent. */
+  readonly route?: AttemptRoute | undefined;
   /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;

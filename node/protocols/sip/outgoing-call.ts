@@ -13,6 +13,7 @@ import type { SipCore } from './core.ts';
 import { derivedRequest } from './derived-request.ts';
 import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
 import { EarlyDialogs } from './early-dialogs.ts';
+import { SipCallRoute } from './endpoint/call-route.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import type { SipHop } from './next-hop.ts';
@@ -42,6 +43,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   readonly #init: InviteInit;
   #invite: SipOutgoingRequest;
+  #route: SipCallRoute | undefined;
   #earlyDialogs: EarlyDialogs | null = null;
   /** The tags of the forks that have sent a provisional response. */
   #ringingTags: readonly string[] = [];
@@ -97,7 +99,13 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     return newRequest('INVITE', cseq, lines, contentTypeOf(this.localSdp), this.localSdp, this.startedAtMs);
   }
 
+  get route(): SipCallRoute | undefined {
+    this.#route?.noteNextHop(this.#invite.transaction?.path.remote.host);
+    return this.#route;
+  }
+
   #send(): void {
+    this.#route = new SipCallRoute(this.hopUri);
     const { identity } = this;
     const credentials = identity.credentials('INVITE', this.requestUri, this.localSdp);
     transmit(identity, this, this.#invite, credentials, this);
@@ -118,6 +126,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       return super.onResponse(request, response, atMs);
     }
     const { status } = response;
+    if (this.phase === 'early') this.route?.noteResponse(response);
     if (this.phase !== 'early') this.#onExtra2xx(request, response, atMs);
     else if (status < 200) this.#onProvisional(response, atMs);
     else if (status < 300) this.#onSuccessResponse(request, response, atMs);

@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Trace } from '../../base/trace.ts';
+import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { SipRequest } from './codec/message.ts';
 
@@ -361,6 +362,8 @@ export interface SipCall {
 
 export interface SipOutgoingCall extends SipCall {
   readonly direction: 'out';
+  /** The servers that have handled the latest INVITE. */
+  readonly route: AttemptRoute | undefined;
   /** Sends the answer to a delayed offer in the ACK (RFC 3261, 13.2.1). */
   answerOffer(sdp: string): void;
 }

@@ -5,6 +5,7 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { transportLabels } from '../../stats/attempt-rows.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
@@ -253,9 +254,15 @@ export class ConnectionAttempt implements WebSocketListener {
     this.#drain = null;
     const overdue = end === 'left' ? this.#connection?.overdueSend : undefined;
     if (overdue !== undefined) this.#fail(overdue.cause, overdue.example, overdue.fields);
+    if (!this.#hasFailed && this.hasOpened) this.#count(end === 'lost');
     this.#connection?.destroy();
     this.#session?.close(end === 'left', end === 'over');
     this.#owner.onAttemptEnd(end);
+  }
+
+  #count(hasFailed: boolean): void {
+    const labels = transportLabels(this.#transports?.[0]).concat(this.#connection?.server ?? []);
+    this.#init.context.countAttempt?.('connection', hasFailed, { labels });
   }
 
   #dial(): WebSocketConnection | null {
@@ -290,6 +297,7 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   #fail(cause: string, example: string, fields?: ErrorFields, side: 'target' | 'generator' = 'target'): void {
+    if (!this.#hasFailed && side === 'target') this.#count(true);
     this.#hasFailed = true;
     this.#series.error(cause);
     if (side === 'target') this.#init.context.fail(cause, example, fields);

@@ -9,6 +9,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
 import type { Trace } from '../../base/trace.ts';
+import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { resolverOf } from '../dns/resolver.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
@@ -101,6 +102,8 @@ export const BUFFERED_BYTES_MAX = 1024 * 1024;
 export interface WebSocketConnection {
   /** The transport that is in use or being tried, if the protocol has several. */
   readonly transport?: TransportName | undefined;
+  /** The server that accepted the TCP connection, if it is known. */
+  readonly server?: AttemptLabel | undefined;
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;

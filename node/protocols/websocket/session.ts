@@ -50,6 +50,7 @@ export type WebSocketSessionContext = Pick<
   | 'fail'
   | 'reportGeneratorError'
   | 'joined'
+  | 'countAttempt'
   | 'session'
   | 'tcpLink'
   | 'streamPolicy'

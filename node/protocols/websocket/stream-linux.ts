@@ -58,6 +58,7 @@ class LinuxStream implements ByteStream {
   socket: DialedSocket | null = null;
   /** Set while connecting to a host name. */
   failover: Failover | null = null;
+  address: string | undefined;
   isConnected = false;
   /** True until the first bytes are received. */
   isOpening = true;
@@ -149,6 +150,7 @@ export class LinuxStreams implements ByteStreamFactory {
       return;
     }
     stream.socket = socket;
+    stream.address = address;
     this.#streams[socket.fd] = stream;
     this.#openCount++;
     // A connection to the same machine is established immediately.

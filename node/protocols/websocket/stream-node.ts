@@ -113,6 +113,9 @@ class NodeStream implements ByteStream {
     this.#listener.onEnd(this.#error);
   }
 
+  get address(): string | undefined {
+    return this.#socket?.autoSelectFamilyAttemptedAddresses?.at(-1)?.replace(/:\d+$/, '');
+  }
   get isOver(): boolean {
     return this.#isOver;
   }

@@ -4,6 +4,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../../base/clock.ts';
+import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
 import {
@@ -91,6 +92,10 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
 
   get pending(): PendingHandshake {
     return pendingAt(this.#host, this.#stream.isConnected);
+  }
+  get server(): AttemptLabel | undefined {
+    const { address, isConnected } = this.#stream;
+    return isConnected && address !== undefined ? { dimension: 'server', value: address, scope: this.#host } : undefined;
   }
   get isConnecting(): boolean {
     return this.#opening !== null;

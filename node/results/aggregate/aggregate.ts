@@ -7,6 +7,7 @@
 
 import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } from '../../base/number-set.ts';
 import type { NodeId } from '../../core/messages.ts';
+import { isAttemptRow } from '../../stats/attempt-rows.ts';
 import { keptSample } from '../../stats/error-sample.ts';
 import { createHistogram, type Histogram, mergeEncoded } from '../../stats/histogram.ts';
 import { isMachineRow } from '../../stats/machine-rows.ts';
@@ -18,6 +19,7 @@ import { isSessionRow, SESSION_ROW } from '../../stats/session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from '../../stats/stats-types.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/worst-pairs.ts';
+import { type Attempts, addAttemptRow } from './attempts.ts';
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
 import { addToLocations, type LocationAggregates, type LocationRules } from './locations.ts';
@@ -121,6 +123,8 @@ export interface Aggregate {
   readonly groups: Map<string, GroupTotals>;
   readonly errors: Map<string, ErrorCount>;
   readonly nodeErrors: NodeErrors;
+  /** Absent until a window has counted attempts, which those of earlier releases do not. */
+  attempts?: Attempts;
   readonly timeline: Timeline;
   readonly places: LocationAggregates;
   /**
@@ -280,6 +284,10 @@ function createTotals(metric: string, tags: Tags, kind: Series['data']['kind']):
 function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
   if (isMachineRow(series) || isMergeMarker(series)) return;
   if (isPairSeries(series)) return rankPairSeries(aggregate.worstPairs, series);
+  if (isAttemptRow(series)) {
+    aggregate.attempts ??= new Map();
+    return addAttemptRow(aggregate.attempts, node, series);
+  }
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? PEAK_OF_ALL_GROUPS, series.data.max);

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import { ERROR_STAGES } from '../../base/error-fields.ts';
-import { count, flag, labels, ms, named, nullable, numeric, rows, text } from './builders.ts';
+import { ATTEMPT_UNITS, DIMENSIONS } from '../../stats/attempt-rows.ts';
+import { count, flag, labels, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema, metricValuesSchema } from './metrics.ts';
 
 export const errorsSummarySchema = named(
@@ -11,6 +12,16 @@ export const errorsSummarySchema = named(
   z.strictObject({
     targetTotal: count('Errors attributed to the target.'),
     generatorTotal: count('Errors attributed to the load generator.'),
+    commonFactors: rows('What the failures of a group have in common, beyond chance. Absent if nothing stands out.', {
+      group: text('Group name.'),
+      unit: z.enum(ATTEMPT_UNITS).describe('What one attempt is.'),
+      dimension: z.enum(DIMENSIONS).describe('The kind of the values. A backend is a server behind a SIP proxy.'),
+      values: texts('The addresses, names or meeting indexes that have most of the failures.'),
+      attempts: count('Attempts with these values.'),
+      failures: count('Failed attempts with these values.'),
+      attemptsTotal: count('All attempts of the group.'),
+      failuresTotal: count('All failed attempts of the group.'),
+    }).optional(),
     causes: rows('Errors by cause, most frequent first.', {
       side: z.enum(['target', 'generator']).describe('The side that the error is attributed to.'),
       group: text('Group name.'),

@@ -38,6 +38,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/mi
 import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
+import { commonFactorsOf, commonFactorText } from './common-factors.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
 import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
@@ -186,10 +187,16 @@ const sortedErrors = (aggregate: Aggregate): Summary['errors']['causes'] =>
       right.count - left.count || (`${left.side} ${left.group} ${left.cause}` < `${right.side} ${right.group} ${right.cause}` ? -1 : 1),
   );
 
-function errorsSummary(aggregate: Aggregate): Summary['errors'] {
+function errorsSummary(aggregate: Aggregate, { nodes }: SummaryFacts): Summary['errors'] {
   const causes = sortedErrors(aggregate);
   const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
-  return { targetTotal: total('target'), generatorTotal: total('generator'), causes: causes.slice(0, CAUSES_SHOWN) };
+  const commonFactors = commonFactorsOf(aggregate.attempts, nodes);
+  return {
+    targetTotal: total('target'),
+    generatorTotal: total('generator'),
+    causes: causes.slice(0, CAUSES_SHOWN),
+    ...(commonFactors.length > 0 && { commonFactors }),
+  };
 }
 
 function eventsOf(aggregate: Aggregate, facts: SummaryFacts, thresholds: readonly ThresholdResult[]): EventSummary[] {
@@ -341,7 +348,7 @@ function warmUpSummary(whole: Aggregate, facts: SummaryFacts): Pick<Summary, 'wa
   if (part === null) return { warmUp: { durationMs: facts.warmUpMs } };
   const { aggregate, elapsedMs } = part;
   const { groups, total } = loadSummary(aggregate, facts);
-  const { targetTotal, generatorTotal } = errorsSummary(aggregate);
+  const { targetTotal, generatorTotal } = errorsSummary(aggregate, facts);
   const requests = summarizeRequests(aggregate, facts.types, elapsedMs);
   const delivery = deliverySummary(aggregate, facts.groups);
   const after = {
@@ -425,7 +432,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
   const load = loadSummary(aggregate, facts);
   const gaps = loadGaps(aggregate, facts);
   const integrity = integritySummary(aggregate, facts, gaps);
-  const errors = errorsSummary(aggregate);
+  const errors = errorsSummary(aggregate, facts);
   const losses = plannedLossesOf(facts);
   const missing = missingLoad(aggregate, facts, losses);
   const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
@@ -469,7 +476,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     proxyErrors: proxyErrorsText(aggregate),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     ...loadChangeFacts(facts, load),
-    remarks: notesOf(aggregate, facts, webrtc),
+    remarks: [...(errors.commonFactors ?? []).map(commonFactorText), ...notesOf(aggregate, facts, webrtc)],
   });
   return {
     summaryVersion: SUMMARY_VERSION,

@@ -16,6 +16,7 @@ import type { ClientHost, ClientSession, ClientStart } from '../../protocols/cli
 import type { MeetingHost, MeetingMember } from '../../protocols/meetings/member.ts';
 import type { MeetingCall } from '../../protocols/meetings/types.ts';
 import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
+import type { AttemptRoute, AttemptUnit } from '../../stats/attempt-rows.ts';
 import type {
   AbandonedStay,
   Expectation,
@@ -264,6 +265,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
 
   onCapture(name: string, value: string): void {
     this.#scope.onCapture?.(name, value);
+  }
+
+  countAttempt(unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute): void {
+    this.#scope.group.attempts.count(this.planned, unit, hasFailed, route);
   }
 
   reportScore(media: ScoredMedia, score: number): void {

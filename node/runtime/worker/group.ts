@@ -17,6 +17,7 @@ import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { ITERATIONS_LEFT } from '../../stats/metrics/journey-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
+import { AttemptCounters } from './attempt-counters.ts';
 import { type GroupClient, prepareWithClients } from './client-factories.ts';
 import { FailingRows } from './failing-rows.ts';
 import { GroupIterations } from './iterations.ts';
@@ -58,6 +59,7 @@ export interface WorkerGroup {
   /** Counts across all groups of the worker. */
   readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
+  readonly attempts: AttemptCounters;
   readonly iterations: GroupIterations;
   readonly workCounters: WorkCounters;
   /** Null unless each endpoint keeps one data row. */
@@ -146,6 +148,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     secretNames: init.secretNames,
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
+    attempts: new AttemptCounters(group.name, (text) => init.redactor.values(init.redactor.name(text))),
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,

@@ -1,11 +1,14 @@
 // Tests that every client resolves host names through the shared resolver, with a mock lookup and real sockets.
 
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { ATTEMPT_ROW } from '../../../node/stats/attempt-rows.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, hasErrors, hasJoined, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 vi.mock(import('../../../node/protocols/dns/system-lookup.ts'), async (importOriginal) => {
@@ -76,6 +79,22 @@ describe.each([
     expect(harness.errors()[0]?.cause).toBe('dns');
     expect(JSON.stringify(harness.errors()[0])).toContain(`cannot resolve ${name}: ${reason}`);
   });
+});
+
+it.each<[string, (host: string) => { type: string }]>([
+  ['HTTP', http],
+  ['HLS', (host) => ({ type: 'hls', behavior: { url: `http://${host}/live.m3u8` } })],
+  ['WebSocket', websocket(false)],
+  ['WebSocket over TLS', (host) => ({ type: 'websocket', behavior: { url: `wss://${host}/`, tls: { verify: false } } })],
+])('%s counts its failures by server address', async (name, groupFor) => {
+  const reject: RequestListener = (_, response) => void response.writeHead(500).end();
+  const server = name.endsWith('TLS') ? createTlsServer(selfSigned('pool.test'), reject) : createServer(reject);
+  await once(server.listen(0, '127.0.0.2'), 'listening');
+  onTestFinished(() => void server.close());
+  const harness = await prepare(groupFor(`pool.test:${(server.address() as AddressInfo).port}`));
+  await harness.runUntil(hasErrors(ENDPOINTS));
+  const total = harness.errors().reduce((sum, { count }) => sum + count, 0);
+  expect(harness.metric(ATTEMPT_ROW.by, { dimension: 'server', value: '127.0.0.2' })).toMatchObject({ pass: total, total });
 });
 
 type Target = Awaited<ReturnType<typeof startTarget>>;

@@ -32,10 +32,14 @@ http {
   proxy_set_header Upgrade $http_upgrade;
   proxy_set_header Connection $connection_upgrade;
   proxy_buffering off;
+  split_clients $request_id $luck { 0.5% worst; 9.5% bad; 40% poor; * good; }
+  map $arg_bad:$server_addr:$luck $is_failing { ~:worst$ 1; ~^none:.*:bad$ 1; ~^(.+):\\1:(bad|poor)$ 1; default 0; }
   server {
     ${listenLines.join('\n    ')}
     location / { proxy_pass http://127.0.0.1:${PORTS.origin}; }
     location ~ /static$ { return 200 '{}'; }
+    # With ?bad=ADDRESS, that server fails 50 % and the others 0.5 %. With ?bad=none, all fail 10 %.
+    location ~ /flaky$ { if ($is_failing) { return 500; } return 200 '{}'; }
     location = /reset { internal; return 444; }
   }
   map $request_method:$server_addr $behavior {

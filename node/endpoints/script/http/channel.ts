@@ -109,7 +109,10 @@ export class HttpChannel implements RequestObserver, Resource {
     metrics.add(response, this.isExpected, waitedMs > (recentMaxLatency.ms || IN_FLIGHT_MS));
     if (ended === 'answered') recentMaxLatency.record(waitedMs, endMs);
     if (!this.isExpected && redirection !== 'refused') this.#reportFailure(prepared.route, response, redirection);
-    else if (ended === 'answered' && this.isExpected) this.#session.account(true, prepared.route);
+    else if (ended === 'answered' && this.isExpected) {
+      this.#session.account(true, prepared.route);
+      this.#session.context.countAttempt?.('request', false, response.route);
+    }
   }
 
   #reportFailure(route: HttpRoute, response: HttpResponse, redirection: Redirection): void {
@@ -121,6 +124,7 @@ export class HttpChannel implements RequestObserver, Resource {
       this.failure = session.generatorFailed(error.cause, error.example);
       return;
     }
+    session.context.countAttempt?.('request', true, response.route);
     const redirectLimit = `${name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
     const { cause, example } = redirection === 'too-many' ? { cause: 'redirect-limit', example: redirectLimit } : error;
     this.failure = { cause, example };

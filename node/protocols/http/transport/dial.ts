@@ -4,6 +4,7 @@
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { Resolver } from '../../dns/resolver.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
@@ -89,6 +90,14 @@ export const lookupWaitMs = ({ link, resolver }: Route, origin: string, sinceMs:
 /** Returns the error for a connection to the origin that times out now, if it is still waiting for a name lookup. */
 export const pendingLookupError = ({ link, resolver }: Route, origin: string): Error | null =>
   resolver.pendingError(resolvedHost(link, origin));
+
+const ADDRESS_ORIGIN = /\/\/(\[|[\d.]+(:|$))/;
+
+/** Describes a new connection. Reading its address costs a system call, and only a host name can have several servers. */
+export function attemptRouteOf(socket: Socket, origin: string, { proxy }: ConnectionSettings): AttemptRoute {
+  const address = proxy !== null || ADDRESS_ORIGIN.test(origin) ? undefined : socket.remoteAddress;
+  return { labels: address === undefined ? [] : [{ dimension: 'server', value: address, scope: origin }] };
+}
 
 /** Returns the TLS options for connecting to a target. */
 export const tlsOptionsFor = (settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({

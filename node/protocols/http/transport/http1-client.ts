@@ -5,6 +5,7 @@
 
 import { connect, type Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { DirectSocket, DirectSocketListener } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
@@ -23,7 +24,7 @@ import { SocketReader } from '../socket-reader.ts';
 import { TRACEPARENT } from '../trace-context.ts';
 import type { HttpRequest } from '../types.ts';
 import type { ForwardProxy } from './connection-settings.ts';
-import { lookupWaitMs } from './dial.ts';
+import { attemptRouteOf, lookupWaitMs } from './dial.ts';
 import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
 import type { HttpSockets } from './sockets.ts';
 import { SMALL_BODY_BYTES_MAX, Upload, type UploadListener } from './upload.ts';
@@ -74,6 +75,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   readonly #prefix: string;
   readonly #parser: ResponseParser = new ResponseParser(this);
   #socket: Socket | null = null;
+  #route: AttemptRoute | undefined;
   /** If set, it reads the socket instead of Node, until it hands it back. */
   #direct: DirectSocket | null = null;
   #exchange: HttpExchange | null = null;
@@ -170,7 +172,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     this.#hasReceived = false;
     this.#mayReuse = this.#init.keepAlive;
     if (!this.#hasCompletedResponse) exchange.excludeLookup(lookupWaitMs(this.#init.sockets, this.#init.origin, exchange.dispatchedMs));
-    exchange.sent(this);
+    exchange.sent(this, this.#route);
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
@@ -221,6 +223,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     socket.once('connect', () => {
       this.#connectMs = this.#elapsedSince(startedMs);
       if (this.#socket !== socket) return sockets.adopt(socket, this.#connectMs);
+      this.#route = attemptRouteOf(socket, this.#init.origin, sockets.link);
       if (!tcpLink && throttle === null) this.#direct = sockets.poller?.takeOver(socket, this) ?? null;
       sockets.adopt(socket, this.#connectMs, this.#direct ?? socket);
       this.#send(socket);
@@ -252,6 +255,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   /** Adopts an established connection that has not been used yet. */
   adoptSocket(socket: Socket, reader: SocketReader): void {
     this.#attach(socket);
+    this.#route = attemptRouteOf(socket, this.#init.origin, this.#init.sockets.link);
     this.#hasCompletedResponse = false;
     this.#idleSinceMs = this.#init.nowMs();
     socket.on('session', (session: Buffer) => {

@@ -7,13 +7,14 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { decodeFieldValue, unsendableField } from '../codec/http1.ts';
 import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
 import type { HeaderField } from '../codec/http2/hpack.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { SocketReader } from '../socket-reader.ts';
 import type { HttpRequest } from '../types.ts';
-import { lookupWaitMs } from './dial.ts';
+import { attemptRouteOf, lookupWaitMs } from './dial.ts';
 import { HttpClientError, unsendableRequestError } from './http1-client.ts';
 import type { HttpSockets } from './sockets.ts';
 
@@ -110,6 +111,7 @@ export class Http2Dispatcher implements RequestDispatcher {
     const { sockets } = this.#init;
     const connection = new Http2ClientConnection(socket, reader, {
       ...this.#init,
+      route: attemptRouteOf(socket, this.#init.origin, sockets.link),
       onCapacity: () => this.#drainQueue(),
       onClosed: () => this.#connections.delete(connection),
       onUnprocessed: (unprocessed) => {
@@ -145,6 +147,7 @@ export class Http2Dispatcher implements RequestDispatcher {
 }
 
 interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs' | 'keepAlive'> {
+  readonly route: AttemptRoute;
   readonly onCapacity: () => void;
   readonly onClosed: () => void;
   readonly onUnprocessed: (unprocessed: QueuedRequest) => void;
@@ -192,7 +195,7 @@ class Http2ClientConnection {
     const { method, path, headers: fields, body } = request;
     if (unsendableField(fields) !== undefined || /[\x00-\x20\x7f]/.test(path)) return exchange.fail(unsendableRequestError(request));
     const stream = new Stream(queued, this);
-    exchange.sent(stream);
+    exchange.sent(stream, this.#init.route);
     // The endpoint has already abandoned the request.
     if (exchange.isAbandoned) return;
     const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;

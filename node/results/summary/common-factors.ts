@@ -1,0 +1,109 @@
+// Finds what the failures of a group have in common: a server, a transport, a node, a region or a meeting. Each value's
+// failures are compared with those expected if all values of its scope failed at the same rate. Failures of one user or
+// connection are not independent, so the counts are first reduced to Kish's effective sample size.
+
+import { type AttemptTally, addToTallies, DIMENSIONS, type Dimension, type ScopedTallies } from '../../stats/attempt-rows.ts';
+import { concentrationOf, type ExposedCount } from '../../stats/concentration.ts';
+import { formatCount, formatPercent, truncatedList } from '../../stats/units.ts';
+import type { Attempts, GroupAttempts } from '../aggregate/attempts.ts';
+import type { NodeFacts } from '../aggregate/summary-facts.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+
+type CommonFactor = NonNullable<Summary['errors']['commonFactors']>[number];
+type Nodes = readonly Pick<NodeFacts, 'node' | 'name' | 'labels'>[];
+
+/** For each dimension of each group. */
+const SIGNIFICANCE = 1e-3;
+/** Of all failures of the group, including those whose value is unknown. */
+const EXPLAINED_FRACTION_MIN = 0.5;
+const VALUES_SHOWN = 3;
+/** Evidence that differs by less is equal, apart from rounding. */
+const EVIDENCE_MARGIN = 1e-6;
+
+const sumOf = (tallies: readonly AttemptTally[]): AttemptTally => ({
+  attempts: tallies.reduce((sum, { attempts }) => sum + attempts, 0),
+  failures: tallies.reduce((sum, { failures }) => sum + failures, 0),
+});
+
+function talliesOf({ dimensions }: GroupAttempts, dimension: Dimension, nodes: Nodes): ScopedTallies {
+  if (dimension !== 'node' && dimension !== 'region') return dimensions.get(dimension)?.scopes ?? new Map();
+  const byNode = dimensions.get('node')?.scopes.get('');
+  const scopes: ScopedTallies = new Map();
+  for (const { node, name, labels } of nodes) {
+    const tally = byNode?.get(node);
+    const value = dimension === 'node' ? name : labels.region;
+    if (tally !== undefined && value !== undefined) addToTallies(scopes, '', value, tally);
+  }
+  return scopes;
+}
+
+/**
+ * A backend may identify itself differently when it rejects a call, for example by its private address. About half of
+ * the values then never succeed, although the backends are alike.
+ */
+function isComparable(dimension: Dimension, tallies: readonly AttemptTally[]): boolean {
+  if (tallies.length < 2) return false;
+  if (dimension !== 'backend' && dimension !== 'backend-name') return true;
+  const withoutSuccess = tallies.filter(({ attempts, failures }) => failures === attempts);
+  return withoutSuccess.length <= tallies.length / 3;
+}
+
+function candidateOf(totals: GroupAttempts, dimension: Dimension, nodes: Nodes): { factor: CommonFactor; evidence: number } | null {
+  const scopes = [...talliesOf(totals, dimension, nodes).values()];
+  const designEffect = Math.max(1, totals.squares / totals.failures);
+  const counts = new Map<string, ExposedCount>();
+  for (const scope of scopes) {
+    const tallies = [...scope.values()];
+    if (!isComparable(dimension, tallies)) continue;
+    const ofScope = sumOf(tallies);
+    for (const [value, { attempts, failures }] of scope) {
+      const { count = 0, exposure = 0 } = counts.get(value) ?? {};
+      const expectedFailures = (attempts * ofScope.failures) / ofScope.attempts;
+      counts.set(value, { count: count + failures / designEffect, exposure: exposure + expectedFailures });
+    }
+  }
+  const { keys, evidence } = concentrationOf(counts, SIGNIFICANCE);
+  const named = sumOf(scopes.flatMap((scope) => keys.flatMap((value) => scope.get(value) ?? [])));
+  if (named.failures < totals.failures * EXPLAINED_FRACTION_MIN) return null;
+  const { group, unit, attempts: attemptsTotal, failures: failuresTotal } = totals;
+  const values = keys.sort((left, right) => left.localeCompare(right, 'en', { numeric: true }));
+  return { evidence, factor: { group, unit, dimension, values, ...named, attemptsTotal, failuresTotal } };
+}
+
+/** Returns at most one factor for each group and unit: the one that chance explains least. */
+export function commonFactorsOf(attempts: Attempts | undefined, nodes: Nodes): CommonFactor[] {
+  const failing = [...(attempts ?? [])].filter(([, { failures }]) => failures > 0).sort(([left], [right]) => (left < right ? -1 : 1));
+  return failing.flatMap(([, totals]) => {
+    const candidates = DIMENSIONS.flatMap((dimension) => candidateOf(totals, dimension, nodes) ?? []);
+    const evidenceMax = Math.max(...candidates.map(({ evidence }) => evidence));
+    return candidates.find(({ evidence }) => evidence >= evidenceMax - EVIDENCE_MARGIN)?.factor ?? [];
+  });
+}
+
+const PHRASES: Readonly<Record<Dimension, readonly [relation: string, verb: string]>> = {
+  server: ['went to server', 'received'],
+  backend: ['went to backend', 'received'],
+  'backend-name': ['went to backend', 'received'],
+  transport: ['were assigned to transport', 'had'],
+  node: ['came from node', 'made'],
+  region: ['came from region', 'made'],
+  meeting: ['were in meeting', 'had'],
+};
+
+export function commonFactorText({
+  group,
+  unit,
+  dimension,
+  values,
+  attempts,
+  failures,
+  attemptsTotal,
+  failuresTotal,
+}: CommonFactor): string {
+  const [relation, verb] = PHRASES[dimension];
+  const failureShare = failures === failuresTotal ? 'all' : `${formatPercent(failures / failuresTotal)} of the`;
+  const subject = `${failureShare} ${formatCount(failuresTotal)} failed ${unit}s`;
+  const names = truncatedList(values, VALUES_SHOWN, (rest) => ` and ${rest} more`);
+  const comparison = `which ${verb} ${formatPercent(attempts / attemptsTotal)} of the ${unit}s`;
+  return `${subject} ${relation}${values.length > 1 ? 's' : ''} ${names}, ${comparison} (${group})`;
+}

@@ -1,0 +1,104 @@
+// Counts the attempts and failures of one group in one worker (stats/attempt-rows.ts). A session keeps no state for it.
+
+import { crc32 } from 'node:zlib';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import {
+  ATTEMPT_ROW,
+  type AttemptLabel,
+  type AttemptRoute,
+  type AttemptTally,
+  type AttemptUnit,
+  addToTallies,
+  type Dimension,
+  type ScopedTallies,
+} from '../../stats/attempt-rows.ts';
+import type { Series, Tags } from '../../stats/stats-types.ts';
+
+/** Values per dimension and second, each of which is a row of the window. Attempts with further values count only in the total. */
+const VALUES_MAX = 256;
+/** Further users share a slot, which only makes the summary more cautious. */
+const USER_SLOTS = 16_384;
+
+interface UnitCounts extends AttemptTally {
+  squares: number;
+  readonly dimensions: Map<Dimension, { size: number; readonly scopes: ScopedTallies }>;
+}
+
+function countLabel({ dimensions }: UnitCounts, { dimension, scope = '', value }: AttemptLabel, failures: number): void {
+  const counted = dimensions.get(dimension) ?? { size: 0, scopes: new Map() };
+  const tally = counted.scopes.get(scope)?.get(value);
+  if (tally !== undefined) {
+    tally.attempts += 1;
+    tally.failures += failures;
+  } else if (counted.size < VALUES_MAX) {
+    counted.size += 1;
+    addToTallies(counted.scopes, scope, value, { attempts: 1, failures });
+    dimensions.set(dimension, counted);
+  }
+}
+
+const rateRow = (metric: string, tags: Tags, { attempts, failures }: AttemptTally): Series => ({
+  metric,
+  tags,
+  data: { kind: 'rate', pass: failures, total: attempts },
+});
+
+export class AttemptCounters {
+  readonly #group: string;
+  readonly #redact: (text: string) => string;
+  readonly #units = new Map<AttemptUnit, UnitCounts>();
+  readonly #failuresByRoute = new WeakMap<AttemptRoute, number>();
+  #failuresByUser: Uint32Array | null = null;
+
+  constructor(group: string, redact: (text: string) => string) {
+    this.#group = group;
+    this.#redact = redact;
+  }
+
+  count(user: Pick<PlannedSession, 'endpointIndex' | 'meetingIndex'>, unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute): void {
+    let counts = this.#units.get(unit);
+    if (counts === undefined) {
+      counts = { attempts: 0, failures: 0, squares: 0, dimensions: new Map() };
+      this.#units.set(unit, counts);
+    }
+    const failures = hasFailed ? 1 : 0;
+    counts.attempts += 1;
+    counts.failures += failures;
+    // The square of n + 1 exceeds that of n by 2n + 1.
+    if (hasFailed) counts.squares += 2 * this.#recordFailure(user.endpointIndex, route) + 1;
+    if (route !== undefined) for (const label of route.labels) countLabel(counts, label, failures);
+    // Requests would add a row for every meeting to every window.
+    if (user.meetingIndex >= 0 && unit !== 'request')
+      countLabel(counts, { dimension: 'meeting', value: String(user.meetingIndex) }, failures);
+  }
+
+  /** Returns the number of earlier failures of the user or of the connection, whichever is higher. */
+  #recordFailure(endpointIndex: number, route: AttemptRoute | undefined): number {
+    this.#failuresByUser ??= new Uint32Array(USER_SLOTS);
+    const slot = endpointIndex % USER_SLOTS;
+    const ofUser = this.#failuresByUser[slot] ?? 0;
+    this.#failuresByUser[slot] = ofUser + 1;
+    if (route === undefined) return ofUser;
+    const ofRoute = this.#failuresByRoute.get(route) ?? 0;
+    this.#failuresByRoute.set(route, ofRoute + 1);
+    return Math.max(ofUser, ofRoute);
+  }
+
+  /** Returns the rows since the last call. A scope is never shown and may contain a secret, so only its checksum is sent. */
+  takeRows(): Series[] {
+    const rows: Series[] = [];
+    for (const [unit, counts] of this.#units) {
+      const tags = { group: this.#group, unit };
+      rows.push(rateRow(ATTEMPT_ROW.all, tags, counts));
+      if (counts.squares > 0) rows.push({ metric: ATTEMPT_ROW.squares, tags, data: { kind: 'counter', sum: counts.squares } });
+      for (const [dimension, { scopes }] of counts.dimensions) {
+        for (const [scope, values] of scopes) {
+          const scopeTags = { ...tags, dimension, scope: crc32(scope).toString(36) };
+          for (const [value, tally] of values) rows.push(rateRow(ATTEMPT_ROW.by, { ...scopeTags, value: this.#redact(value) }, tally));
+        }
+      }
+    }
+    this.#units.clear();
+    return rows;
+  }
+}
