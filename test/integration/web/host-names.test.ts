@@ -85,7 +85,7 @@ it.each<[string, (host: string) => { type: string }]>([
   ['HTTP', http],
   ['HLS', (host) => ({ type: 'hls', behavior: { url: `http://${host}/live.m3u8` } })],
   ['WebSocket', websocket(false)],
-  ['WebSocket over TLS', (host) => ({ type: 'websocket', behavior: { url: `wss://${host}/`, tls: { verify: false } } })],
+  ['WebSocket over TLS', (host) => ({ type: 'websocket', behavior: { url: `wss://${host}/`, insecureTls: true } })],
 ])('%s counts its failures by server address', async (name, groupFor) => {
   const reject: RequestListener = (_, response) => void response.writeHead(500).end();
   const server = name.endsWith('TLS') ? createTlsServer(selfSigned('pool.test'), reject) : createServer(reject);

@@ -16,7 +16,7 @@ import { BACKENDS, CLUES, withSipFarm } from './diagnosis/sip-farm.ts';
 
 export const about = 'how often one bad server of four is named, behind DNS and behind Kamailio, and evenly spread failures are not';
 
-const LOAD = { rate: 10, arrivals: 'poisson', shape: [{ step: '100%', for: '20s' }] };
+const LOAD = { rate: 5, arrivals: 'poisson', shape: [{ step: '100%', for: '40s' }] };
 const NONE = 'none';
 const SILENT_FRACTION_MIN = 0.95;
 
@@ -35,15 +35,24 @@ const trialsOf = (count: number, addresses: readonly string[]): Trial[] =>
 
 async function runBehindDns({ folder }: SwarmHarness, trials: readonly Trial[]): Promise<Summary> {
   const groups = trials.map(({ group, bad }, index) => {
-    const request = { url: `http://${HOSTS.several}:${PORTS.plain}/diagnosis/flaky?bad=${bad}` };
+    const request = { url: `http://${HOSTS.several}:${PORTS.plain}/${group}/flaky?bad=${bad}` };
     const requests = Array.from({ length: 1 + (index % 3) }, (_, step) => ({ ...request, name: `step ${step}` }));
-    return [group, { type: 'http', load: LOAD, stay: '1s', behavior: { requests, repeat: 1 } }];
+    return [group, { type: 'http', load: LOAD, stay: '3s', behavior: { requests, repeat: 1 } }];
   });
   const lab = await openWebLab(join(folder, 'dist/quilt-swarm.mjs'));
   try {
     const client = lab.client('diagnosis');
     client.write('test.yaml', JSON.stringify({ name: 'diagnosis', groups: Object.fromEntries(groups) }));
-    return summaryOf(await client.quiltSwarm('run', 'test.yaml', '--nodes', '2', '--workers', '1', '--json'));
+    const summary = summaryOf(await client.quiltSwarm('run', 'test.yaml', '--nodes', '2', '--workers', '1', '--json'));
+    for (const { group, bad } of trials.filter((trial) => trial.bad !== NONE)) {
+      const failed = lab
+        .client(group)
+        .requests()
+        .filter(({ isServed }) => !isServed);
+      const atBadServer = failed.filter(({ serverAddress }) => serverAddress === bad);
+      out(`nginx logged ${atBadServer.length} of ${failed.length} failures at ${bad} (${group})`);
+    }
+    return summary;
   } finally {
     await lab.close();
   }
@@ -55,7 +64,7 @@ const runBehindKamailio = (harness: SwarmHarness, trials: readonly Trial[]): Pro
     const groups = trials.map(({ group, bad }, index) => {
       const clues = bad === NONE ? [...CLUES, 'proxy', 'nothing'] : CLUES;
       const call = `sip:${clues[index % clues.length]}-${bad}@127.0.0.1:${port}`;
-      return [group, { type: 'sip', load: LOAD, stay: '300ms', behavior: { server, call } }];
+      return [group, { type: 'sip', load: LOAD, stay: '3s', behavior: { server, call } }];
     });
     const media = Object.fromEntries(BACKENDS.map((address, index) => [`media${index}`, `${address}:*`]));
     return runOnTwoNodes(harness, { name: 'diagnosis', targets: { server, ...media }, groups: Object.fromEntries(groups) });

@@ -21,8 +21,8 @@ disable_tcp=yes
 listen=udp:127.0.0.1:${port}
 ${['tm', 'sl', 'rr', 'pv', 'siputils', 'cfgutils'].map((name) => `loadmodule "${name}.so"`).join('\n')}
 request_route {
-    if (has_totag()) { if (loose_route() || t_check_trans()) t_relay(); exit; }
     t_check_trans();
+    if (has_totag()) { if (uri != myself && loose_route()) t_relay(); exit; }
     if ($rU =~ "^proxy" && ($RANDOM mod 10) == 0) { sl_send_reply("500", "Overloaded"); exit; }
     record_route();
     $var(backend) = 2 + ($RANDOM mod 4);
