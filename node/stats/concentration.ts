@@ -8,20 +8,27 @@ export interface ExposedCount {
   readonly exposure: number;
 }
 
+export interface ConcentrationCriteria {
+  readonly significance: number;
+  readonly countFractionMin: number;
+  readonly rateRatioMin: number;
+}
+
 /** A live view repeats the test every second, for every cause. */
-const SIGNIFICANCE = 1e-5;
-const COUNT_FRACTION_MIN = 0.8;
-const RATE_RATIO_MIN = 10;
+const LIVE_CRITERIA: ConcentrationCriteria = { significance: 1e-5, countFractionMin: 0.8, rateRatioMin: 10 };
 
 /** The Kullback-Leibler divergence of two Bernoulli distributions. */
 const divergence = (observed: number, expected: number): number =>
   observed * Math.log(observed / expected) + (observed === 1 ? 0 : (1 - observed) * Math.log((1 - observed) / (1 - expected)));
 
 /**
- * Returns the keys that have nearly all events, at most half of the keys. Keys without exposure are ignored. If there are
+ * Returns the keys that have most events, at most half of the keys. Keys without exposure are ignored. If there are
  * such keys, `evidence` is the negative logarithm of the p-value.
  */
-export function concentrationOf<Key>(counts: ReadonlyMap<Key, ExposedCount>, significance: number): { keys: Key[]; evidence: number } {
+export function concentrationOf<Key>(
+  counts: ReadonlyMap<Key, ExposedCount>,
+  { significance, countFractionMin, rateRatioMin }: ConcentrationCriteria,
+): { keys: Key[]; evidence: number } {
   const ranked = [...counts].filter(([, { exposure }]) => exposure > 0).sort(([, a], [, b]) => b.count / b.exposure - a.count / a.exposure);
   const totalCount = ranked.reduce((sum, [, { count }]) => sum + count, 0);
   const totalExposure = ranked.reduce((sum, [, { exposure }]) => sum + exposure, 0);
@@ -33,7 +40,7 @@ export function concentrationOf<Key>(counts: ReadonlyMap<Key, ExposedCount>, sig
     count += added.count;
     exposure += added.exposure;
     const rateOfOthers = (totalCount - count) / (totalExposure - exposure);
-    if (count / totalCount < COUNT_FRACTION_MIN || added.count / added.exposure < RATE_RATIO_MIN * rateOfOthers) continue;
+    if (count / totalCount < countFractionMin || added.count / added.exposure < rateRatioMin * rateOfOthers) continue;
     const size = index + 1;
     const evidence = totalCount * divergence(count / totalCount, exposure / totalExposure) - size * Math.log(ranked.length);
     if (evidence > best.evidence) best = { size, evidence };
@@ -41,4 +48,4 @@ export function concentrationOf<Key>(counts: ReadonlyMap<Key, ExposedCount>, sig
   return { keys: ranked.slice(0, best.size).map(([key]) => key), evidence: best.evidence };
 }
 
-export const concentratedKeys = <Key>(counts: ReadonlyMap<Key, ExposedCount>): Key[] => concentrationOf(counts, SIGNIFICANCE).keys;
+export const concentratedKeys = <Key>(counts: ReadonlyMap<Key, ExposedCount>): Key[] => concentrationOf(counts, LIVE_CRITERIA).keys;

@@ -3,7 +3,7 @@
 // connection are not independent, so the counts are first reduced to Kish's effective sample size.
 
 import { type AttemptTally, addToTallies, DIMENSIONS, type Dimension, type ScopedTallies } from '../../stats/attempt-rows.ts';
-import { concentrationOf, type ExposedCount } from '../../stats/concentration.ts';
+import { type ConcentrationCriteria, concentrationOf, type ExposedCount } from '../../stats/concentration.ts';
 import { formatCount, formatPercent, truncatedList } from '../../stats/units.ts';
 import type { Attempts, GroupAttempts } from '../aggregate/attempts.ts';
 import type { NodeFacts } from '../aggregate/summary-facts.ts';
@@ -13,7 +13,7 @@ type CommonFactor = NonNullable<Summary['errors']['commonFactors']>[number];
 type Nodes = readonly Pick<NodeFacts, 'node' | 'name' | 'labels'>[];
 
 /** For each dimension of each group. */
-const SIGNIFICANCE = 1e-3;
+const CRITERIA: ConcentrationCriteria = { significance: 1e-3, countFractionMin: 2 / 3, rateRatioMin: 5 };
 /** Of all failures of the group, including those whose value is unknown. */
 const EXPLAINED_FRACTION_MIN = 0.5;
 const VALUES_SHOWN = 3;
@@ -62,7 +62,7 @@ function candidateOf(totals: GroupAttempts, dimension: Dimension, nodes: Nodes):
       counts.set(value, { count: count + failures / designEffect, exposure: exposure + expectedFailures });
     }
   }
-  const { keys, evidence } = concentrationOf(counts, SIGNIFICANCE);
+  const { keys, evidence } = concentrationOf(counts, CRITERIA);
   const named = sumOf(scopes.flatMap((scope) => keys.flatMap((value) => scope.get(value) ?? [])));
   if (named.failures < totals.failures * EXPLAINED_FRACTION_MIN) return null;
   const { group, unit, attempts: attemptsTotal, failures: failuresTotal } = totals;
