@@ -17,7 +17,7 @@ const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url
 const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));
 const defaultPath = fileURLToPath(new URL('../docs/scoreboard.png', import.meta.url));
 const VIEWPORT = { width: 1280, height: 2400 };
-/** Margin below the first row of charts. */
+/** Margin below the run controls, which follow the stacked charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
 const CAPTURE_TIME = /^00:2[4-6]\s*\//;
@@ -49,8 +49,8 @@ try {
   const waitForClock = (pattern: RegExp): Promise<void> =>
     page.getByRole('timer').filter({ hasText: pattern }).waitFor({ timeout: 120_000 });
   await waitForClock(CAPTURE_TIME);
-  const chart = await page.locator('.chart').first().boundingBox();
-  const height = chart === null ? VIEWPORT.height : Math.round(chart.y + chart.height + MARGIN_PX);
+  const controls = await page.getByRole('region', { name: 'Run controls' }).boundingBox();
+  const height = controls === null ? VIEWPORT.height : Math.round(controls.y + controls.height + MARGIN_PX);
   await page.screenshot({ path: process.argv[2] ?? defaultPath, clip: { x: 0, y: 0, width: VIEWPORT.width, height } });
   out(`wrote ${process.argv[2] ?? defaultPath}`);
 } finally {

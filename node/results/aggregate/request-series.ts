@@ -12,6 +12,8 @@ export interface RequestSeries {
   readonly failed?: string;
   /** A rate whose false samples are failures. */
   readonly passed?: string;
+  /** The samples are received messages, which are counted apart from requests. */
+  readonly isReceived?: boolean;
 }
 
 /** One sample of the rate for each request, whether it failed or not. */
@@ -24,7 +26,7 @@ export const REQUEST_SERIES: readonly RequestSeries[] = [
   withFailureRate('ws_connecting', 'ws_connect_failed'),
   { latency: 'ws_rtt', attempts: 'ws_msgs_sent', passed: 'ws_rtt_answered', sharedWith: 'ws_step_failed' },
   withFailureRate('ws_step_duration', 'ws_step_failed'),
-  { latency: 'ws_delivery', attempts: 'ws_delivery_ratio', passed: 'ws_delivery_ratio' },
+  { latency: 'ws_delivery', attempts: 'ws_delivery_ratio', passed: 'ws_delivery_ratio', isReceived: true },
   { latency: 'ws_http_req_duration' },
   withFailureRate('webrtc_req_duration', 'webrtc_req_failed'),
   withFailureRate('browser_step_duration', 'browser_step_failed'),

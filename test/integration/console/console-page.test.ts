@@ -57,14 +57,17 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     await expect.poll(() => page.locator('.chart table').first().locator('tbody tr').count()).toBeGreaterThan(5);
   });
 
-  it('leads with the target and the key metrics, live and after the end, and charts throughput first', async () => {
-    const { page, demo } = await open({}, '#/live');
+  it('leads with the target and the key metrics, live and after the end, followed by stacked charts', async () => {
+    const { page, demo } = await open({}, '#/live', LAPTOP);
     const labels = async (): Promise<string[]> => (await page.locator('.key-metrics dt').allTextContents()).slice(0, 3);
     await expect.poll(labels).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
     expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
-    await expect.poll(() => page.locator('.chart h3').first().textContent()).toContain('Requests per second');
+    await expectStackOnFirstScreen(page, '.u-over');
+    const titles = (await page.locator('.chart h3').allTextContents()).slice(0, 5).map((title) => title.trim());
+    expect(titles).toEqual(['Virtual users', 'http_req_duration', 'Failures per second', 'sip_mos, median', 'Requests per second']);
     demo.finish();
     await page.locator('.report').waitFor();
+    await expectStackOnFirstScreen(page, '.u-over');
     expect(await labels()).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
     expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
   });
@@ -105,9 +108,32 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     expect(await isUnfolded()).toBe(true);
   });
 
-  it('defaults to the number of nodes that `run` would start', async () => {
-    const { page } = await open({}, '#/catapult');
+  it('defaults to the number of nodes that `run` would start, and shows the start button without scrolling', async () => {
+    const { page } = await open({}, '#/catapult', LAPTOP);
     await expect.poll(() => page.getByLabel('Nodes').inputValue(), { timeout: 30_000 }).toBe('4');
+    await page.locator('.cm-content').waitFor();
+    const start = page.getByRole('button', { name: 'Start the run' });
+    expect(await start.evaluate((button) => button.getBoundingClientRect().bottom)).toBeLessThan(LAPTOP.height);
+  });
+
+  it('shows a check at 100 % in green, and folds thresholds that are all met except in print', async () => {
+    const { page, demo } = await open({}, '#/live');
+    await page.getByRole('timer').waitFor();
+    const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
+    const check = { ...summary.thresholds[0]!, selector: 'checks', unit: 'percent', state: 'pass', observed: 1 } as const;
+    const floor = { ...check, expression: 'rate>0.98', limit: 0.98 };
+    const thresholds = [floor, { ...check, expression: 'rate>=1', limit: 1 }, { ...check, expression: 'rate==1', limit: 1 }];
+    demo.send({ type: 'report', isOneMachine: true, summary: { ...summary, thresholds } });
+    await page.getByText('3 of 3 met').waitFor();
+    expect(await page.locator('.thresholds .chip.good').count()).toBe(3);
+    const isUnfolded = (): Promise<boolean> => page.locator('.thresholds').evaluate((list) => list.checkVisibility());
+    expect(await isUnfolded()).toBe(false);
+    await page.emulateMedia({ media: 'print' });
+    expect(await isUnfolded()).toBe(true);
+    await page.emulateMedia({ media: 'screen' });
+    const run = { ...summary.run, runId: 'another' };
+    demo.send({ type: 'report', isOneMachine: true, summary: { ...summary, run, thresholds: [{ ...floor, observed: 0.981 }] } });
+    await page.locator('.thresholds .chip.warn').waitFor();
   });
 
   it('shows the request table first, live and in the report, and omits it without requests', async () => {
@@ -124,9 +150,9 @@ describe.skipIf(chromium.isMissing)(chromium.title("the console's page in Chromi
     demo.finish();
     await page.getByText('The run is over').waitFor();
     expect(await rows()).toEqual([
-      'RequestPer secondFailedp95Countp50p99Max',
-      expect.stringMatching(/^list meetings http, viewers6,50015,600 \(0\.40 %\).*3,900,000.*2\.10 s$/),
-      'log in http5000 (0 %)–300,000–––',
+      'RequestCountPer secondFailedp50p95p99Max',
+      expect.stringMatching(/^list meetings http, viewers3,900,0006,50015,600 \(0\.40 %\).*2\.10 s$/),
+      'log in http300,0005000 (0 %)––––',
     ]);
     await page.getByText('holds 3 more names').waitFor();
     const { requests: _, ...withoutRequests } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);

@@ -59,7 +59,7 @@ const announcements = (page: Page): Promise<string[]> => page.evaluate('window.h
 describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen reader'), () => {
   usePageHarness((created) => (harness = created));
 
-  it('Scoreboard: the state first, then problems, controls, groups and thresholds', async () => {
+  it('Scoreboard: the state first, then problems, charts, controls, groups and thresholds', async () => {
     const { demo, page } = await harness.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard'));
     expect(outline(await page.locator('body').ariaSnapshot())).toMatchInlineSnapshot(`
@@ -75,10 +75,33 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
           - region "Current run":
             - heading "Current run" [level=2]
           - list "Current problems":
-          - region "Requests":
-            - heading "Requests" [level=2]
-            - table "Requests":
-                - row "Request Per second Failed pN"
+          - region "Charts over time":
+            - heading "Charts over time" [level=2]
+            - group "Time range":
+              - button "N min"
+              - button "N h"
+              - button "All" [pressed]
+            - button "Following" [disabled]
+            - combobox "Group":
+            - combobox "Latency":
+            - list "Chart annotations":
+            - group: Table of annotations
+            - figure
+              - heading "Virtual users" [level=3]
+              - group "Virtual users; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Virtual users
+            - figure
+              - heading "http_req_duration" [level=3]
+              - group "http_req_duration; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of http_req_duration
+            - figure
+              - heading "Failures per second" [level=3]
+              - group "Failures per second; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Failures per second
+            - figure
+              - heading "sip_mos, median" [level=3]
+              - group "sip_mos, median; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of sip_mos, median
           - region "Run controls":
             - combobox "Load of":
             - button "−N %"
@@ -89,6 +112,10 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
             - button "Break…"
             - button "Drain and stop…"
             - button "Stop now…"
+          - region "Requests":
+            - heading "Requests" [level=2]
+            - table "Requests":
+                - row "Request Per second Failed pN"
           - region "Faults":
             - heading "Faults" [level=2]
             - button "Heal all"
@@ -106,41 +133,16 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
           - region "Thresholds":
             - heading "Thresholds" [level=2]
             - list:
-          - region "Charts over time":
-            - heading "Charts over time" [level=2]
-            - group "Time range":
-              - button "N min"
-              - button "N h"
-              - button "All" [pressed]
-            - button "Following" [disabled]
-            - combobox "Group":
-            - combobox "Latency":
-            - list "Chart annotations":
-            - group: Table of annotations
+          - region "More charts":
+            - heading "More charts" [level=2]
             - figure
               - heading "Requests per second" [level=3]
               - group "Requests per second; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Requests per second
             - figure
-              - heading "http_req_duration" [level=3]
-              - group "http_req_duration; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of http_req_duration
-            - figure
-              - heading "Virtual users" [level=3]
-              - group "Virtual users; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Virtual users
-            - figure
               - heading "Arrivals and joins per second" [level=3]
               - group "Arrivals and joins per second; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Arrivals and joins per second
-            - figure
-              - heading "Failed endpoints per second" [level=3]
-              - group "Failed endpoints per second; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Failed endpoints per second
-            - figure
-              - heading "Errors per second by cause" [level=3]
-              - group "Errors per second by cause; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Errors per second by cause
             - figure
               - heading "http_req_duration, heat map" [level=3]
               - group "http_req_duration, heat map; arrow keys pan, plus and minus zoom, End follows the run"
@@ -153,10 +155,6 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
               - heading "sip_rtp_jitter" [level=3]
               - group "sip_rtp_jitter; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of sip_rtp_jitter
-            - figure
-              - heading "sip_mos, median" [level=3]
-              - group "sip_mos, median; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of sip_mos, median
           - region "Nodes (N)":
             - heading "Nodes (N)" [level=2]
             - searchbox "Find"

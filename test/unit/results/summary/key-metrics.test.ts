@@ -156,8 +156,12 @@ describe('the throughput chart', () => {
   it('covers every kind of request that an endpoint type declares', () => {
     const declared = endpointTypes
       .flatMap((type) => type.metrics)
-      .flatMap(({ name, requests }) => (requests === undefined ? [] : [`${name} ${requests.failed} ${requests.passed}`]));
-    expect(new Set(REQUEST_SERIES.map(({ latency, failed, passed }) => `${latency} ${failed} ${passed}`))).toEqual(new Set(declared));
+      .flatMap(({ name, requests }) =>
+        requests === undefined ? [] : [`${name} ${requests.failed} ${requests.passed} ${requests.isReceived}`],
+      );
+    expect(
+      new Set(REQUEST_SERIES.map(({ latency, failed, passed, isReceived }) => `${latency} ${failed} ${passed} ${isReceived}`)),
+    ).toEqual(new Set(declared));
   });
 });
 

@@ -257,39 +257,41 @@ function Workbench({ path, rerunId, isJustCreated, onSaved }: WorkbenchProps) {
         <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
         <InstancesForm instances={form.machines} nodes={nodes} onInstances={form.setMachines} onNodes={form.setNodes} />
         {plan?.ok === true && plan.machines !== null && <LaunchProblems problems={plan.machines.problems} />}
-        <div class="buttons">
-          <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void runAction(() => save(savedVersion))}>
-            Save
-          </button>
-          <StartButton
-            plan={plan}
-            isPlanStale={isPlanStale}
-            isEnabled={canStart && !isBusy && invalidFields.length === 0}
-            shouldFocus={isJustCreated}
-            onStart={(agreedUsd) => void runAction(() => start(agreedUsd))}
-          />
-          {!canStart && <span class="dim">This session is read-only.</span>}
-          {canStart && <WhyNotStarted plan={plan} isLoadInvalid={invalidFields.length > 0} />}
-        </div>
-        <p class="dim" aria-live="polite">
-          {hasSaved && !isChanged && (
-            <>
-              Saved to <code>{displayText(path)}</code>
-            </>
-          )}
-        </p>
-        {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
-        {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
+        <div class="start-bar">
           <div class="buttons">
-            <button type="button" disabled={isBusy} onClick={() => void runAction(reload)}>
-              Reload
+            <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void runAction(() => save(savedVersion))}>
+              Save
             </button>
-            <button type="button" class="danger" disabled={isBusy} onClick={() => void runAction(() => save(null))}>
-              Overwrite
-            </button>
-            <span class="dim">Reloading discards your edits.</span>
+            <StartButton
+              plan={plan}
+              isPlanStale={isPlanStale}
+              isEnabled={canStart && !isBusy && invalidFields.length === 0}
+              shouldFocus={isJustCreated}
+              onStart={(agreedUsd) => void runAction(() => start(agreedUsd))}
+            />
+            {!canStart && <span class="dim">This session is read-only.</span>}
+            {canStart && <WhyNotStarted plan={plan} isLoadInvalid={invalidFields.length > 0} />}
           </div>
-        )}
+          <p class="dim" aria-live="polite">
+            {hasSaved && !isChanged && (
+              <>
+                Saved to <code>{displayText(path)}</code>
+              </>
+            )}
+          </p>
+          {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
+          {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
+            <div class="buttons">
+              <button type="button" disabled={isBusy} onClick={() => void runAction(reload)}>
+                Reload
+              </button>
+              <button type="button" class="danger" disabled={isBusy} onClick={() => void runAction(() => save(null))}>
+                Overwrite
+              </button>
+              <span class="dim">Reloading discards your edits.</span>
+            </div>
+          )}
+        </div>
       </Card>
       {plan?.ok === true && <PlanCard plan={plan} />}
     </div>

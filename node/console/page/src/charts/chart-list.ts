@@ -33,13 +33,13 @@ function loadSumReader(
   };
 }
 
-export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
+export function loadCharts(history: TimelineStore, group: string): Record<'users' | 'arrivals' | 'failures', ChartSpec> {
   const sum = (column: Parameters<typeof loadSumReader>[2], isPerS = false): ChartSeries['read'] =>
     loadSumReader(history, group, column, isPerS);
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
-  return [
-    {
+  return {
+    users: {
       title: 'Virtual users',
       pointKind: 'level',
       format: displayCount,
@@ -50,7 +50,7 @@ export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
         { label: 'active', tone: 'series-1', isFilled: true, read: sum('active') },
       ],
     },
-    {
+    arrivals: {
       title: 'Arrivals and joins per second',
       format: displayCount,
       lines: [
@@ -64,13 +64,12 @@ export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
         ),
       ],
     },
-    {
-      title: 'Failed endpoints per second',
+    failures: {
+      title: 'Failures per second',
       format: displayCount,
-      lines: [{ label: 'failed', tone: 'bad', isFilled: true, read: sum('failed', true) }],
+      lines: [{ label: 'failed users', tone: 'bad', isFilled: true, read: sum('failed', true) }, ...causeLines(history, group)],
     },
-    ...causeChart(history, group),
-  ];
+  };
 }
 
 const CAUSES_SHOWN = 5;
@@ -91,8 +90,8 @@ export function commonCauses(history: TimelineStore, group: string): { label: st
   return topCauses.sort((left, right) => (left.label < right.label ? -1 : 1));
 }
 
-function causeChart(history: TimelineStore, group: string): ChartSpec[] {
-  const lines = commonCauses(history, group).map(
+function causeLines(history: TimelineStore, group: string): ChartSeries[] {
+  return commonCauses(history, group).map(
     ({ label, parts }, index): ChartSeries => ({
       label,
       tone: seriesColors[index] ?? 'dim',
@@ -103,7 +102,6 @@ function causeChart(history: TimelineStore, group: string): ChartSpec[] {
         ),
     }),
   );
-  return lines.length === 0 ? [] : [{ title: 'Errors per second by cause', format: displayCount, lines }];
 }
 
 function metricSumReader(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
@@ -126,6 +124,7 @@ function statisticReader(history: TimelineStore, metric: string, group: string, 
   };
 }
 
+export const SCORE_METRIC = /mos/i;
 const MEDIA_METRIC = /mos|jitter|lost|loss|plc|conceal/i;
 /** In a verified meeting, these say more than any packet statistic. */
 const CONVERSATION_METRICS = ['meeting_heard', 'meeting_delay', 'meeting_dropouts'];
@@ -155,10 +154,12 @@ export function latencyChart(history: TimelineStore, metric: string, group: stri
 /** Returns one chart per media quality metric. */
 export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] {
   const names = [...new Set(history.metrics.filter(({ metric }) => MEDIA_METRIC.test(metric)).map(({ metric }) => metric))];
+  // The scores lead, so that the limit below never drops them.
+  names.sort((left, right) => Number(SCORE_METRIC.test(right)) - Number(SCORE_METRIC.test(left)));
   const conversation = CONVERSATION_METRICS.filter((name) => history.metrics.some(({ metric }) => metric === name));
   return [...conversation, ...names.slice(0, 6)].map((metric): ChartSpec => {
     const kind = history.metrics.find((series) => series.metric === metric)?.kind;
-    if (/mos/i.test(metric)) {
+    if (SCORE_METRIC.test(metric)) {
       const hasSeveralGroups = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;
       const worst: ChartSeries = { label: 'worst group', tone: 'warn', read: lowestMedianReader(history, metric, group) };
       return {

@@ -17,6 +17,11 @@ import { type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns, isolatedIndexes } from './downsample-columns.ts';
 
 const HEIGHT = 168;
+/** Four stacked charts and their time axis must fit on the first screen of a laptop. */
+const STACKED_HEIGHT = 76;
+const TIME_AXIS_HEIGHT = 26;
+/** Leaves room for the lowest value label in a chart without time labels. */
+const BLANK_AXIS_HEIGHT = 6;
 /** The pointer selects annotations within this distance. */
 const NEAR_PX = 4;
 const ANNOTATIONS_SHOWN = 3;
@@ -24,7 +29,19 @@ export const GUTTER = 58;
 export const PADDING_RIGHT = 24;
 const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800].map((seconds) => seconds * 1000);
 
-function axes(format: ChartSpec['format']): uPlot.Axis[] {
+interface ChartProps extends ChartSpec {
+  /** The position in a stack of charts. Only the bottom one labels the time axis. */
+  readonly stacked?: 'upper' | 'bottom';
+}
+
+function heightOf({ stacked }: ChartProps): number {
+  if (stacked === undefined) return HEIGHT;
+  return stacked === 'upper' ? STACKED_HEIGHT : STACKED_HEIGHT - BLANK_AXIS_HEIGHT + TIME_AXIS_HEIGHT;
+}
+
+function axes({ format, stacked }: ChartProps): uPlot.Axis[] {
+  const hasTimeLabels = stacked !== 'upper';
+  const isLabeled = (index: number, count: number): boolean => stacked === undefined || index === 0 || index === count - 1;
   const common: uPlot.Axis = {
     stroke: () => themeColor('dim'),
     grid: { stroke: () => themeColor('grid'), width: 1 },
@@ -32,27 +49,34 @@ function axes(format: ChartSpec['format']): uPlot.Axis[] {
     font: '11px system-ui, sans-serif',
   };
   return [
-    { ...common, incrs: TIME_STEPS_MS, size: 26, space: 64, values: (_plot, splits) => splits.map((ms) => displayOffset(ms)) },
+    {
+      ...common,
+      incrs: TIME_STEPS_MS,
+      size: hasTimeLabels ? TIME_AXIS_HEIGHT : BLANK_AXIS_HEIGHT,
+      space: 64,
+      values: (_plot, splits) => splits.map((ms) => (hasTimeLabels ? displayOffset(ms) : '')),
+    },
     {
       ...common,
       size: GUTTER,
       gap: 6,
       splits: (_plot, _axis, bottom, top) => valueTicks(top, format).filter((value) => value >= bottom),
-      values: (_plot, splits) => splits.map((value) => (value === null ? '' : format(value))),
+      values: (_plot, splits) => splits.map((value, index) => (value === null || !isLabeled(index, splits.length) ? '' : format(value))),
     },
   ];
 }
 
 function optionsOf(
-  { lines, format, range, limit }: ChartSpec,
+  spec: ChartProps,
   width: number,
   onCursor: (plot: uPlot) => void,
   onScale: (isLimitOffScale: boolean) => void,
 ): uPlot.Options {
+  const { lines, range, limit } = spec;
   const box = ({ bbox }: uPlot): PlotBox => bbox;
   return {
     width,
-    height: HEIGHT,
+    height: heightOf(spec),
     padding: [10, PADDING_RIGHT, 0, 0],
     legend: { show: false },
     cursor: { sync: { key: 'run', setSeries: false, scales: ['x', null] }, drag: { x: false, y: false }, y: false, points: { size: 6 } },
@@ -67,7 +91,7 @@ function optionsOf(
         },
       },
     },
-    axes: axes(format),
+    axes: axes(spec),
     series: [
       {},
       ...lines.map(
@@ -130,14 +154,18 @@ function cursorText(plot: uPlot, atMs: number): string {
   return [displayOffset(atMs), ...labels].join(' · ');
 }
 
-export function Chart(spec: ChartSpec) {
+const onKeyDown = (event: KeyboardEvent): void => {
+  if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
+};
+
+export function Chart(spec: ChartProps) {
   const container = useRef<HTMLDivElement>(null);
   const values = useRef<HTMLDListElement>(null);
   const cursorLabel = useRef<HTMLElement>(null);
   const [isLimitOffScale, setLimitOffScale] = useState(false);
   const latestSpec = useRef(spec);
   latestSpec.current = spec;
-  const linesKey = `${spec.lines.map(({ label, tone: name }) => label + name).join('|')}|${spec.limit}`;
+  const linesKey = `${spec.lines.map(({ label, tone: name }) => label + name).join('|')}|${spec.limit}|${spec.stacked}`;
 
   // Recreate the plot only when its set of lines changes. The data is read through `latestSpec`.
   useEffect(() => {
@@ -165,7 +193,7 @@ export function Chart(spec: ChartSpec) {
     let drawnWidth = element.clientWidth;
     const redrawer = observeAndRedraw(element, {
       draw(width) {
-        if (width !== drawnWidth) plot.setSize({ width, height: HEIGHT });
+        if (width !== drawnWidth) plot.setSize({ width, height: plot.height });
         drawnWidth = width;
         plot.setData(dataOf(latestSpec.current, chartWindow.isDragging ? width / 2 : width * 2));
         showValues(plot);
@@ -179,11 +207,8 @@ export function Chart(spec: ChartSpec) {
     };
   }, [linesKey]);
 
-  const onKeyDown = (event: KeyboardEvent): void => {
-    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
-  };
   return (
-    <figure class="chart card">
+    <figure class={spec.stacked === undefined ? 'chart card' : 'chart'}>
       <figcaption>
         <h3>
           {displayText(spec.title)} <small ref={cursorLabel} />
@@ -196,9 +221,16 @@ export function Chart(spec: ChartSpec) {
             </div>
           ))}
         </dl>
+        {spec.limit !== undefined && (
+          <p class="limit key tone-bad">
+            threshold {spec.format(spec.limit)}
+            {isLimitOffScale && ' (above the chart)'}
+          </p>
+        )}
       </figcaption>
       <div
         class="plot"
+        style={{ height: `${heightOf(spec)}px` }}
         ref={container}
         tabIndex={0}
         role="group"
@@ -206,12 +238,6 @@ export function Chart(spec: ChartSpec) {
         aria-label={`${displayText(spec.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       />
-      {spec.limit !== undefined && (
-        <p class="limit key tone-bad">
-          threshold {spec.format(spec.limit)}
-          {isLimitOffScale && ' (above the chart)'}
-        </p>
-      )}
       <ChartTable {...spec} />
     </figure>
   );

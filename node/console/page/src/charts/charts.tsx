@@ -1,5 +1,7 @@
-// The charts of the Scoreboard with their toolbar: time range, group, metric and annotation legend.
+// The charts of the Scoreboard with their toolbar: time range, group, metric and annotation legend. Load, latency,
+// failures and media quality are stacked on one time axis, and the other charts follow further down the page.
 
+import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { ALL_GROUPS_KEY } from '../state/history.ts';
@@ -7,7 +9,7 @@ import { chartWindow, history } from '../state/model.ts';
 import { displayOffset, displayText } from '../state/text.ts';
 import { AnnotationLegend } from './annotation-legend.tsx';
 import { Chart } from './chart.tsx';
-import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts } from './chart-list.ts';
+import { chartedLatencyMetrics, commonCauses, latencyChart, loadCharts, mediaCharts, SCORE_METRIC } from './chart-list.ts';
 import { HeatChart } from './heat-map.tsx';
 import { hostCharts, hostNames } from './host-charts.ts';
 import { throughputCharts } from './throughput-chart.ts';
@@ -105,27 +107,40 @@ function HostCharts() {
   );
 }
 
-export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] }) {
+function chartLists(group: string, metric: string, limit: number | undefined) {
+  const { users, arrivals, failures } = loadCharts(history, group);
+  const media = mediaCharts(history, group);
+  const quality = media.find(({ title }) => SCORE_METRIC.test(title)) ?? media[0];
+  const latency = metric === '' ? undefined : latencyChart(history, metric, group, limit);
+  return {
+    stack: [users, latency, failures, quality].filter((chart) => chart !== undefined),
+    rates: [...throughputCharts(history, group), arrivals],
+    media: media.filter((chart) => chart !== quality),
+  };
+}
+
+interface ChartsProps {
+  readonly thresholds: readonly ThresholdResult[];
+  /** Without data, only the children are shown. They keep their state, such as an open dialog, when data arrives. */
+  readonly hasData: boolean;
+  /** Placed between the stack and the other charts. */
+  readonly children: ComponentChildren;
+}
+
+export function Charts({ thresholds, hasData, children }: ChartsProps) {
   useChartWindow();
-  const [group, setGroup] = useState<string>(ALL_GROUPS_KEY);
+  const [chosenGroup, setGroup] = useState<string>(ALL_GROUPS_KEY);
+  const group = history.groups.includes(chosenGroup) ? chosenGroup : ALL_GROUPS_KEY;
   const [metric, setMetric] = useState('');
   const names = chartedLatencyMetrics(history);
   const selected = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
   const limit = limitOf(thresholds, selected, group);
   const chartsKey = `${group}|${selected}|${limit}|${choicesKey()}`;
   // `chartsKey` covers everything that determines the set of charts.
-  const lists = useMemo(
-    () => ({
-      throughput: throughputCharts(history, group),
-      load: loadCharts(history, group),
-      latency: selected === '' ? [] : [latencyChart(history, selected, group, limit)],
-      media: mediaCharts(history, group),
-    }),
-    [chartsKey],
-  );
+  const lists = useMemo(() => chartLists(group, selected, limit), [history, hasData, chartsKey]);
   const heatMetric = history.heatMetrics.includes(selected) ? selected : undefined;
   const { isFollowing, spanMs } = chartWindow;
-  return (
+  const stack = (
     <section class="charts" aria-labelledby="charts-title">
       <h2 class="hidden" id="charts-title">
         Charts over time
@@ -146,8 +161,20 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
         {names.length > 0 && <Choice label="Latency" value={selected} names={names} onChoose={setMetric} />}
         <AnnotationLegend />
       </div>
+      <div class="stack card">
+        {lists.stack.map((chart) => (
+          <Chart key={`${group}${chart.title}`} {...chart} stacked={chart === lists.stack.at(-1) ? 'bottom' : 'upper'} />
+        ))}
+      </div>
+    </section>
+  );
+  const others = (
+    <section class="charts" aria-labelledby="more-charts-title">
+      <h2 class="hidden" id="more-charts-title">
+        More charts
+      </h2>
       <div class="chart-grid">
-        {[...lists.throughput, ...lists.latency, ...lists.load].map((chart) => (
+        {lists.rates.map((chart) => (
           <Chart key={`${group}${chart.title}`} {...chart} />
         ))}
         {heatMetric !== undefined && <HeatChart metric={heatMetric} group={group} title={`${heatMetric}, heat map`} />}
@@ -157,5 +184,12 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
       </div>
       <HostCharts />
     </section>
+  );
+  return (
+    <>
+      {hasData && stack}
+      {children}
+      {hasData && others}
+    </>
   );
 }

@@ -1,4 +1,5 @@
 // The throughput chart: requests per second and failed requests per second, summed over all kinds of requests.
+// Received messages have a chart of their own.
 
 import { REQUEST_SERIES, type RequestSeries } from '../../../../results/aggregate/request-series.ts';
 import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from '../state/history.ts';
@@ -30,12 +31,17 @@ function addSeries(sum: Throughput, history: TimelineStore, series: RequestSerie
   }
 }
 
-/** Returns no chart if the group makes no requests. */
-export function throughputCharts(history: TimelineStore, group: string): ChartSpec[] {
+export const throughputCharts = (history: TimelineStore, group: string): ChartSpec[] =>
+  [false, true].flatMap((isReceived) => rateChart(history, group, isReceived));
+
+/** Returns no chart if the group records nothing of this kind. */
+function rateChart(history: TimelineStore, group: string, isReceived: boolean): ChartSpec[] {
   const recorded = history.metrics.filter(
     (series) => series.group !== ALL_GROUPS_KEY && (group === ALL_GROUPS_KEY || series.group === group),
   );
-  const kinds = REQUEST_SERIES.filter((series) => recorded.some(({ metric }) => Object.values(series).includes(metric)));
+  const kinds = REQUEST_SERIES.filter(
+    (series) => (series.isReceived ?? false) === isReceived && recorded.some(({ metric }) => Object.values(series).includes(metric)),
+  );
   if (kinds.length === 0) return [];
   const groups = new Set(recorded.map((series) => series.group));
   let cached: (Throughput & { readonly version: number }) | null = null;
@@ -47,10 +53,10 @@ export function throughputCharts(history: TimelineStore, group: string): ChartSp
   };
   return [
     {
-      title: 'Requests per second',
+      title: isReceived ? 'Received per second' : 'Requests per second',
       format: displayCount,
       lines: [
-        { label: 'requests', tone: 'series-1', isFilled: true, read: () => current().requests },
+        { label: isReceived ? 'messages' : 'requests', tone: 'series-1', isFilled: true, read: () => current().requests },
         { label: 'failed', tone: 'bad', isFilled: true, read: () => current().failed },
       ],
     },

@@ -49,6 +49,17 @@ export function Card(props: { title: string; id?: string; class?: string; aside?
   );
 }
 
+/** Folds content in which everything is fine behind a label. Without a label, and in print, the content is shown. */
+export function Folded({ label, children }: { label: string | null; children: ComponentChildren }) {
+  if (label === null) return <>{children}</>;
+  return (
+    <details class="fine">
+      <summary>{label}</summary>
+      {children}
+    </details>
+  );
+}
+
 export type Tone = 'good' | 'warn' | 'bad' | 'calm' | 'accent';
 
 export const Chip = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => <span class={`chip ${tone}`}>{children}</span>;

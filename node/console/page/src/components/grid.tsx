@@ -3,9 +3,10 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { foldLabel } from '../../../../results/render/view/folding.ts';
 import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/render/view/table.ts';
 import { displayText, nameLengthOf } from '../state/text.ts';
-import { Card, UntrustedText } from './components.tsx';
+import { Card, Folded, UntrustedText } from './components.tsx';
 
 const INITIAL_ROWS = 24;
 const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
@@ -75,12 +76,16 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
 }
 
 /** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
-export function TableCard(props: { section: TableSection; id: string; title?: string; children?: ComponentChildren } & TableOptions) {
-  const { section, id, title = displayText(capitalize(section.title)), children, ...options } = props;
+export function TableCard(
+  props: { section: TableSection; id: string; title?: string; foldsIfFine?: boolean; children?: ComponentChildren } & TableOptions,
+) {
+  const { section, id, title = displayText(capitalize(section.title)), foldsIfFine, children, ...options } = props;
   if (section.rows.length === 0) return null;
   return (
     <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>
-      <TableView caption={title} table={section} {...options} />
+      <Folded label={foldsIfFine ? foldLabel(section) : null}>
+        <TableView caption={title} table={section} {...options} />
+      </Folded>
       {children}
     </Card>
   );

@@ -3,19 +3,10 @@
 
 import type { ComponentChildren } from 'preact';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
-import { Charts } from '../charts/charts.tsx';
 import { type ChartedRun, chartRun } from '../state/charted-run.ts';
 import { ReportView } from './report.tsx';
 
 export function EndedRun({ summary, run, download }: { summary: Summary; run: ChartedRun | null; download: ComponentChildren }) {
   if (run !== null) chartRun(run);
-  return (
-    <ReportView summary={summary} download={download}>
-      {run !== null && run.history.length > 0 ? (
-        <Charts thresholds={summary.thresholds} />
-      ) : (
-        <p class="dim">No charts: this console cannot read the per-second metrics of this run.</p>
-      )}
-    </ReportView>
-  );
+  return <ReportView summary={summary} download={download} hasCharts={run !== null && run.history.length > 0} />;
 }

@@ -1,10 +1,11 @@
-// The report of a run, built from summary.json: the verdict and its reasons, followed by requests, load, thresholds,
-// metrics, errors, nodes and events.
+// The report of a run, built from summary.json: the verdict and its reasons, followed by charts, requests, load,
+// thresholds, metrics, errors, nodes and events.
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
 import { conversationProblemTable, conversationTable } from '../../../../results/render/view/conversation.ts';
 import { deliveryTable } from '../../../../results/render/view/delivery.ts';
+import { foldLabel } from '../../../../results/render/view/folding.ts';
 import { browserTable, metricTables, transportTable, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
@@ -15,7 +16,8 @@ import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
 import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
 import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
-import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { Charts } from '../charts/charts.tsx';
+import { Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';
 import { TableCard, TableView } from '../components/grid.tsx';
 import { SmallCurve } from '../components/load-curve.tsx';
 import { displayText } from '../state/text.ts';
@@ -34,21 +36,31 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
   unknown: 'calm',
 };
 
-/** `children` are placed between the thresholds and the metric tables. */
-export function ReportView({
-  summary,
-  download,
-  children,
-}: {
-  summary: Summary;
-  download: ComponentChildren;
-  children?: ComponentChildren;
-}) {
+/** The remarks that do not decide the verdict. They follow the stacked charts, which they would push off the first screen. */
+function Notes({ verdict: { reasons, declarations = [] } }: Pick<Summary, 'verdict'>) {
+  const notes = [
+    ...reasons.filter(({ level }) => level === 'note').map(({ message }) => message),
+    ...declarations.map(({ under, line }) => `If the failure is intended, set under ${under}: ${line}`),
+  ];
+  if (notes.length === 0) return null;
+  return (
+    <ul class="troubles" aria-label="Notes">
+      {notes.map((text) => (
+        <li key={text} class="note">
+          <UntrustedText text={text} max={600} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function ReportView({ summary, download, hasCharts }: { summary: Summary; download: ComponentChildren; hasCharts: boolean }) {
   const { run, verdict, load, errors, nodes, events, artifacts } = summary;
   const loadSection = loadTable(summary);
   const outcome = outcomeOf(verdict);
   // Built-in rules share the exit code of thresholds, so its name would mislead.
   const isOrdinaryExit = verdict.exit === verdict.verdict || verdict.exit === 'thresholdFailed';
+  const reasons = verdict.reasons.filter(({ level }) => level !== 'note');
   const mainReason = mainReasonOf(summary);
   return (
     <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
@@ -79,54 +91,58 @@ export function ReportView({
         <div class="results">
           <TargetAddressList addresses={run.targets} />
           <KeyMetrics metrics={keyMetrics(summary)} />
-          <KeyMetrics metrics={secondaryMetrics(summary)} isSecondary />
         </div>
       </section>
-      {verdict.reasons.length > 0 && (
+      {reasons.length > 0 && (
         <ul class="troubles" aria-label="Reasons">
-          {verdict.reasons.map(({ code, message, level }) => (
-            <li key={code} class={level === 'fail' ? 'bad' : level === 'taint' ? 'warn' : 'note'}>
+          {reasons.map(({ code, message, level }) => (
+            <li key={code} class={level === 'fail' ? 'bad' : 'warn'}>
               <UntrustedText text={message} max={300} />
-            </li>
-          ))}
-          {verdict.declarations?.map(({ under, line }) => (
-            <li key={`${under} ${line}`} class="note">
-              <UntrustedText text={`If the failure is intended, set under ${under}: ${line}`} max={600} />
             </li>
           ))}
         </ul>
       )}
-      {mainReason.hint !== null && (
-        <p class="notice calm">
-          <UntrustedText text={`${mainReason.text}. What to do: ${mainReason.hint}`} max={600} />
-        </p>
-      )}
-      <RunImpact summary={summary} />
-      <ReportRequests requests={summary.requests} />
-      <TableCard section={conversationTable(summary)} id="run-conversation" />
-      <TableCard section={conversationProblemTable(summary)} id="run-conversation-problems" />
-      <TableCard section={pictureTable(summary.pictures)} id="run-pictures" />
-      <TableCard section={deliveryTable(summary.delivery)} id="run-delivery" />
-      <div class="columns">
-        <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
-          <SmallCurve
-            label="Virtual users over the run"
-            stepMs={load.curve.stepMs}
-            main={load.curve.active}
-            other={load.curve.planned}
-            mainName="active"
-            otherName="planned"
-          />
-          <TableView caption="Load by group" table={loadSection} />
-        </Card>
-        <Thresholds thresholds={summary.thresholds} when="measured" isCompleted={run.end === 'completed'} />
-      </div>
-      {children}
+      <Charts thresholds={summary.thresholds} hasData={hasCharts}>
+        {mainReason.hint !== null && (
+          <p class="notice calm">
+            <UntrustedText text={`${mainReason.text}. What to do: ${mainReason.hint}`} max={600} />
+          </p>
+        )}
+        <div class="card">
+          <KeyMetrics metrics={secondaryMetrics(summary)} isSecondary />
+        </div>
+        <Notes verdict={verdict} />
+        <RunImpact summary={summary} />
+        <ReportRequests requests={summary.requests} />
+        <TableCard section={conversationTable(summary)} id="run-conversation" foldsIfFine />
+        <TableCard section={conversationProblemTable(summary)} id="run-conversation-problems" />
+        <TableCard section={pictureTable(summary.pictures)} id="run-pictures" foldsIfFine />
+        <TableCard section={deliveryTable(summary.delivery)} id="run-delivery" foldsIfFine />
+        <div class="columns">
+          <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
+            {!hasCharts && (
+              <SmallCurve
+                label="Virtual users over the run"
+                stepMs={load.curve.stepMs}
+                main={load.curve.active}
+                other={load.curve.planned}
+                mainName="active"
+                otherName="planned"
+              />
+            )}
+            <Folded label={foldLabel(loadSection)}>
+              <TableView caption="Load by group" table={loadSection} />
+            </Folded>
+          </Card>
+          <Thresholds thresholds={summary.thresholds} when="measured" isCompleted={run.end === 'completed'} />
+        </div>
+      </Charts>
+      {!hasCharts && <p class="dim">No charts: this console cannot read the per-second metrics of this run.</p>}
       {summary.categories.map(({ category, metrics }) => (
         <Category key={category} category={category} metrics={metrics} />
       ))}
       <TableCard section={transportTable(summary)} id="run-transports" />
-      <TableCard section={browserTable(summary)} id="run-browsers" />
+      <TableCard section={browserTable(summary)} id="run-browsers" foldsIfFine />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
       {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}

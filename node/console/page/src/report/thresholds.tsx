@@ -4,16 +4,32 @@
 import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/run.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
-import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { Bar, Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';
 import { displayPercent, NONE } from '../state/text.ts';
 
 const isLowerLimit = (expression: string): boolean => expression.includes('>');
 
-/** Returns the remaining margin as a fraction of the limit. It is negative if the threshold is not met. */
-function marginOf({ expression, observed, limit }: ThresholdResult): number | null {
-  if (observed === null) return null;
-  const scale = Math.abs(limit) || 1;
+/** A ratio cannot exceed 100 %, so `rate>0.98` is a budget of 2 %, like `rate<0.02`. */
+const isRatioFloor = ({ expression, unit, limit }: ThresholdResult): boolean => unit === 'percent' && isLowerLimit(expression) && limit < 1;
+
+/**
+ * Returns the remaining margin as a fraction of the limit or budget. It is negative if the threshold is not met, and null
+ * if no value could do better, as with `count==0` or `rate>=1`.
+ */
+function marginOf(threshold: ThresholdResult): number | null {
+  const { expression, unit, observed, limit } = threshold;
+  const isBestValue = isLowerLimit(expression) ? unit === 'percent' && observed === 1 : observed === 0;
+  if (observed === null || !/[<>]/.test(expression) || (isBestValue && observed === limit)) return null;
+  const scale = isRatioFloor(threshold) ? 1 - limit : Math.abs(limit) || 1;
   return (isLowerLimit(expression) ? observed - limit : limit - observed) / scale;
+}
+
+/** Returns the length of the bar, which is 1 at the limit. */
+function fillOf(threshold: ThresholdResult): number {
+  const { expression, observed, limit } = threshold;
+  if (observed === null) return 0;
+  if (isRatioFloor(threshold)) return (1 - observed) / (1 - limit);
+  return isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
 }
 
 function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
@@ -34,6 +50,8 @@ interface ThresholdsProps {
 export function Thresholds({ thresholds, when = 'now', isForming = false, isCompleted = false }: ThresholdsProps) {
   const isMet = ({ state }: ThresholdResult): boolean => state === 'pass' || (state === 'no-samples' && !isCompleted);
   const failing = thresholds.filter((threshold) => !isMet(threshold)).length;
+  // The live card is never folded, because the page would jump whenever a value nears its limit.
+  const isFolded = when === 'measured' && thresholds.length > 0 && thresholds.every((each) => toneOf(each, isMet(each)) === 'good');
   const aside = failing === 0 ? null : <Chip tone="bad">{`${failing} of ${thresholds.length} not met`}</Chip>;
   return (
     // After a run, the live card and the report's card are on the same page, so their titles differ.
@@ -41,34 +59,39 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
       {thresholds.length === 0 && (
         <p class="dim">{isForming ? 'Thresholds are evaluated once the load starts.' : 'The scenario has no thresholds.'}</p>
       )}
-      <ul class="thresholds">
-        {thresholds.map((threshold) => {
-          const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
-          const margin = marginOf(threshold);
-          const tone = toneOf(threshold, isMet(threshold));
-          const measured = observed === null ? NONE : observedText(threshold);
-          const fill =
-            observed === null ? 0 : isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
-          return (
-            <li key={selector + expression}>
-              <div class="threshold-head">
-                <span class="threshold-name">
-                  <UntrustedText text={selector} max={64} /> <code>{expression}</code>
-                </span>
-                <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
-              </div>
-              <Bar share={fill / 1.25} mark={0.8} tone={tone} label={`measured ${measured}, limit ${formatValue(limit, unit)}`} />
-              <div class="threshold-foot dim">
-                <span>
-                  {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
-                  {abortOnFail ? ' · ends the run' : ''}
-                </span>
-                <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
-              </div>
-            </li>
-          );
-        })}
-      </ul>
+      <Folded label={isFolded ? `${thresholds.length} of ${thresholds.length} met` : null}>
+        <ul class="thresholds">
+          {thresholds.map((threshold) => {
+            const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
+            const margin = marginOf(threshold);
+            const tone = toneOf(threshold, isMet(threshold));
+            const measured = observed === null ? NONE : observedText(threshold);
+            return (
+              <li key={selector + expression}>
+                <div class="threshold-head">
+                  <span class="threshold-name">
+                    <UntrustedText text={selector} max={64} /> <code>{expression}</code>
+                  </span>
+                  <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
+                </div>
+                <Bar
+                  share={fillOf(threshold) / 1.25}
+                  mark={0.8}
+                  tone={tone}
+                  label={`measured ${measured}, limit ${formatValue(limit, unit)}`}
+                />
+                <div class="threshold-foot dim">
+                  <span>
+                    {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
+                    {abortOnFail ? ' · ends the run' : ''}
+                  </span>
+                  <span>{margin === null ? '' : `${displayPercent(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
+                </div>
+              </li>
+            );
+          })}
+        </ul>
+      </Folded>
     </Card>
   );
 }

@@ -97,15 +97,16 @@ export function Scoreboard() {
       {isOver && <EndNote {...model} />}
       <Overview live={live} isOver={isOver} />
       <Alerts board={live.board} />
-      <LiveRequests requests={live.board.requests} />
-      {/* The key resets the controls when the run changes, which closes any open confirmation. */}
-      {session?.canSteer === true && !isOver && live.runId !== null && <RunControls key={live.runId} live={live} runId={live.runId} />}
-      {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote reason={session.watchesBecause} />}
-      {live.runId !== null && (
-        <LiveFaults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
-      )}
-      <LoadSection live={live} />
-      {live.board.phase !== 'forming' && <Charts thresholds={live.thresholds} />}
+      <Charts thresholds={live.thresholds} hasData={live.board.phase !== 'forming'}>
+        {/* The key resets the controls when the run changes, which closes any open confirmation. */}
+        {session?.canSteer === true && !isOver && live.runId !== null && <RunControls key={live.runId} live={live} runId={live.runId} />}
+        {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote reason={session.watchesBecause} />}
+        <LiveRequests requests={live.board.requests} />
+        {live.runId !== null && (
+          <LiveFaults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
+        )}
+        <LoadSection live={live} />
+      </Charts>
       <NodesSection live={live} onLog={setLogNode} />
       {log}
       <LocationsSection live={live} events={events} />
