@@ -18,6 +18,8 @@ const toneByKind: Readonly<Record<AnnotationKind, string>> = {
 /** Lines closer than this are merged, so that a burst of events does not cover the chart. */
 const MIN_GAP_PX = 3;
 const LANE_PX = 4;
+/** A lower plot has no lanes, because they would cover its lines. */
+const LANED_HEIGHT_MIN_PX = 100;
 
 export interface PlotBox {
   readonly left: number;
@@ -34,6 +36,7 @@ export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox,
     (annotation) => annotation.fromMs <= toMs && (annotation.toMs ?? chartWindow.lastMs) >= fromMs,
   );
   const lanes = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
+  const hasLanes = box.height >= LANED_HEIGHT_MIN_PX * pixelRatio;
   canvas.save();
   canvas.beginPath();
   canvas.rect(box.left, box.top, box.width, box.height);
@@ -50,9 +53,10 @@ export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox,
       canvas.globalAlpha = 0.1;
       canvas.fillRect(x, box.top, width, box.height);
     }
-    canvas.globalAlpha = 0.6;
+    canvas.globalAlpha = hasLanes ? 0.6 : 1;
     canvas.fillRect(x, box.top, pixelRatio, box.height);
     canvas.globalAlpha = 1;
+    if (!hasLanes) continue;
     const laneTop = box.top + lanes.indexOf(kind) * LANE_PX * pixelRatio;
     if (isThin) canvas.fillRect(x - 2 * pixelRatio, laneTop, 5 * pixelRatio, (LANE_PX - 1) * pixelRatio);
     else canvas.fillRect(x, laneTop, width, (LANE_PX - 1) * pixelRatio);
