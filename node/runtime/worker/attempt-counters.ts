@@ -1,6 +1,7 @@
 // Counts the attempts and failures of one group in one worker (stats/attempt-rows.ts). A session keeps no state for it.
 
 import { crc32 } from 'node:zlib';
+import type { Redactor } from '../../base/redactor.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import {
   ATTEMPT_ROW,
@@ -50,9 +51,10 @@ export class AttemptCounters {
   readonly #failuresByRoute = new WeakMap<AttemptRoute, number>();
   #failuresByUser: Uint32Array | null = null;
 
-  constructor(group: string, redact: (text: string) => string) {
+  constructor(group: string, redactor: Redactor) {
     this.#group = group;
-    this.#redact = redact;
+    // The target writes the names of its backends.
+    this.#redact = redactor.text;
   }
 
   count(user: Pick<PlannedSession, 'endpointIndex' | 'meetingIndex'>, unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute): void {

@@ -148,7 +148,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     secretNames: init.secretNames,
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
-    attempts: new AttemptCounters(group.name, (text) => init.redactor.values(init.redactor.name(text))),
+    attempts: new AttemptCounters(group.name, init.redactor),
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,

@@ -1,7 +1,9 @@
 // Tests what failures are said to have in common, from the workers' counters to the sentence.
 
 import { describe, expect, it } from 'vitest';
+import { createRedactor } from '../../../../node/base/redactor.ts';
 import { createRng } from '../../../../node/base/rng.ts';
+import { MASK } from '../../../../node/base/secrets.ts';
 import type { SipResponse } from '../../../../node/protocols/sip/codec/message.ts';
 import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
 import { SipCallRoute } from '../../../../node/protocols/sip/endpoint/call-route.ts';
@@ -16,7 +18,7 @@ import { sampleAggregate, sampleFacts } from '../../../support/results/sample-ru
 
 const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 const NODES = ['east', 'east', 'west', 'west'].map((region, index) => ({ node: `id${index}`, name: `n${index}`, labels: { region } }));
-const createCounters = () => new AttemptCounters('phones', (text) => text.replace('hunter2', '***'));
+const createCounters = () => new AttemptCounters('phones', createRedactor(['hunter2']));
 
 type Calls = (index: number) => { fails: boolean; user?: number; node?: number; meeting?: number; route?: AttemptRoute | undefined };
 
@@ -107,6 +109,7 @@ describe('behind a SIP proxy', () => {
   it.each<[string, Response[]]>([
     ['10.0.0.1', [[500, 'Warning: 399 10.0.0.1:5060 "full"']]],
     ['media-1', [[500, 'Server: media-1']]],
+    [`media-1 token=${MASK}`, [[500, 'Server: media-1 token=f00dcafe1234']]],
     ['10.0.0.1', [[200, 'Contact: <sip:10.9.9.9>', 'v=0\r\nc=IN IP4 10.0.0.1\r\n']]],
     [
       '10.0.0.1',
