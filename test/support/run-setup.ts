@@ -66,6 +66,7 @@ export default function setup(): (() => void) | undefined {
     stopBuilding();
     removeCpuShares(folder);
     delete process.env[BUILD_FOLDER_VARIABLE];
-    rmSync(folder, { recursive: true, force: true });
+    // A process that is exiting may still write its compile cache.
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
 }
