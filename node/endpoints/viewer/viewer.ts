@@ -122,6 +122,7 @@ export class ViewerEndpoint implements Endpoint {
       expect: (stream, options) => context.expect(stream, options),
       streamPolicy: (stream) => context.streamPolicy?.(stream === 'connection' ? 'data' : stream),
       session: (event) => connection.set(event === 'up'),
+      countAttempt: (unit, hasFailed, route) => context.countAttempt?.(unit, hasFailed, route),
       get leaving() {
         return leaving();
       },
