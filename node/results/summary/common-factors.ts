@@ -105,5 +105,8 @@ export function commonFactorText({
   const subject = `${failureShare} ${formatCount(failuresTotal)} failed ${unit}s`;
   const names = truncatedList(values, VALUES_SHOWN, (rest) => ` and ${rest} more`);
   const comparison = `which ${verb} ${formatPercent(attempts / attemptsTotal)} of the ${unit}s`;
-  return `${subject} ${relation}${values.length > 1 ? 's' : ''} ${names}, ${comparison} (${group})`;
+  // A proxy that rejects calls under its private address looks like a backend that accepts none.
+  const mayBeProxy = dimension === 'backend' && failures === attempts;
+  const caveat = mayBeProxy ? '; no call succeeded there, so it may also be an address of the proxy' : '';
+  return `${subject} ${relation}${values.length > 1 ? 's' : ''} ${names}, ${comparison}${caveat} (${group})`;
 }

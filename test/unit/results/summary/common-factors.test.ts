@@ -132,3 +132,10 @@ describe('behind a SIP proxy', () => {
     expect(textOf((n) => (n < 80 ? call(true, [500, header.replace('N', String(n % 4))]) : answered(n)))).toBe(''),
   );
 });
+
+it('says that an address that only rejects calls may be the proxy', () => {
+  const counts = { attempts: 80, failures: 80, attemptsTotal: 800, failuresTotal: 80 };
+  expect(commonFactorText({ group: 'phones', unit: 'call', dimension: 'backend', values: ['10.8.8.8'], ...counts })).toContain(
+    '10.0 % of the calls; no call succeeded there, so it may also be an address of the proxy (phones)',
+  );
+});
