@@ -43,8 +43,8 @@ function intervalText(difference: Difference): string {
 export type RunTitles = readonly [first: string, second: string];
 const RUN_TITLES: RunTitles = ['first', 'second'];
 
-export const differenceTable = (differences: readonly Difference[], titles = RUN_TITLES): Table => ({
-  ...buildTable(differences, [
+export const differenceTable = (differences: readonly Difference[], titles = RUN_TITLES): Table =>
+  buildTable(differences, [
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: differenceName },
     { title: titles[0], optional: 1, cell: (row) => valueText(row, row.first) },
     { title: titles[1], cell: (row) => valueText(row, row.second) },
@@ -52,8 +52,7 @@ export const differenceTable = (differences: readonly Difference[], titles = RUN
     { title: '95 % interval', cell: intervalText },
     { title: 'based on', kind: 'text', only: 'document', cell: ({ interval, method }) => (interval === null ? '' : method) },
     { title: 'verdict', short: '', kind: 'status', cell: ({ verdict }) => ({ text: verdict, tone: VERDICT_TONES[verdict] }) },
-  ]),
-});
+  ]);
 
 type Change = Pick<BudgetResult, 'first' | 'second' | 'unit'>;
 
