@@ -10,7 +10,8 @@ import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Redactor, SecretKeeper } from '../base/redactor.ts';
 import type { Rng } from '../base/rng.ts';
-import type { Trace } from '../base/trace.ts';
+import type { SessionHistory } from '../base/trace/session-history.ts';
+import type { Trace } from '../base/trace/trace.ts';
 import type { LivePlan } from '../plan/live-plan.ts';
 import type { ClientFaultKind, ExpectedUse, HeldConnections, TraceContextOptions } from '../plan/scenario-types.ts';
 import type { AttemptReporter } from '../stats/attempt-rows.ts';
@@ -295,7 +296,7 @@ export interface SessionIterations {
   readonly rng: Rng;
 }
 
-export interface EndpointContext extends AttemptReporter, SecretKeeper {
+export interface EndpointContext extends AttemptReporter, SecretKeeper, SessionHistory {
   readonly endpointIndex: number;
   readonly sessionIndex: number;
   /**

@@ -1,6 +1,6 @@
 // Defines the events that `run --once` prints. With --json, each PrintedEvent is one line of output.
 
-import type { TraceEvent, TraceMessage } from '../../base/trace.ts';
+import type { TraceEvent, TraceMessage } from '../../base/trace/trace.ts';
 
 export interface GroupResult {
   readonly kind: 'result';

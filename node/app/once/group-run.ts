@@ -1,7 +1,7 @@
 // Runs the one endpoint of a group in `run --once`, and decides from what the endpoint reports whether it succeeded.
 
 import type { EndpointType, OncePlan } from '../../api/endpoint.ts';
-import type { TraceEvent } from '../../base/trace.ts';
+import type { TraceEvent } from '../../base/trace/trace.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type RunningSession, type SessionScope, startSession } from '../../runtime/worker/endpoint-session.ts';
 import { claimError, type WorkerGroup } from '../../runtime/worker/group.ts';

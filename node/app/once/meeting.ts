@@ -1,6 +1,6 @@
 // Provisions and tears down the one meeting that `run --once` needs, through the worker's meeting code.
 
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import { createMeetingRegistry, type MeetingRegistryInit } from '../../runtime/worker/meeting-registry.ts';
 import type { FromWorker } from '../../runtime/worker/protocol.ts';

@@ -1,7 +1,7 @@
 // Formats the sanitized events of `run --once` as text. As in `curl -v`, > marks what was sent, < what was received and
 // * everything else.
 
-import type { TraceProtocol } from '../../base/trace.ts';
+import type { TraceProtocol } from '../../base/trace/trace.ts';
 import type { Style } from '../../results/render/terminal/style.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 

@@ -5,7 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { NO_REDACTION, type Redactor } from '../../base/redactor.ts';
 import { sanitizeLine, showStompTerminator } from '../../base/sanitize-text.ts';
 import { credentialsIn, credentialsOfHeader } from '../../base/secrets.ts';
-import type { TraceMessage } from '../../base/trace.ts';
+import type { TraceMessage } from '../../base/trace/trace.ts';
 import { secretsSent } from '../../protocols/http/excerpt.ts';
 import type { OnceEvent, PrintedMessage } from './events.ts';
 

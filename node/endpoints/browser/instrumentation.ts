@@ -3,7 +3,7 @@
 import type { BrowserContext } from 'playwright-core';
 import type { GroupContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { pageScript } from './in-page.ts';
 import type { BrowserOptions } from './options.ts';
 import { firstLineOf, type PageObserver } from './page-observer.ts';

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
 import { type ProgramEnd, startProgram as startProcess } from '../../base/programs/program.ts';
 import type { Redactor } from '../../base/redactor.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import type { ExecOptions } from './options.ts';
 import { type FromProgram, parseProgramLine, type ToProgram } from './protocol.ts';

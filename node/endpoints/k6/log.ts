@@ -3,7 +3,7 @@
 
 import { fileURLToPath } from 'node:url';
 import type { SourcePosition } from '../../api/user-code.ts';
-import type { TraceEvent, TraceHeader } from '../../base/trace.ts';
+import type { TraceEvent, TraceHeader } from '../../base/trace/trace.ts';
 
 export interface LogEntry {
   readonly level: string;

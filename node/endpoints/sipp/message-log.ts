@@ -1,6 +1,6 @@
 // Converts the file that SIPp writes with -trace_msg into trace events.
 
-import type { Trace, TraceDirection } from '../../base/trace.ts';
+import type { Trace, TraceDirection } from '../../base/trace/trace.ts';
 import { traceSipText } from '../../protocols/sip/trace.ts';
 import { createFileTail, type FileTail } from './tail.ts';
 

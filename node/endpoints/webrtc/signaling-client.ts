@@ -4,7 +4,7 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
-import type { TraceDirection, TraceEvent } from '../../base/trace.ts';
+import type { TraceDirection, TraceEvent } from '../../base/trace/trace.ts';
 import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { HttpClient } from '../../protocols/http/client.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';

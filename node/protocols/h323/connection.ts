@@ -3,7 +3,7 @@
 // locally.
 
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
-import type { TraceDirection } from '../../base/trace.ts';
+import type { TraceDirection } from '../../base/trace/trace.ts';
 import { addressText } from './addresses.ts';
 import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import type { H323Core, TimerTarget } from './core.ts';

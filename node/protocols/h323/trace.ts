@@ -1,7 +1,7 @@
 // Decodes Q.931, H.245 and RAS messages into trace events. Tunneled H.245 messages are reported after the Q.931 message
 // that carries them.
 
-import type { Trace, TraceDirection, TraceMessage } from '../../base/trace.ts';
+import type { Trace, TraceDirection, TraceMessage } from '../../base/trace/trace.ts';
 import { H323UserInformation } from './codec/h225.ts';
 import { MultimediaSystemControlMessage } from './codec/h245.ts';
 import { OpenLogicalChannel } from './codec/h245-channels.ts';

@@ -4,7 +4,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { Failover } from '../dns/failover.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { H323Address, H323Alias } from './addresses.ts';

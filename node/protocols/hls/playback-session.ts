@@ -6,7 +6,7 @@ import type { EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';

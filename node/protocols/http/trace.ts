@@ -1,7 +1,7 @@
 // Converts HTTP requests and responses into trace events. The WebSocket clients use it for their handshake.
 
 import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http';
-import type { Trace, TraceHeader, TraceMessage } from '../../base/trace.ts';
+import type { Trace, TraceHeader, TraceMessage } from '../../base/trace/trace.ts';
 import type { HttpExchange, ReadExchange } from './exchange.ts';
 import type { HttpRequest } from './types.ts';
 

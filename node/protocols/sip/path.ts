@@ -2,7 +2,7 @@
 // port plus a remote address: a datagram destination or a connection. Transactions know the transport only through
 // their path.
 
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { SipMessage, SipParseFailure } from './codec/message.ts';
 import type { SipTransportName } from './types.ts';
 

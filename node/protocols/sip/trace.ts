@@ -1,7 +1,7 @@
 // Converts SIP messages into trace events.
 
 import { uriHost } from '../../base/host-port.ts';
-import type { Trace, TraceDirection, TraceHeader } from '../../base/trace.ts';
+import type { Trace, TraceDirection, TraceHeader } from '../../base/trace/trace.ts';
 import type { SipMessage } from './codec/message.ts';
 import type { SipPath } from './path.ts';
 

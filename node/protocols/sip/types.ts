@@ -3,7 +3,7 @@
 // the clock time of the packet that caused them. Peer behavior never causes an exception.
 
 import type { Clock } from '../../base/clock.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { SipRequest } from './codec/message.ts';

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
-import type { Trace, TraceEvent } from '../../base/trace.ts';
+import type { Trace, TraceEvent } from '../../base/trace/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import { callAnswer, callOffer, withDtmf, withSpareVideo } from './call-sections.ts';

@@ -8,7 +8,7 @@ import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { resolverOf } from '../dns/resolver.ts';

@@ -1,7 +1,7 @@
 // Creates the state that all WebSocket endpoints with the same options share in one worker.
 
 import type { Clock } from '../../base/clock.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { LivePlan } from '../../plan/live-plan.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';

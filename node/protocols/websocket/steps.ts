@@ -5,7 +5,7 @@ import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { itemValues } from '../../plan/for-each.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';

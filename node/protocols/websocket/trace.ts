@@ -1,7 +1,7 @@
 // Wraps WebSocket connections so that they report their handshake, messages and close as trace events.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Trace, TraceDirection, TraceProtocol } from '../../base/trace.ts';
+import type { Trace, TraceDirection, TraceProtocol } from '../../base/trace/trace.ts';
 import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
 import type { WebSocketConnector, WebSocketListener } from './connection.ts';
 

@@ -5,7 +5,7 @@
 
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../api/endpoint.ts';
 import { formatDuration } from '../../base/duration.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import { EMPTY_SETUP_LIST } from '../../plan/for-each.ts';
 import type { Hook } from '../../plan/plan-types.ts';
 import type { HookCalls, ValidGroup } from '../../plan/scenario-types.ts';

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import type { Redactor } from '../../base/redactor.ts';
 import { createRng } from '../../base/rng.ts';
-import type { Trace } from '../../base/trace.ts';
+import type { Trace } from '../../base/trace/trace.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall, TraceContextOptions } from '../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../plan/template.ts';

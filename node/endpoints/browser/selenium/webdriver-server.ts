@@ -5,7 +5,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Trace } from '../../../base/trace.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 
 export interface WebDriverCommand {
   readonly method: string;

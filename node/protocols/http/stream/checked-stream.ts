@@ -2,7 +2,7 @@
 // and captures. Only the outcomes are kept, so that the session can report them like those of any other response.
 
 import { formatDuration } from '../../../base/duration.ts';
-import type { Trace } from '../../../base/trace.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 import type { EventCondition, StreamOptions } from '../../../plan/stream-schema.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';

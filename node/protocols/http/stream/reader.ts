@@ -2,7 +2,7 @@
 // listener. It keeps no event, so a stream of any length needs the same memory. A stream that stalls, ends too early or
 // cannot be read fails its request, as an error of the target.
 
-import type { Trace } from '../../../base/trace.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 import { EventParser, type EventParserListener, type StreamEvent, type StreamFormat } from '../codec/event-stream.ts';
 import type { BodyReader, ReadExchange } from '../exchange.ts';
 import { RecentMaxLatency } from '../recent-max-latency.ts';

@@ -2,7 +2,7 @@
 // deadline sweeper, and a cache of target allowlist decisions.
 
 import type { Clock } from '../../../base/clock.ts';
-import type { Trace } from '../../../base/trace.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
 import { createDeadlineSweeper, type DeadlineSweeper } from './deadline-sweeper.ts';

@@ -2,7 +2,7 @@
 // keep-alives, and limits the send queue. It ends once, with a reason, and its pool notifies its users.
 
 import type { Socket } from 'node:net';
-import type { Trace } from '../../../base/trace.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 import { createSipFramer, type SipFramer } from '../codec/framing.ts';
 import type { SipMessage, SipParseFailure } from '../codec/message.ts';
 import { bracketed } from '../codec/text.ts';

@@ -6,7 +6,7 @@ import type { PrintedEvent, PrintedMessage } from '../../../../node/app/once/eve
 import { createRenderer } from '../../../../node/app/once/render.ts';
 import { learnCredentials, ONCE_MASK, sanitize } from '../../../../node/app/once/sanitize.ts';
 import { createRedactor, NO_REDACTION, type Redactor } from '../../../../node/base/redactor.ts';
-import type { TraceMessage } from '../../../../node/base/trace.ts';
+import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 

@@ -1,7 +1,7 @@
 // Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
-import type { TraceDirection } from '../../../../base/trace.ts';
+import type { TraceDirection } from '../../../../base/trace/trace.ts';
 import type { PublishProfile } from '../../../../protocols/webrtc/types.ts';
 import type { DataEnvelope } from '../../data-messages.ts';
 import { sdpAttributeValues } from '../../http-fields.ts';

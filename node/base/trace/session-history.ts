@@ -1,0 +1,53 @@
+// The interface through which protocols tell what one session did, so that it can become an example in the report. Nearly
+// all sessions never do, so a hot path stores only references, and its trace events are built when an example is taken.
+
+import type { Trace } from './trace.ts';
+
+/** The identifiers that servers write to their logs, the most useful first. */
+export const IDENTIFIER_KINDS = ['traceId', 'requestId', 'callId', 'h323CallId', 'sessionId', 'iceUsername', 'ssrc'] as const;
+export type IdentifierKind = (typeof IDENTIFIER_KINDS)[number];
+
+export interface SessionAddress {
+  readonly role: 'signaling' | 'media' | 'request';
+  /** Such as udp, tcp, tls or wss. */
+  readonly transport: string;
+  /** IP:PORT, or absent if no socket was bound. */
+  readonly local?: string;
+  /** IP:PORT, or HOST:PORT if the name was not resolved. */
+  readonly remote: string;
+}
+
+/** One scoring interval of a received stream. */
+export interface QualityPoint {
+  readonly atMs: number;
+  readonly media: 'audio' | 'video';
+  /** From 1 to 5. Null if nothing arrived. */
+  readonly score: number | null;
+  readonly lossFraction?: number;
+  readonly jitterMs?: number;
+}
+
+/** Receives what a session knows. Values are raw, because the receiver masks and shortens them. Times are in clock time. */
+export interface ExampleWriter {
+  /** Returns the function for the events that happened at that time. Events may be written in any order. */
+  traceAt(atMs: number): Trace;
+  /** Of each kind, the first value is the one to search for. */
+  identify(kind: IdentifierKind, value: string): void;
+  address(address: SessionAddress): void;
+  quality(point: QualityPoint): void;
+  /** Counts events that were not kept. */
+  omit(count: number): void;
+}
+
+/** An object that a session already has, such as its call or its HTTP client, and that remembers its recent past. */
+export interface HistorySource {
+  writeHistory(writer: ExampleWriter): void;
+}
+
+/** The part of a session's context that collects its history. It is absent where no examples are kept. */
+export interface SessionHistory {
+  /** The session keeps its latest few sources, and asks them when it becomes an example. */
+  addHistory?(source: HistorySource): void;
+  /** Offers a request or call setup that has just ended as one of the slowest. An ordinary duration costs one comparison. */
+  reportDuration?(name: string, durationMs: number): void;
+}

@@ -1,0 +1,76 @@
+// An example is one session of a run, masked and bounded in size, as it travels through the swarm and as examples.json stores it.
+
+import type { IdentifierKind, QualityPoint, SessionAddress } from '../../base/trace/session-history.ts';
+import type { TraceEvent, TraceMessage } from '../../base/trace/trace.ts';
+
+/** Why the session was kept. */
+export type ExampleReason =
+  | {
+      readonly kind: 'error';
+      readonly side: 'target' | 'generator';
+      readonly cause: string;
+      readonly text: string;
+      readonly request?: string;
+    }
+  | { readonly kind: 'slow'; readonly request: string; readonly durationMs: number }
+  | { readonly kind: 'quality'; readonly media: 'audio' | 'video'; readonly score: number }
+  | { readonly kind: 'healthy' };
+
+export interface ExampleMessage extends Omit<TraceMessage, 'body'> {
+  /** The start of a text body. */
+  readonly body?: string;
+  readonly bodyTruncated?: true;
+  /** The first bytes of a binary body, in place of `body`. */
+  readonly bodyHex?: string;
+  /** A binary signaling message in Base64, with its secrets overwritten. */
+  readonly wireBase64?: string;
+}
+
+export type ExampleEvent = (
+  | ExampleMessage
+  | Exclude<TraceEvent, TraceMessage>
+  | { readonly kind: 'error'; readonly side: 'target' | 'generator'; readonly cause: string; readonly text: string }
+) & { readonly atMs: number };
+
+/** Who heard whom in the session's meeting. */
+export interface HearingGrid {
+  readonly participants: readonly string[];
+  /** By listener and then by speaker: the fraction of the speech that was heard. Null if it was not expected or not measured. */
+  readonly heard: readonly (readonly (number | null)[])[];
+}
+
+export interface ExampleMedia {
+  readonly atMs: number;
+  readonly mediaType: 'audio/wav' | 'audio/ogg' | 'image/png' | 'image/jpeg';
+  readonly base64: string;
+}
+
+/** Every `atMs` is relative to `startedAtUnixMs`. */
+export interface Example {
+  /** Unique in the run. It has only lowercase letters and digits. */
+  readonly id: string;
+  readonly reason: ExampleReason;
+  readonly group: string;
+  /** The endpoint type. */
+  readonly type: string;
+  readonly endpointIndex: number;
+  /** The node's name, as in the table of nodes. It is empty until the example leaves its worker. */
+  readonly node: string;
+  readonly region?: string;
+  readonly meeting?: { readonly index: number; readonly name: string };
+  readonly startedAtUnixMs: number;
+  /** When the reason occurred. */
+  readonly atMs: number;
+  readonly addresses: readonly SessionAddress[];
+  /** The first one belongs to the request or call that the reason is about. */
+  readonly identifiers: readonly { readonly kind: IdentifierKind; readonly value: string }[];
+  /** In the order of their times. */
+  readonly events: readonly ExampleEvent[];
+  readonly omittedEvents: number;
+  readonly quality?: readonly QualityPoint[];
+  readonly hearing?: HearingGrid;
+  readonly audio?: ExampleMedia;
+  readonly picture?: ExampleMedia;
+  /** From the scenario's URL templates. Only http and https URLs occur. */
+  readonly links?: readonly { readonly name: string; readonly url: string }[];
+}
