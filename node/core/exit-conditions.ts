@@ -8,9 +8,11 @@ import { isObserver } from './config.ts';
 import { lostTerm } from './coordinator-loss.ts';
 import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
-import { hasCoordinatorContact } from './leader.ts';
+import { hasCoordinatorContact, hasLeft } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
-import { drainMsMax, teardownWaitMs } from './provisioning.ts';
+import type { NodeId } from './messages.ts';
+import { drainMsMax, isTeardownDue, provisionedMeetings, teardownWaitMs } from './provisioning.ts';
+import { hasQuorum } from './quorum.ts';
 import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
 export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
@@ -126,6 +128,20 @@ function checkLocalLimits(state: NodeState): void {
   }
 }
 
+/**
+ * Returns whether a seed that leaves should wait for the load nodes, after which it cleans up the target. A swarm that loses
+ * its majority this way is probably being stopped as a whole, and its load nodes must end their sessions first.
+ */
+function awaitsLoadNodes(state: NodeState): boolean {
+  const { chain, config } = state;
+  if (config.role !== 'witness' || state.leave !== 'released' || chain.phase === 'sealed') return false;
+  const isPresent = (node: NodeId): boolean => !hasLeft(state, node) && !chain.down.has(node);
+  if (hasQuorum(chain.committee, isPresent)) return false;
+  const meetings = provisionedMeetings(state);
+  const isCleanupDue = isTeardownDue(state) || meetings.facts.size > meetings.torndown.size;
+  return isCleanupDue && chain.roster.values().some(({ node, role }) => role === 'load' && isPresent(node));
+}
+
 /** Evaluates all local exit conditions. Returns the time of the next wakeup. */
 export function exitConditionsTick(state: NodeState, effects: Effects): number {
   // Reset the timer if the drain was decided by a deposed coordinator and is void.
@@ -133,9 +149,10 @@ export function exitConditionsTick(state: NodeState, effects: Effects): number {
   if (state.chain.phase === 'draining' && state.isAwaitingHealing) state.drainingSinceMs = state.nowMs;
   if (state.chain.phase === 'sealed') exitAfterSeal(state, effects);
   else checkLocalLimits(state);
-  if (state.pendingExit !== null && state.nowMs >= state.exitAtMs && !state.exited) {
+  const exitAtMs = state.exitAtMs + (awaitsLoadNodes(state) ? state.config.timing.flushMs : 0);
+  if (state.pendingExit !== null && state.nowMs >= exitAtMs && !state.exited) {
     state.exited = true;
     effects.exit = state.pendingExit;
   }
-  return state.pendingExit === null ? Number.POSITIVE_INFINITY : state.exitAtMs;
+  return state.pendingExit === null ? Number.POSITIVE_INFINITY : exitAtMs;
 }

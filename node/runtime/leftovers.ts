@@ -1,8 +1,9 @@
 // Cleans up the target when no load node can: all of them are gone, or a local run breaks off, as on a full disk. A seed
-// then tears down the meetings and runs the scenario's teardown itself, before it writes its report. Several seeds agree
-// on one of them (members/cleanup-lock.ts).
+// then tears down the meetings and runs the scenario's teardown itself, before it writes its report. If the seeds have
+// left first, a load node does so as it exits. These nodes agree on one of them (members/cleanup-lock.ts).
 
 import type { ExitName } from '../base/errors.ts';
+import { hasLeft } from '../core/leader.ts';
 import type { NodeId } from '../core/messages.ts';
 import { isTeardownDue, setupProgress, teardownProblem } from '../core/provisioning.ts';
 import { LeftMeetings, type LeftMeetingsInit, TEARDOWN_MS_MAX } from './left-meetings.ts';
@@ -26,7 +27,7 @@ export class Leftovers {
     this.#init = init;
     this.#node = node;
     this.#meetings = new LeftMeetings(init);
-    this.#lock = new CleanupLock({ self: node.config.self, clock: init.clock, mesh: node.mesh, otherSeeds: () => this.#otherSeeds() });
+    this.#lock = new CleanupLock({ self: node.config.self, clock: init.clock, mesh: node.mesh, rivals: () => this.#rivals() });
   }
 
   /** Includes seeds that have left, because they clean up after their `bye`. */
@@ -36,7 +37,14 @@ export class Leftovers {
     return others.flatMap(({ author, body }) => ((chain.roster.get(author) ?? body).role === 'witness' ? author : []));
   }
 
-  /** Responds to another seed's request about the cleanup. Returns null for any other request. */
+  /** Returns the other nodes that may clean up. */
+  #rivals(): NodeId[] {
+    const { config, chain } = this.#init.state;
+    const loadNodes = chain.teardownNode === null || chain.teardownNode === config.self ? [] : [chain.teardownNode];
+    return [...this.#otherSeeds(), ...loadNodes];
+  }
+
+  /** Responds to another node's request about the cleanup. Returns null for any other request. */
   respond(from: NodeId, request: Uint8Array): Uint8Array | null {
     return this.#lock.respond(from, request);
   }
@@ -49,17 +57,20 @@ export class Leftovers {
 
   /** Whether this node must clean up as it exits. Silent load nodes do not count as gone, because their run may continue. */
   isDueAtExit(exit: ExitName): boolean {
-    const { config, chain, facts } = this.#init.state;
-    if (config.role !== 'witness') return false;
-    if (config.isLedBySeed === true && hasFailed(exit)) return true;
+    const { state } = this.#init;
+    const { config, chain } = state;
+    const isSeed = config.role === 'witness';
+    if (isSeed && config.isLedBySeed === true && hasFailed(exit)) return true;
+    const replacesSeeds = chain.teardownNode === config.self && this.#otherSeeds().every((seed) => hasLeft(state, seed));
+    if (!isSeed && !replacesSeeds) return false;
     const loadNodes = [...chain.roster.values()].filter(({ role }) => role === 'load');
-    const haveAllLeft = loadNodes.length > 0 && loadNodes.every(({ node }) => facts.leaving.has(node) || facts.byes.has(node));
+    const haveAllLeft = loadNodes.length > 0 && loadNodes.every(({ node }) => node === config.self || hasLeft(state, node));
     return haveAllLeft && chain.phase !== 'sealed';
   }
 
   /** Returns the longest time that `remove` can take. */
   msMax(): number {
-    const waitMsMax = this.#otherSeeds().length === 0 ? 0 : this.#cleanupMsMax() + LOCK_MS_MAX;
+    const waitMsMax = this.#rivals().length === 0 ? 0 : this.#cleanupMsMax() + LOCK_MS_MAX;
     return waitMsMax + this.#cleanupMsMax();
   }
 

@@ -1,12 +1,12 @@
-// Lets one of several seeds clean up the target (leftovers.ts). The log cannot decide this, because the run may have no
-// majority, and a seed that exits has stopped its core. The seeds therefore exchange their stages directly: a claim gives way
-// to a cleanup in progress and to the claim of a lower node ID. A seed that does not respond counts as gone.
+// Lets one of several nodes clean up the target (leftovers.ts). The log cannot decide this, because the run may have no
+// majority, and a node that exits has stopped its core. The nodes therefore exchange their stages directly: a claim gives way
+// to a cleanup in progress and to the claim of a lower node ID. A node that does not respond counts as gone.
 
 import type { NodeId } from '../../core/messages.ts';
 import type { RuntimeClock, RuntimeMesh } from '../dependencies.ts';
 import { wait, within } from '../runtime-clock.ts';
 
-/** A seed that has vanished delays the cleanup by this time. */
+/** A node that has vanished delays the cleanup by this time. */
 const RESPONSE_MS_MAX = 5000;
 const POLL_MS = 500;
 const PROBLEM_LENGTH_MAX = 1000;
@@ -24,7 +24,7 @@ export interface CleanupLockInit {
   readonly self: NodeId;
   readonly clock: RuntimeClock;
   readonly mesh: Pick<RuntimeMesh, 'request'>;
-  readonly otherSeeds: () => readonly NodeId[];
+  readonly rivals: () => readonly NodeId[];
 }
 
 function parseMessage(bytes: Uint8Array): Stage | CleanupOutcome | null {
@@ -53,12 +53,12 @@ export class CleanupLock {
     this.#init = init;
   }
 
-  /** Returns the outcome of the cleanup on whichever seed ran it, or null if none is known. */
+  /** Returns the outcome of the cleanup on whichever node ran it, or null if none is known. */
   outcome(): CleanupOutcome | null {
     return this.#outcome;
   }
 
-  /** Calls `cleanUp` unless another seed does. Waits up to `waitMsMax` for that seed, and takes over if it is lost or aborted. */
+  /** Calls `cleanUp` unless another node does. Waits up to `waitMsMax` for that node, and takes over if it is lost or aborted. */
   async runOnce(cleanUp: () => Promise<CleanupOutcome>, waitMsMax: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#init;
     const deadlineMs = clock.nowMs() + waitMsMax;
@@ -76,9 +76,9 @@ export class CleanupLock {
     }
   }
 
-  /** Returns null unless the request is a valid message of another seed. */
+  /** Returns null unless the request is a valid message of another node. */
   respond(from: NodeId, request: Uint8Array): Uint8Array | null {
-    return this.#init.otherSeeds().includes(from) && this.#receive(from, request) ? this.#message() : null;
+    return this.#init.rivals().includes(from) && this.#receive(from, request) ? this.#message() : null;
   }
 
   async #claim(): Promise<boolean> {
@@ -91,10 +91,10 @@ export class CleanupLock {
   }
 
   async #exchange(): Promise<void> {
-    const { clock, mesh, otherSeeds } = this.#init;
-    const exchanges = otherSeeds().map(async (seed) => {
-      const response = await mesh.request(seed, 'control', this.#message());
-      if (response.ok) this.#receive(seed, response.value);
+    const { clock, mesh, rivals } = this.#init;
+    const exchanges = rivals().map(async (node) => {
+      const response = await mesh.request(node, 'control', this.#message());
+      if (response.ok) this.#receive(node, response.value);
     });
     await within(clock, RESPONSE_MS_MAX, Promise.allSettled(exchanges));
   }

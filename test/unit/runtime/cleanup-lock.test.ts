@@ -22,7 +22,7 @@ function createSeeds() {
       await wait(clock, 10);
       return response === null ? fail() : ok(response);
     };
-    locks.set(self, new CleanupLock({ self, clock, mesh: { request }, otherSeeds: () => SEEDS.filter((seed) => seed !== self) }));
+    locks.set(self, new CleanupLock({ self, clock, mesh: { request }, rivals: () => SEEDS.filter((seed) => seed !== self) }));
   }
   async function exitAfter(seed: string, delayMs: number, signal = new AbortController().signal): Promise<void> {
     const cleanUp = () => {
