@@ -17,6 +17,7 @@ export function hashOfPlan({ secrets, hasDefaultDeadline: _, ...redacted }: Vali
   const {
     description: _description,
     notes: _notes,
+    examples: _examples,
     files: _files,
     groups,
     faultSchedule,

@@ -5,6 +5,7 @@
 
 import type { Problem } from '../base/errors.ts';
 import type { StreamPolicies } from '../stats/delivery-account.ts';
+import type { ExampleOptions } from '../stats/examples/example-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
 import type { FaultSchedule } from './fault-types.ts';
@@ -231,6 +232,8 @@ export interface ValidScenario {
   readonly warmUpMs?: number;
   /** Absent unless the scenario sets it, for the same reason. */
   readonly traceContext?: TraceContextOptions;
+  /** Absent for the defaults. The plan hash does not depend on this field. */
+  readonly examples?: ExampleOptions | false;
   /** The fault schedule. Omitted if the scenario has no faults, scouts, steady state or stop conditions. */
   readonly faultSchedule?: FaultSchedule;
   readonly policies: ValidPolicies;

@@ -178,6 +178,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
   state.warnings.push(...commandLineWarnings(groups, inputs.kinds, inputs.secrets));
   const traceContext = section('traceContext', scalarSections.traceContext);
   if (traceContext && state.findings.length === 0) state.warnings.push(...traceContextWarnings(groups, inputs.kinds));
+  const examples = section('examples', scalarSections.examples) ?? true;
   const faults = readRawFaults(state, state.tree.faults);
   const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
   const thresholds = [...ownThresholds(groups, inputs.kinds), ...checkThresholds(state, state.tree.thresholds, metrics)];
@@ -210,6 +211,7 @@ function assemble(state: ParseState, inputs: ParseInputs): ValidScenario | null 
     thresholds,
     ...(warmUpMs ? { warmUpMs } : {}),
     ...(traceContext && { traceContext }),
+    ...(examples !== true && { examples }),
     ...(faultSchedule ? { faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,

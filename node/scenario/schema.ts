@@ -18,6 +18,7 @@ import {
   thinkSchema,
 } from '../plan/option-schemas.ts';
 import { STREAM_POLICIES } from '../stats/delivery-account.ts';
+import { examplesSchema } from './validate/examples.ts';
 
 /** Names are used as tag values, template names and file names. */
 const nameSchema = z
@@ -494,6 +495,10 @@ export const scalarSections = {
     })
     .optional()
     .describe('Sends a W3C `traceparent` header with every HTTP request and WebSocket handshake of the built-in clients.'),
+  examples: z
+    .union([z.boolean(), examplesSchema])
+    .optional()
+    .describe('What the example sessions of the report contain. By default they have no bodies or media, and `false` keeps none.'),
   shards: z
     .strictObject({
       endpoints: z

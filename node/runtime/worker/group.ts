@@ -95,6 +95,7 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
   readonly traceContext?: GroupContext<unknown>['traceContext'];
+  readonly examples?: GroupContext<unknown>['examples'];
   readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
@@ -188,6 +189,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     log: init.log,
     runId: init.runId,
     traceContext: init.traceContext,
+    examples: init.examples,
     plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

@@ -5,6 +5,7 @@
 import type { Checkpoint } from '../../plan/checkpoint.ts';
 import type { ClientFault } from '../../plan/client-fault.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { Example } from '../../stats/examples/example-types.ts';
 import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
@@ -102,6 +103,8 @@ export type FromWorker =
       readonly load: readonly GroupLoad[];
       readonly health: WorkerHealth;
     }
+  /** The examples that are new in the worker's sample. Those of a claim are sent before its 'stopped'. */
+  | { readonly type: 'examples'; readonly examples: readonly Example[] }
   /** Sent when a client fault has ended, with the number of endpoints that it affected. */
   | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }
   /** Explains why the worker is blocked or about to exit. Any later delta shows that it has recovered. */

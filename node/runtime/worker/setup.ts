@@ -15,6 +15,7 @@ import { createLivePlan } from '../../plan/live-plan.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
 import { runnerTypeOf, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
+import { DEFAULT_EXAMPLE_OPTIONS } from '../../stats/examples/example-types.ts';
 import { createTagRedactor } from '../../stats/redact-tags.ts';
 import { createStatistics, type Statistics } from '../../stats/stats.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
@@ -94,6 +95,7 @@ export async function setUpWorker(
     log: dependencies.log,
     runId,
     traceContext: scenario.traceContext,
+    examples: scenario.examples === false ? undefined : (scenario.examples ?? DEFAULT_EXAMPLE_OPTIONS),
     selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
     setupData: () => setupData.result.groups[group.name]?.data,
     workFolder,
@@ -114,6 +116,7 @@ export async function setUpWorker(
   const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) =>
     prepareGroup({
       ...initOf({ ...group, data: null, clientFaults: [] }, type),
+      examples: undefined,
       statistics: createStatistics(),
       health: { taint: () => {}, socketDrops: () => {} },
       workerLevels: { active: 0, activePeak: 0 },

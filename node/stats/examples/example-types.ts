@@ -11,6 +11,8 @@ export type ExampleReason =
       readonly cause: string;
       readonly text: string;
       readonly request?: string;
+      /** The request asked the target to record its trace. Such examples are preferred, because their links lead somewhere. */
+      readonly isTraced?: true;
     }
   | { readonly kind: 'slow'; readonly request: string; readonly durationMs: number }
   | { readonly kind: 'quality'; readonly media: 'audio' | 'video'; readonly score: number }
@@ -74,3 +76,14 @@ export interface Example {
   /** From the scenario's URL templates. Only http and https URLs occur. */
   readonly links?: readonly { readonly name: string; readonly url: string }[];
 }
+
+/** What the scenario's `examples` asks for. */
+export interface ExampleOptions {
+  readonly bodies: boolean;
+  readonly audio: boolean;
+  readonly pictures: boolean;
+  /** URL templates by name. */
+  readonly links: Readonly<Record<string, string>>;
+}
+
+export const DEFAULT_EXAMPLE_OPTIONS: ExampleOptions = { bodies: false, audio: false, pictures: false, links: {} };

@@ -1,0 +1,84 @@
+// Keeps a bounded sample of examples. Workers and nodes merge their samples, and the result depends neither on the order
+// of arrival nor on repetition. Groups take turns, and every subject has one example before any subject has a second.
+
+import type { Example, ExampleReason } from './example-types.ts';
+
+/** The limits on the JSON of one example. Together with the counts below, they keep a run's examples under 5 MB. */
+export const EXAMPLE_BYTES_MAX = 24_000;
+export const MEDIA_EXAMPLE_BYTES_MAX = 170_000;
+const PLAIN_EXAMPLES_MAX = 128;
+const MEDIA_EXAMPLES_MAX = 10;
+export const EXAMPLES_MAX = PLAIN_EXAMPLES_MAX + MEDIA_EXAMPLES_MAX;
+
+/** The most important kind is first. */
+export const EXAMPLES_PER_SUBJECT = { error: 3, quality: 3, healthy: 1, slow: 2 } as const;
+const KINDS = Object.keys(EXAMPLES_PER_SUBJECT);
+
+export const jsonBytes = (data: unknown): number => Buffer.byteLength(JSON.stringify(data));
+const hasMedia = ({ audio, picture }: Example): boolean => audio !== undefined || picture !== undefined;
+const isWithinLimit = (example: Example): boolean =>
+  jsonBytes(example) <= (hasMedia(example) ? MEDIA_EXAMPLE_BYTES_MAX : EXAMPLE_BYTES_MAX);
+
+/** Within a group, examples of the same subject compete with each other. */
+export function subjectOf(reason: ExampleReason): string {
+  if (reason.kind === 'error') return `error ${reason.side} ${reason.cause}`;
+  if (reason.kind === 'slow') return `slow ${reason.request}`;
+  return reason.kind === 'quality' ? `quality ${reason.media}` : reason.kind;
+}
+
+/** Lower is better. Of errors, the earliest are kept, so a run in which everything fails soon stops sending any. */
+function sortKeyOf({ reason, startedAtUnixMs, atMs }: Example): number {
+  if (reason.kind === 'slow') return -reason.durationMs;
+  return reason.kind === 'quality' ? reason.score : startedAtUnixMs + atMs;
+}
+
+const compareText = (left: string, right: string): number => Number(left > right) - Number(left < right);
+const compareExamples = (left: Example, right: Example): number =>
+  compareText(left.group, right.group) ||
+  KINDS.indexOf(left.reason.kind) - KINDS.indexOf(right.reason.kind) ||
+  Number('isTraced' in right.reason) - Number('isTraced' in left.reason) ||
+  sortKeyOf(left) - sortKeyOf(right) ||
+  compareText(left.id, right.id);
+
+/** Takes the first item of each list, then the second of each, and so on. */
+const interleave = <T>(lists: Iterable<readonly T[]>): T[] =>
+  [...lists]
+    .flatMap((list) => list.map((item, turn) => ({ item, turn })))
+    .sort((left, right) => left.turn - right.turn)
+    .map(({ item }) => item);
+
+/** More examples can only move an example back in this order, so one that was dropped is never needed again. */
+function byPriority(examples: readonly Example[]): Example[] {
+  const subjects = [...Map.groupBy(examples.toSorted(compareExamples), ({ group, reason }) => `${subjectOf(reason)}\n${group}`)];
+  const best = subjects.map(([, same]) => same[0]!);
+  const others = subjects
+    .sort(([left], [right]) => compareText(left, right))
+    .map(([, same]) => same.slice(1, EXAMPLES_PER_SUBJECT[same[0]!.reason.kind]));
+  return [...interleave(Map.groupBy(best, ({ group }) => group).values()), ...interleave(others)];
+}
+
+export class ExampleSet {
+  #examples: readonly Example[] = [];
+
+  constructor(examples: Iterable<Example> = []) {
+    this.add(examples);
+  }
+
+  /** By group and kind, with the earliest, slowest or worst first. */
+  get examples(): readonly Example[] {
+    return this.#examples;
+  }
+
+  /** Returns the examples that are new and were kept. An ID always stands for the same content. Oversized examples are ignored. */
+  add(examples: Iterable<Example>): Example[] {
+    const offered = new Map([...examples].map((example) => [example.id, example]));
+    for (const { id } of this.#examples) offered.delete(id);
+    if (offered.size === 0) return [];
+    const all = [...this.#examples, ...offered.values().filter(isWithinLimit)];
+    this.#examples = [
+      ...byPriority(all.filter((example) => !hasMedia(example))).slice(0, PLAIN_EXAMPLES_MAX),
+      ...byPriority(all.filter(hasMedia)).slice(0, MEDIA_EXAMPLES_MAX),
+    ].sort(compareExamples);
+    return this.#examples.filter(({ id }) => offered.has(id));
+  }
+}
