@@ -6,6 +6,7 @@ import { ok } from '../../node/base/errors.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { endpointType } from '../../node/endpoints/sip/index.ts';
 import { takeTurns } from '../../node/protocols/calls/call-turns.ts';
+import { MediaHistory } from '../../node/protocols/media/history/media-history.ts';
 import { MARK_MS, type Mark } from '../../node/protocols/media/marks/format.ts';
 import { Voice } from '../../node/protocols/media/marks/voice.ts';
 import type { MeetingMember } from '../../node/protocols/meetings/member.ts';
@@ -90,6 +91,8 @@ export class MeetingSimulation {
   readonly workers: WorkerMeetings[];
   readonly callers = new Set<SimulatedCaller>();
   readonly errors: { cause: string; example: string }[] = [];
+  /** By endpoint index. */
+  readonly histories: MediaHistory[] = [];
   readonly taints = new Set<string>();
   /** The MOS of each call at its end. */
   readonly scores: (number | null)[] = [];
@@ -157,7 +160,9 @@ export class MeetingSimulation {
     const { subscriptions = Number.POSITIVE_INFINITY, turnMs, codec = 'PCMU', streams } = this.#options;
     const meeting = index % this.#meetings;
     const runStartMs = this.#runStartMs;
+    this.histories[index] = new MediaHistory({ audio: false, pictures: false, nowMs: clock.nowMs });
     const session: MemberSession = {
+      mediaHistory: this.histories[index],
       runStartMs,
       leftAtMs: Number.POSITIVE_INFINITY,
       get impairment() {

@@ -21,11 +21,13 @@ export interface SessionAddress {
 export interface QualityPoint {
   readonly atMs: number;
   readonly media: 'audio' | 'video';
-  /** From 1 to 5. Null if nothing arrived. */
-  readonly score: number | null;
+  /** From 1 to 5. Null if nothing arrived, and absent if what arrived has no score, like the video of a SIP call. */
+  readonly score?: number | null | undefined;
   readonly lossFraction?: number;
   readonly jitterMs?: number;
 }
+
+export type IntervalQuality = Omit<QualityPoint, 'media'>;
 
 /** Receives what a session knows. Values are raw, because the receiver masks and shortens them. Times are in clock time. */
 export interface ExampleWriter {

@@ -8,6 +8,7 @@ import { unreachable } from '../../base/assert.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
+import { mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import type { AllowlistProxyInit } from './allowlist-proxy.ts';
@@ -53,6 +54,7 @@ export class PageObserver implements AllowlistProxyInit {
     this.#tracks = new TrackDelivery(context);
     const subscriber = context.values['endpoint.id'] ?? group.group;
     this.#meter = new PeerMeter(group.recorder, (quality) => {
+      mediaHistoryOf(context)?.addQuality(quality.kind, { atMs: group.clock.nowMs(), score: quality.score });
       context.reportScore?.(quality.kind, quality.score);
       onPair({ ...quality, subscriber });
     });

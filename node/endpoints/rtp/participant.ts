@@ -9,6 +9,7 @@ import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
 import { preferFamily } from '../../protocols/dns/resolver.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
+import { audioListenerOf, mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
 import { type PacketScript, randomStart, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import type { PictureSample } from '../../protocols/media/pictures/picture-sample.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
@@ -117,6 +118,8 @@ export class RtpParticipant implements Endpoint {
         onUsable: (direction, ratio) => expectations.measure(script.kind, direction, ratio),
         expectsReports: options.expectReports,
         onMediaTimeout: (detail) => this.#fail('media-timeout', `outgoing ${script.kind}: ${detail}`),
+        listener: script.kind === 'audio' ? audioListenerOf(this.#context, null) : undefined,
+        onQuality: (interval) => mediaHistoryOf(this.#context)?.addQuality(script.kind, interval),
         onMos: (mos) => this.#context.reportScore?.('audio', mos),
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });

@@ -10,6 +10,7 @@ import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { CookieJar } from '../../protocols/http/cookies.ts';
+import { audioListenerOf, mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
 import { SendStamps } from '../../protocols/media/send-stamp.ts';
 import { attendMeeting, type MeetingMember } from '../../protocols/meetings/member.ts';
 import { DELIVERY_INTERVAL_MS, type TrackExpectations } from '../../protocols/webrtc/expectations.ts';
@@ -262,7 +263,9 @@ export class Visit implements SignalingHost {
       expectsReports: options.expectReports,
       sampleVideo: this.#group.pictures.of(this.#init.context),
       stamps: new SendStamps(this.#group.runId, this.#init.context.runStartMs),
-      ...(this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
+      ...(this.#member && { voice: this.#member.voice, judge: this.#member }),
+      listener: audioListenerOf(this.context, this.#member),
+      mediaHistory: mediaHistoryOf(this.context),
       ...(onCandidate && { onCandidate }),
       onConnected: (transport) => {
         this.#hasConnected = true;

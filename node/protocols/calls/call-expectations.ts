@@ -3,8 +3,8 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
+import { QUALITY_INTERVAL_MS } from '../media/emodel.ts';
 import type { StreamDirection } from '../media/engine/engine-types.ts';
-import { QUALITY_INTERVAL_MS } from '../media/quality.ts';
 import type { MediaKind } from './media-options.ts';
 
 /** Outgoing streams are measured whenever the peer reports, which it may do rarely. The engine detects an RTCP timeout. */

@@ -7,9 +7,10 @@ import { uriHost } from '../../base/host-port.ts';
 import { allowsSilence } from '../../stats/delivery-account.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
 import type { CallStats } from '../clients/types.ts';
+import { QUALITY_INTERVAL_MS } from '../media/emodel.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, StreamDirection } from '../media/engine/engine-types.ts';
+import { audioListenerOf, mediaHistoryOf } from '../media/history/media-history.ts';
 import { randomStart, scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
-import { QUALITY_INTERVAL_MS } from '../media/quality.ts';
 import { SendStamps } from '../media/send-stamp.ts';
 import { describeClip, describeExcess } from '../media/sources-clips.ts';
 import type { MeetingMember } from '../meetings/member.ts';
@@ -449,7 +450,8 @@ export class CallStreams implements CallMedia {
       srtp,
       series,
       impairedLink,
-      ...(kind === 'audio' && this.#member && { voice: this.#member.voice, listener: this.#member, judge: this.#member }),
+      ...(kind === 'audio' && this.#member && { voice: this.#member.voice, judge: this.#member }),
+      listener: kind === 'audio' ? audioListenerOf(this.#owner, this.#member) : undefined,
       stamps: new SendStamps(this.#group.runId, runStartMs),
       sampleVideo: kind === 'video' ? this.#videoSampler(negotiated) : undefined,
       onUsable: (direction, ratio) => {
@@ -457,6 +459,7 @@ export class CallStreams implements CallMedia {
       },
       expectsReports: this.#group.expectsReports,
       onMediaTimeout: (detail) => this.#onError('media-timeout', `outgoing ${kind}: ${detail}`),
+      onQuality: (interval) => mediaHistoryOf(this.#owner)?.addQuality(kind === 'audio' ? kind : 'video', interval),
       onMos: (mos) => {
         this.#mos = mos;
         this.#owner.reportScore?.('audio', mos);

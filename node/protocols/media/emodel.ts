@@ -85,6 +85,8 @@ export function lossImpairment({ ie, bpl }: Impairment, lossRatio: number, burst
 
 /** No terminal buffers more than this, because conversation would break down first. */
 export const PLAYOUT_MS_MAX = 200;
+/** A stream gets one score for each such interval. */
+export const QUALITY_INTERVAL_MS = 5_000;
 
 /**
  * Models an adaptive playout buffer with a depth of four mean delay deviations (Ramjee et al., 1994). RFC 3550 jitter

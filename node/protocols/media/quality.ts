@@ -6,13 +6,13 @@
 // the sender's RTCP, comfort noise, or `markLost`. An outage counts as loss at the stream's packet rate. Silence that
 // lasts to the end is an outage unless there is evidence of a pause.
 
-import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX } from './emodel.ts';
+import type { IntervalQuality } from '../../base/trace/session-history.ts';
+import { type AudioJudge, outageMos, PACKETS_ONLY, PLAYOUT_MS_MAX, QUALITY_INTERVAL_MS } from './emodel.ts';
 import type { MediaPause, MediaSeries } from './engine/engine-types.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { STAMP_INTERVAL_MS } from './send-stamp.ts';
 
-export const QUALITY_INTERVAL_MS = 5_000;
 /** A shorter partial interval has too few packets for a meaningful ratio. */
 const PARTIAL_INTERVAL_MS_MIN = 1_000;
 /** Opus with DTX sends a packet every 400 ms, and a peer may stop shortly before its hang-up arrives. */
@@ -38,6 +38,7 @@ export interface QualityInit {
   readonly nominalPacketsPerSecond: number;
   readonly judge?: AudioJudge | undefined;
   readonly onMos: ((mos: number) => void) | undefined;
+  readonly onQuality: ((interval: IntervalQuality) => void) | undefined;
   /** Called with the usable fraction of each interval, or with null if the interval says nothing about the peer. */
   readonly onUsable: (ratio: number | null) => void;
 }
@@ -361,16 +362,23 @@ export class QualityMeter {
 
   #score(interval: Interval, outageMs: number, estimatedLost: number): void {
     const { series, codec } = this.#init;
-    const { received, isShort, jitterMs, delayMs, lagMs } = interval;
+    const { received, isShort, jitterMs } = interval;
     const lost = interval.lost + estimatedLost;
     if (lost > 0) series.lost.add(true, lost);
     if (received > 0) series.lost.add(false, received);
     if (isShort || (received === 0 && outageMs === 0)) return;
-    series.lossRatio.record(received === 0 ? 1 : lost / (received + lost));
-    if (codec === null) return;
+    const lossFraction = received === 0 ? 1 : lost / (received + lost);
+    series.lossRatio.record(lossFraction);
+    const mos = codec === null ? null : this.#mosOf(codec, interval, outageMs);
+    this.#init.onQuality?.({ atMs: interval.endMs, score: received === 0 ? null : (mos ?? undefined), lossFraction, jitterMs });
+    this.#recordMos(mos);
+  }
+
+  #mosOf(codec: string, interval: Interval, outageMs: number): number | null {
+    const { received, jitterMs, delayMs, lagMs } = interval;
     const lossRatio = 1 - usableRatioOf(interval, outageMs);
     const input = { codec, lossRatio, oneWayDelayMs: Math.max(delayMs, lagMs), jitterMs };
-    this.#recordMos(received === 0 ? outageMos(codec) : (this.#init.judge ?? PACKETS_ONLY).mosOf(input));
+    return received === 0 ? outageMos(codec) : (this.#init.judge ?? PACKETS_ONLY).mosOf(input);
   }
 
   #reportUsable(interval: Interval, outageMs: number): void {

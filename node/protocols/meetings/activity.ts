@@ -42,6 +42,8 @@ const reportSchema = z.object({
   marks: z.array(sentMarkSchema),
   /** The speakers whose last mark one of the worker's listeners missed or heard badly. */
   suspects: integersSchema,
+  /** Triples of a listener, a speaker, and the percentage of the speaker's marks that the listener has heard so far. */
+  hearing: integersSchema.optional(),
 });
 export type ActivityReport = z.output<typeof reportSchema>;
 

@@ -30,8 +30,9 @@ export interface Finding {
 }
 
 export interface LedgerEvents {
-  heard(mark: HeardMark): void;
-  missed(count: number): void;
+  heard(mark: HeardMark, speaker: MemberId): void;
+  /** Takes the speaker of each missed mark. */
+  missed(speakers: readonly MemberId[]): void;
   echoed(count: number): void;
   overheard(count: number): void;
 }
@@ -171,8 +172,8 @@ export class ListenerLedger {
       return;
     }
     const lostMarks = this.#missed.hear(sent.speaker, mark.slot);
-    if (this.#unsubscribed === 0) events.missed(lostMarks);
-    events.heard(mark);
+    if (this.#unsubscribed === 0) events.missed(Array(lostMarks).fill(sent.speaker));
+    events.heard(mark, sent.speaker);
     this.#heardSpeakers.add(sent.speaker);
     if (sent.isImpaired || !isExpecting) return;
     this.#delay.add(sent.speaker, mark.delayMs);

@@ -216,13 +216,14 @@ export class MeetingListener implements AudioJudge {
   }
 
   #eventsFor(series: MeetingSeries): LedgerEvents {
-    const { call, session, nowMs } = this.#membership;
+    const { call, session, nowMs, hearing } = this.#membership;
     return {
-      heard: ({ slot, onsetMs, delayMs, dropoutRatio }) => {
+      heard: ({ slot, onsetMs, delayMs, dropoutRatio }, speaker) => {
         const firstHeardMs = session.runStartMs + (this.firstOnsetMs ?? onsetMs);
         if (!this.hasHeard) series.timeToHearMs.record(Math.max(0, firstHeardMs - call.dialedMs - this.#aloneMs));
         this.#lastHeardMs = nowMs();
         series.heard.add(true);
+        hearing?.count(speaker, true);
         // The generator itself may have delayed or dropped the packets of an earlier mark.
         if (slot < this.#firstSlot) return;
         const dropouts = Math.round(dropoutRatio * DROPOUT_SAMPLES);
@@ -230,7 +231,10 @@ export class MeetingListener implements AudioJudge {
         series.dropouts.add(true, dropouts);
         series.dropouts.add(false, DROPOUT_SAMPLES - dropouts);
       },
-      missed: (count) => series.heard.add(false, count),
+      missed: (speakers) => {
+        series.heard.add(false, speakers.length);
+        for (const speaker of speakers) hearing?.count(speaker, false);
+      },
       echoed: (count) => series.echo.add(count),
       overheard: (count) => series.crosstalk.add(count),
     };

@@ -2,6 +2,7 @@
 // having left may still be talking. Its marks could be mistaken for those of others, so such a slot proves nothing.
 
 import { ACTIVITY, type MemberId } from './activity.ts';
+import type { HearingTable } from './hearing.ts';
 import { emptySlot, type MeetingSlot, SLOT_MS } from './schedule.ts';
 
 /** By default, a node that is cut off from the swarm has stopped its load after this time. */
@@ -10,6 +11,7 @@ const NOTHING_REPORTED = emptySlot();
 
 export class MeetingLog {
   localMembers = 0;
+  hearing: HearingTable | undefined;
   readonly #slots = new Map<number, MeetingSlot>();
   /** By current member, the last completed slot in which it was reported. */
   readonly #lastSlots = new Map<MemberId, number>();
@@ -26,6 +28,7 @@ export class MeetingLog {
   addMember(slot: number, member: MemberId, flags: number): void {
     const { publishers, speakers, sounding, turnTakers, videoSenders, leavers } = this.open(slot);
     (flags & ACTIVITY.hasLeft ? leavers : publishers).push(member);
+    this.hearing?.addMember(member, (flags & ACTIVITY.hasLeft) !== 0);
     if (flags & ACTIVITY.speaks) speakers.push(member);
     if (flags & ACTIVITY.sentSound) sounding.push(member);
     if (flags & ACTIVITY.takesTurns) turnTakers.push(member);

@@ -79,13 +79,13 @@ export class MissedMarks {
     this.#dormant.set(speaker, marks.slice(1 - SPEAKER_MISSES));
   }
 
-  /** Returns the number of missed marks that have not been counted yet. Those of the joining time count only for `missing` speakers. */
-  takeMisses(missing: readonly MemberId[]): number {
+  /** Returns the speaker of each missed mark that has not been counted yet. Those of the joining time count only for `missing` speakers. */
+  takeMisses(missing: readonly MemberId[]): MemberId[] {
     const misses = this.#overdue([...this.#unheard.values()].flat()).filter(
       ({ speaker, isFirm, isCounted }) => !isCounted && (isFirm || missing.includes(speaker)),
     );
     for (const mark of misses) mark.isCounted = true;
-    return misses.length;
+    return misses.map(({ speaker }) => speaker);
   }
 
   /** `needsFewer` selects the speakers for whom the firm misses alone are enough. */

@@ -3,7 +3,9 @@
 import type { EndpointContext } from '../../api/endpoint.ts';
 import type { VerifyOptions } from '../../plan/scenario-types.ts';
 import type { ExpectationOwner } from '../../stats/delivery-account.ts';
+import type { MediaHistoryHost } from '../media/history/media-history.ts';
 import type { MemberId } from './activity.ts';
+import type { Hearing } from './hearing.ts';
 import type { MeetingSlot } from './schedule.ts';
 import type { MeetingSeries } from './series.ts';
 
@@ -20,7 +22,7 @@ export interface MeetingCall {
   readonly sendsVideo?: () => boolean;
 }
 
-export type MemberSession = Pick<EndpointContext, 'runStartMs' | 'fail' | 'expect' | 'streamPolicy'> & ExpectationOwner;
+export type MemberSession = Pick<EndpointContext, 'runStartMs' | 'fail' | 'expect' | 'streamPolicy'> & ExpectationOwner & MediaHistoryHost;
 
 /** A member's place in its meeting. */
 export interface Membership {
@@ -31,6 +33,8 @@ export interface Membership {
   readonly call: MeetingCall;
   /** Null if the audio is checked only for silence. */
   readonly verify: (VerifyOptions & { readonly series: MeetingSeries; readonly isSampled: boolean }) | null;
+  /** Undefined unless the meeting is verified and examples are kept. */
+  readonly hearing?: Hearing | undefined;
   /** The members that may take up subscriptions but send no reports, such as browsers. */
   readonly unreportedPublishers: number;
   /** Returns the time from the start of the run. */

@@ -21,6 +21,7 @@ import {
   type MemberId,
   type SentMark,
 } from './activity.ts';
+import { Hearing, HearingTable } from './hearing.ts';
 import { MeetingLog } from './meeting-log.ts';
 import { MARK_OFFSET_MS, MeetingMember } from './member.ts';
 import { isInOpusSample } from './opus-sample.ts';
@@ -34,6 +35,8 @@ const TRANSIT_MS = 500;
 const KEPT_SLOTS = 16;
 /** Late reports in this many consecutive slots taint the run. A single stall of a node leaves little unverified. */
 const LATE_SLOTS_MIN = 3;
+/** A worker adds at most this many pairs, or about 4 KB, to a gossip message. The others remain unknown. */
+const HEARING_PAIRS_MAX = 1_000;
 const UNREPORTED_TYPES: readonly string[] = ['browser', 'sipp', 'exec'];
 
 export interface WorkerMeetingsInit {
@@ -59,6 +62,7 @@ export class WorkerMeetings {
   readonly #leavers: MemberId[] = [];
   /** Their last marks, which may have collided with those of others. */
   readonly #marksOfLeavers: SentMark[] = [];
+  readonly #unreportedHearing: number[] = [];
   readonly #series = new Map<Recorder, MeetingSeries>();
   #runStartMs = 0;
   /** The current slot, or null while the worker has no members. */
@@ -90,6 +94,7 @@ export class WorkerMeetings {
       session,
       call,
       verify: this.#verificationOf(planned, recorder),
+      hearing: this.#startHearing(id, meeting, session),
       unreportedPublishers: this.#unreportedPublishers,
       nowMs: this.#nowMs,
       slotAt: meeting.slotAt,
@@ -115,6 +120,7 @@ export class WorkerMeetings {
     if (this.#slot === null) return;
     const report = decodeReport(bytes);
     if (report === null || report.slot > this.#nowMs() / SLOT_MS + 1) return;
+    this.#receiveHearing(report);
     if (report.slot <= this.#slot - this.#lagSlots) return this.#receiveLate(report, this.#slot);
     const { slot, members, flags, marks, suspects } = report;
     for (const [index, member] of members.entries()) this.#logOf(member)?.addMember(slot, member, flags[index] ?? 0);
@@ -130,6 +136,21 @@ export class WorkerMeetings {
   readonly #nowMs = (): number => this.#init.clock.nowMs() - this.#runStartMs;
 
   readonly #nameOf = (member: MemberId): string => `${this.#init.scenario.groups[groupIndexOf(member)]?.name}-${endpointIndexOf(member)}`;
+
+  #startHearing(id: MemberId, meeting: MeetingLog, { mediaHistory }: MemberSession): Hearing | undefined {
+    if (mediaHistory === undefined || this.#init.scenario.meetings?.verify === undefined) return undefined;
+    meeting.hearing ??= new HearingTable();
+    const hearing = new Hearing(id, meeting.hearing, this.#nameOf, this.#unreportedHearing);
+    mediaHistory.hearing = hearing;
+    return hearing;
+  }
+
+  #receiveHearing({ hearing = [] }: ActivityReport): void {
+    for (let at = 0; at + 2 < hearing.length; at += 3) {
+      const listener = hearing[at] as MemberId;
+      this.#logOf(listener)?.hearing?.set(listener, hearing[at + 1] as MemberId, hearing[at + 2] as number);
+    }
+  }
 
   #receiveLate({ members, flags }: ActivityReport, slot: number): void {
     const { scenario, taint } = this.#init;
@@ -185,7 +206,10 @@ export class WorkerMeetings {
       suspects: [],
     };
     for (const member of this.#members.values()) member.advance({ slot, knownSlot, isLate, isDisturbed }, report);
-    if (report.members.length + report.suspects.length > 0)
+    const reportsPerBatch = Math.ceil(this.#init.batchMs / SLOT_MS);
+    const hearing = this.#unreportedHearing.splice(0).slice(0, 3 * Math.ceil(HEARING_PAIRS_MAX / reportsPerBatch));
+    if (hearing.length > 0) report.hearing = hearing;
+    if (report.members.length + report.suspects.length + hearing.length > 0)
       this.#init.publish(encodeReport({ ...report, suspects: [...new Set(report.suspects)] }));
   }
 }

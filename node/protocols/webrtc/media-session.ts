@@ -5,6 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
+import type { MediaHistory } from '../media/history/media-history.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
 import type { SampleVideo } from '../media/pictures/picture-sample.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
@@ -38,6 +39,7 @@ export class MediaSession implements ScheduledPeer {
   readonly subscriber: MediaSubscriber;
   readonly stamps: SendStamps | undefined;
   readonly listener: AudioListener | undefined;
+  readonly mediaHistory: MediaHistory | undefined;
   readonly sampleVideo: SampleVideo | undefined;
   readonly #init: MediaSessionInit;
   readonly #publisher: SendingSide;
@@ -63,6 +65,7 @@ export class MediaSession implements ScheduledPeer {
     this.#init = init;
     this.stamps = peer.stamps;
     this.listener = peer.listener;
+    this.mediaHistory = peer.mediaHistory;
     this.sampleVideo = peer.sampleVideo;
     this.#rtcp = new RtcpSender(link, init.out, init.party);
     this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });

@@ -9,6 +9,7 @@ import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
 import { RECEIVED_VIDEO_FORMATS } from '../media/codec/video/formats.ts';
 import { outageMos, PACKETS_ONLY } from '../media/emodel.ts';
+import type { MediaHistory } from '../media/history/media-history.ts';
 import { type AudioListener, AudioTap } from '../media/marks/audio-tap.ts';
 import type { PictureCheck } from '../media/pictures/picture-check.ts';
 import type { SampleVideo } from '../media/pictures/picture-sample.ts';
@@ -52,6 +53,7 @@ const keySize = { width: 0 };
 export interface TrackNetworkState {
   readonly stamps: SendStamps | undefined;
   readonly listener?: AudioListener | undefined;
+  readonly mediaHistory?: MediaHistory | undefined;
   readonly sampleVideo?: SampleVideo | undefined;
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
@@ -386,10 +388,17 @@ export class RemoteTrack implements VideoPlaybackListener {
     addRatio(series.unrepaired, unrecovered, totalPackets);
     if (direct > 0 && spanMs >= SPAN_MS_MIN) series.jitterMs.record(jitterMs);
     if (spanMs >= SPAN_MS_MIN && !isPaused) series.rateBps.record(rateBps);
-    if (this.playback !== null) return this.#scoreVideo(stats, spanMs, hasBadPicture ? 0 : rateBps);
+    const hasPackets = direct + repaired > 0;
+    const withHistory = (score: number | null): number | null => {
+      const lossFraction = hasPackets ? unrecovered / totalPackets : 1;
+      const interval = { atMs: nowMs, score: hasPackets ? score : null, lossFraction, jitterMs };
+      if (score !== null) this.#network.mediaHistory?.addQuality(this.line.kind, interval);
+      return score;
+    };
+    if (this.playback !== null) return withHistory(this.#scoreVideo(stats, spanMs, hasBadPicture ? 0 : rateBps));
     if (spanMs < SPAN_MS_MIN || totalPackets === 0) return null;
-    if (direct + repaired === 0) return outageMos(this.#codec.name);
-    return judge.mosOf({ codec: this.#codec.name, lossRatio, oneWayDelayMs, jitterMs });
+    const codec = this.#codec.name;
+    return withHistory(hasPackets ? judge.mosOf({ codec, lossRatio, oneWayDelayMs, jitterMs }) : outageMos(codec));
   }
 
   #startInterval(nowMs: number): void {

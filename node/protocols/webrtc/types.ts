@@ -5,6 +5,7 @@ import type { Rng } from '../../base/rng.ts';
 import type { ReceivedTotals } from '../clients/call-stats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
 import type { AudioJudge } from '../media/emodel.ts';
+import type { MediaHistory } from '../media/history/media-history.ts';
 import type { AudioListener } from '../media/marks/audio-tap.ts';
 import type { Voice } from '../media/marks/voice.ts';
 import type { SampleVideo } from '../media/pictures/picture-sample.ts';
@@ -115,6 +116,7 @@ export interface PeerInit
   /** Connect the audio to a member of a meeting. */
   readonly voice?: Voice | undefined;
   readonly listener?: AudioListener | undefined;
+  readonly mediaHistory?: MediaHistory | undefined;
   /** Called once, when ICE and DTLS have completed. `transport` is the tag of the connection's series, if they have one. */
   readonly onConnected: (transport: IceTransport | undefined) => void;
   /** Called once, when the first media packet arrives. */

@@ -39,6 +39,8 @@ export interface HearingGrid {
   readonly participants: readonly string[];
   /** By listener and then by speaker: the fraction of the speech that was heard. Null if it was not expected or not measured. */
   readonly heard: readonly (readonly (number | null)[])[];
+  /** The meeting had more participants than these. */
+  readonly isPartial?: true;
 }
 
 export interface ExampleMedia {

@@ -2,7 +2,7 @@
 // or more; stereo is averaged, and higher rates are resampled through a windowed-sinc low-pass filter at 3.6 kHz. A
 // recorder that was killed leaves a size of 0 or 4 GiB in the header, in which case all available bytes are used.
 
-import { decodeG711 } from './g711.ts';
+import { decodeG711, encodeG711 } from './g711.ts';
 
 export type WavFailureKind = 'not-wav' | 'truncated' | 'encoding' | 'channels' | 'rate' | 'empty' | 'too-long';
 
@@ -148,4 +148,25 @@ function lowPass(halfWidth: number, offset: number, rateHz: number): Float64Arra
     const x = Math.PI * bandwidth * distance;
     return bandwidth * (x === 0 ? 1 : Math.sin(x) / x) * (0.5 + 0.5 * Math.cos((Math.PI * distance) / halfWidth));
   });
+}
+
+/** Writes 8 kHz mono as mu-law, which browsers play, and which takes half the space of 16-bit samples. */
+export function writeMulawWav(samples: Int16Array): Buffer {
+  // A chunk has an even length.
+  const data = encodeG711('PCMU', samples.subarray(0, samples.length & ~1));
+  const header = Buffer.alloc(46);
+  header.write('RIFF');
+  header.writeUInt32LE(header.length - 8 + data.length, 4);
+  header.write('WAVEfmt ', 8);
+  header.writeUInt32LE(18, 16);
+  const format = { mulaw: 7, channels: 1, blockBytes: 1, sampleBits: 8 };
+  header.writeUInt16LE(format.mulaw, 20);
+  header.writeUInt16LE(format.channels, 22);
+  header.writeUInt32LE(SPEECH_RATE_HZ, 24);
+  header.writeUInt32LE(SPEECH_RATE_HZ * format.blockBytes, 28);
+  header.writeUInt16LE(format.blockBytes, 32);
+  header.writeUInt16LE(format.sampleBits, 34);
+  header.write('data', 38);
+  header.writeUInt32LE(data.length, 42);
+  return Buffer.concat([header, data]);
 }

@@ -138,7 +138,7 @@ export class EngineStream implements MediaStream {
   }
 
   #newMeter(): QualityMeter | null {
-    const { receive, script, series, onMos, onUsable } = this.init;
+    const { receive, script, series, onMos, onQuality, onUsable } = this.init;
     if (receive === null) return null;
     const { expectedPacketsPerSecond } = receive;
     const { table } = this.#shared;
@@ -149,6 +149,7 @@ export class EngineStream implements MediaStream {
       ...receive,
       nominalPacketsPerSecond: expectedPacketsPerSecond ?? (script === null ? PACKETS_PER_SECOND_DEFAULT : scriptPacketsPerSecond(script)),
       onMos,
+      onQuality,
       judge: this.init.judge,
       onUsable: (ratio) => onUsable?.('in', ratio),
     });

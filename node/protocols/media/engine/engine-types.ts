@@ -3,6 +3,7 @@
 // endpoint types. Each worker process has one engine, shared by all groups.
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { IntervalQuality } from '../../../base/trace/session-history.ts';
 import type { SrtpKey } from '../codec/srtp.ts';
 import type { AudioJudge } from '../emodel.ts';
 import type { AudioListener } from '../marks/audio-tap.ts';
@@ -109,6 +110,8 @@ export interface MediaStreamInit {
   readonly onFirstPacket?: (atMs: number) => void;
   /** Called with each value recorded in `series.mos`. */
   readonly onMos?: (mos: number) => void;
+  /** Called for each interval whose loss is recorded. */
+  readonly onQuality?: (interval: IntervalQuality) => void;
   readonly onDtmf?: (digit: string, durationMs: number) => void;
 }
 

@@ -12,11 +12,11 @@ import { isRtcp, isRtcpReport, RTP_BAD_VERSION, RTP_HEADER_BYTES, rtpPayloadEnd,
 import type { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
+import { QUALITY_INTERVAL_MS } from '../emodel.ts';
 import { audibleScriptOf } from '../marks/payloads.ts';
 import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
-import { QUALITY_INTERVAL_MS } from '../quality.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
 import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
 import { hasStampMarker } from '../send-stamp.ts';

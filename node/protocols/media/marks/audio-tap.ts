@@ -21,6 +21,18 @@ export interface AudioListener {
   onMark(mark: HeardMark): void;
   /** No Opus decoder is available, so marks go unnoticed. */
   onUndecodable?(): void;
+  /** Asked for each source in a codec that can be decoded. */
+  record?(codec: MarkCodec): PacketRecorder;
+}
+
+/** Gets every packet of one source, and must copy the payload. */
+export type PacketRecorder = (payload: Uint8Array, sequence: number, timestamp: number, atMs: number) => void;
+
+type OpusDecoder = Pick<OpusStreamDecoder, 'decode' | 'close'>;
+
+/** Takes the decoded audio. It may bring its own decoder. */
+interface SampleSink extends Pick<MarkDetector, 'push'> {
+  readonly opus?: OpusDecoder | undefined;
 }
 
 interface HeldPacket {
@@ -56,9 +68,11 @@ export class AudioTap {
   readonly #listener: AudioListener;
   readonly #codec: MarkCodec | undefined;
   readonly #ticksPerSample: number;
-  #detector: MarkDetector | null;
+  #sink: SampleSink | null;
+  #record: PacketRecorder | undefined;
+  #packetsToSkip = 0;
   #g722: G722LowBand | undefined;
-  #opus: OpusStreamDecoder | null | undefined;
+  #opus: OpusDecoder | null | undefined;
   #silentPackets = IDLE_PACKETS;
   #packetsToLevel = 0;
   /** The last packet that was played, and the timestamp that continues it. */
@@ -69,17 +83,27 @@ export class AudioTap {
   #held: Map<number, HeldPacket> | null = null;
   #heldSinceMs = 0;
 
-  constructor(listener: AudioListener, codecName: string) {
+  /** `sink` replaces the detector. */
+  constructor(listener: AudioListener, codecName: string, sink?: SampleSink) {
     this.#listener = listener;
     this.#codec = markCodecOf(codecName);
     this.#ticksPerSample = this.#codec === 'opus' ? OPUS_TICKS_PER_SAMPLE : 1;
     const isDecoded = listener.decodes(this.#codec ?? codecName) && this.#codec !== undefined;
-    this.#detector = isDecoded ? new MarkDetector((mark) => listener.onMark(mark)) : null;
+    this.#sink = sink ?? (isDecoded ? new MarkDetector((mark) => listener.onMark(mark)) : null);
+    this.#record = this.#codec && listener.record?.(this.#codec);
   }
 
   /** Takes the payload in bytes[start, end). Returns how many of the following packets the caller may leave out. */
   packet(bytes: Uint8Array, start: number, end: number, sequence: number, timestamp: number, atMs: number): number {
-    if (this.#detector === null) return this.#checkLevel(bytes, start, end, atMs);
+    if (this.#record === undefined) return this.#listen(bytes, start, end, sequence, timestamp, atMs);
+    this.#record(bytes.subarray(start, end), sequence, timestamp, atMs);
+    // The listener sees the same packets as without a recording.
+    if (this.#packetsToSkip-- === 0) this.#packetsToSkip = this.#listen(bytes, start, end, sequence, timestamp, atMs);
+    return 0;
+  }
+
+  #listen(bytes: Uint8Array, start: number, end: number, sequence: number, timestamp: number, atMs: number): number {
+    if (this.#sink === null) return this.#checkLevel(bytes, start, end, atMs);
     const step = this.#sequence < 0 ? 1 : this.#stepTo(sequence);
     if (step === 1 || step > HELD_PACKETS_MAX || step < -MISORDER_MAX) {
       if (step !== 1) this.#release(true);
@@ -98,11 +122,12 @@ export class AudioTap {
   restart(): void {
     this.#release(true);
     this.#sequence = -1;
+    this.#record = this.#codec && this.#listener.record?.(this.#codec);
   }
 
   close(): void {
     this.#closeOpus();
-    this.#detector = null;
+    this.#sink = null;
   }
 
   #checkLevel(bytes: Uint8Array, start: number, end: number, atMs: number): number {
@@ -148,8 +173,8 @@ export class AudioTap {
       this.#packetsToLevel = SOUND_SKIP_PACKETS;
       this.#listener.onSound(atMs);
     }
-    if (gap > 0) this.#detector?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
-    this.#detector?.push(samples, count, atMs);
+    if (gap > 0) this.#sink?.push(SILENCE, gap, atMs - gap / SAMPLES_PER_MS);
+    this.#sink?.push(samples, count, atMs);
   };
 
   /** Places a packet of `count` samples, and returns how many are missing before it. */
@@ -183,11 +208,11 @@ export class AudioTap {
   /** Returns whether the packet needs a decoder and has one. */
   #prepareOpus(bytes: Uint8Array, start: number, end: number): boolean {
     this.#silentPackets = payloadLevel('opus', bytes, start, end) === 'silent' ? this.#silentPackets + 1 : 0;
-    if (this.#silentPackets > IDLE_PACKETS || this.#detector === null) {
+    if (this.#silentPackets > IDLE_PACKETS || this.#sink === null) {
       this.#closeOpus();
       return false;
     }
-    this.#opus ??= openOpusDecoder();
+    this.#opus ??= this.#sink.opus ?? openOpusDecoder();
     if (this.#opus === null) {
       this.close();
       this.#listener.onUndecodable?.();

@@ -32,13 +32,18 @@ export class DecoderQueue {
   }
 
   decode(codec: DecodableCodec, frames: readonly Uint8Array[], signal: AbortSignal): Promise<Decoding['result']> {
-    const decoded = this.#last.then(async () => {
+    return this.enqueue(async () => {
       if (signal.aborted) return null;
       const { result, cpuMs } = await this.#decode(codec, frames, signal);
       this.#coveredAtMs += (cpuMs ?? 0) / CORE_SHARE;
       return result;
     });
-    this.#last = decoded;
-    return decoded;
+  }
+
+  /** Runs a job after all earlier ones. It must not reject. */
+  enqueue<T>(job: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(job);
+    this.#last = done;
+    return done;
   }
 }

@@ -1,7 +1,7 @@
 // Decodes an excerpt to thumbnails with ffmpeg, on one thread and at a low priority. The frames come from the target,
 // so the container and the codec are fixed, and the picture size, the output and the time are limited.
 
-import { execFile } from 'node:child_process';
+import { type ExecFileException, execFile } from 'node:child_process';
 import { constants, setPriority } from 'node:os';
 import type { DecodableCodec } from '../codec/video/depacketize.ts';
 import { type DecodedExcerpt, THUMBNAIL, THUMBNAIL_BYTES } from './content.ts';
@@ -29,12 +29,17 @@ const FOURCC: Readonly<Record<DecodableCodec, string>> = {
 /** ffmpeg has the same exit code for a missing decoder as for damaged input. */
 const LACKS_DECODER = /decoder.*not found|no decoder found|unknown decoder|hardware accelerated/i;
 
-function argumentsOf(codec: DecodableCodec): string[] {
+const THUMBNAILS_OUTPUT = `-vf scale=${THUMBNAIL.width}:${THUMBNAIL.height}:flags=area -pix_fmt gray -f rawvideo`;
+/** The filter `thumbnail` selects the most typical frame. */
+const JPEG_OUTPUT = '-vf scale=320:240:force_original_aspect_ratio=decrease,thumbnail -frames:v 1 -pix_fmt yuvj420p -q:v 8 -f mjpeg';
+/** Only a picture of noise is larger. */
+const JPEG_BYTES_MAX = 16_000;
+
+function argumentsOf(codec: DecodableCodec, output: string): string[] {
   const general = '-hide_banner -nostats -benchmark -loglevel repeat+level+info -filter_threads 1';
   // `showall` outputs the frames of a stream that refreshes gradually. Older versions know no FourCC for H.265.
   const decoder = `-threads 1 -max_pixels ${PIXELS_MAX} -flags2 showall${codec === 'H265' ? ' -c:v hevc' : ''}`;
-  const output = `-vf scale=${THUMBNAIL.width}:${THUMBNAIL.height}:flags=area -pix_fmt gray -threads 1 -f rawvideo pipe:1`;
-  return `${general} ${decoder} -r 30 -f ivf -i pipe:0 ${output}`.split(' ');
+  return `${general} ${decoder} -r 30 -f ivf -i pipe:0 ${output} -threads 1 pipe:1`.split(' ');
 }
 
 /** Wraps the frames in IVF. The decoder finds the picture size in the frames. */
@@ -68,16 +73,31 @@ function readOutput(pixels: Buffer, log: string): Decoding {
 }
 
 export const decodeWithFfmpeg: Decode = (codec, frames, signal) =>
-  new Promise<Decoding>((resolve) => {
-    const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX, killSignal: 'SIGKILL', signal } as const;
-    const child = execFile('ffmpeg', argumentsOf(codec), { ...limits, encoding: 'buffer' }, (error, pixels, log) => {
+  runFfmpeg(THUMBNAILS_OUTPUT, codec, frames, signal).then(
+    ({ error, bytes, log }) => {
       const hasExited = error === null || typeof error.code === 'number';
-      resolve(hasExited ? readOutput(pixels, log.toString()) : { result: null, cpuMs: error.killed ? TIMEOUT_MS : null });
-    });
+      return hasExited ? readOutput(bytes, log) : { result: null, cpuMs: error.killed ? TIMEOUT_MS : null };
+    },
+    () => ({ result: null, cpuMs: null }),
+  );
+
+/** Returns one frame of an excerpt as a small JPEG file, or null if there is none. */
+export const extractJpeg = (...input: Parameters<Decode>): Promise<Buffer | null> =>
+  runFfmpeg(JPEG_OUTPUT, ...input).then(
+    ({ error, bytes }) => (error === null && bytes.length > 0 && bytes.length <= JPEG_BYTES_MAX ? bytes : null),
+    () => null,
+  );
+
+const runFfmpeg = (output: string, codec: DecodableCodec, frames: readonly Uint8Array[], signal: AbortSignal) =>
+  new Promise<{ error: ExecFileException | null; bytes: Buffer; log: string }>((resolve) => {
+    const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX, killSignal: 'SIGKILL', signal } as const;
+    const child = execFile('ffmpeg', argumentsOf(codec, output), { ...limits, encoding: 'buffer' }, (error, bytes, log) =>
+      resolve({ error, bytes, log: log.toString() }),
+    );
     // ffmpeg may exit before it has read everything.
     child.stdin?.on('error', () => {}).end(ivfOf(codec, frames));
     if (child.pid !== undefined) lowerPriority(child.pid);
-  }).catch(() => ({ result: null, cpuMs: null }));
+  });
 
 function lowerPriority(pid: number): void {
   try {

@@ -5,9 +5,11 @@ import type { EndpointContext } from '../../../api/endpoint.ts';
 import type { Expectation } from '../../../stats/delivery-account.ts';
 import { PICTURES_STREAM, type PictureContent, type UncheckedReason } from '../../../stats/metrics/picture-metrics.ts';
 import type { DecodableCodec } from '../codec/video/depacketize.ts';
+import { mediaHistoryOf } from '../history/media-history.ts';
 import { contentOf } from './content.ts';
 import type { DecoderQueue } from './decoder-queue.ts';
 import { Excerpt } from './excerpt.ts';
+import { extractJpeg } from './ffmpeg.ts';
 import type { PicturesOption } from './options.ts';
 
 /** The pause between two excerpts. It is long while nothing depends on the result. */
@@ -99,6 +101,7 @@ export class PictureCheck {
     this.#excerpt = frames === null ? new Excerpt(codec) : null;
     if (frames === null) return;
     this.#idleUntilMs = Number.POSITIVE_INFINITY;
+    const recordedMs = nowMs();
     const result = await queue.decode(codec, frames, signal);
     if (signal.aborted) return;
     if (result === 'no-decoder') this.#unchecked &&= result;
@@ -109,6 +112,16 @@ export class PictureCheck {
     this.#report(contentOf(result, frames.length));
     const pauseMs = required || this.isFaulty ? PAUSE_MS.short : PAUSE_MS.long;
     this.#idleUntilMs = nowMs() + (this.#isSuspect() ? 0 : pauseMs);
+    if (result.thumbnails.length > 0 && !this.#isSuspect()) await this.#keepPicture(frames, recordedMs);
+  }
+
+  async #keepPicture(frames: readonly Uint8Array[], atMs: number): Promise<void> {
+    const { codec, queue, viewer } = this.#init;
+    const { isFaulty } = this;
+    const history = mediaHistoryOf(viewer);
+    if (!history?.wantsPicture(isFaulty)) return;
+    const jpeg = await queue.enqueue(() => extractJpeg(codec, frames, this.#closing.signal));
+    if (jpeg !== null) history.addPicture({ atMs, jpeg, isFaulty });
   }
 
   #report(content: PictureContent): void {

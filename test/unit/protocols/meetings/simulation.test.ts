@@ -214,3 +214,38 @@ it('gives each member of a meeting its turn, one at a time', async () => {
   await new MeetingSimulation(1, { meetings: 1, verify: false, turnMs: 3000, act }).run(20);
   expect(talkers).toEqual(new Set(['0', '1', '2']));
 });
+
+describe('who heard whom', () => {
+  const gridsOf = async (index: number, seconds: number, options: MeetingOptions) =>
+    (await simulate(seconds, { meetings: 1, ...options })).map((run) => run.histories[index]?.describe(0).hearing);
+
+  it.each<[string, MeetingOptions, number | null]>([
+    ['a speaker that the bridge has muted as unheard', { route: withoutFirst }, 0],
+    ['a speaker that has muted itself as unknown', { act: setFirst({ isMuted: true }), route: withoutFirst }, null],
+  ])('shows %s, with each member on another worker', async (_name, options, muted) => {
+    const heard = [
+      [null, muted, 1],
+      [1, null, 1],
+      [1, muted, null],
+    ];
+    for (const grid of await gridsOf(1, 30, options)) expect(grid).toEqual({ participants: ['phones-1', 'phones-0', 'phones-2'], heard });
+  });
+
+  it('is unknown in a codec without marks, and absent in a meeting that is not verified', async () => {
+    for (const grid of await gridsOf(0, 15, { codec: 'G729' })) expect(grid?.heard.flat()).toEqual(Array(9).fill(null));
+    for (const grid of await gridsOf(0, 15, { verify: false })) expect(grid).toBeUndefined();
+  });
+
+  it('shows a part of a large meeting, which includes the missing speaker', async () => {
+    for (const grid of await gridsOf(47, 90, { ...FIFTY, route: within(({ seat }) => seat !== 44) })) {
+      const { participants = [], heard = [], isPartial } = grid ?? {};
+      expect([isPartial, participants[0], participants.length <= 20]).toEqual([true, 'phones-47', true]);
+      expect(heard.filter((row) => row[participants.indexOf('phones-44')] === 0).length).toBeGreaterThan(10);
+    }
+  });
+
+  it('accuses nobody while members come and go', async () => {
+    for (const grid of await gridsOf(0, 90, { size: 20, act: churn }))
+      expect(grid?.heard.flat().filter((cell) => (cell ?? 1) < 1)).toEqual([]);
+  });
+});
