@@ -28,6 +28,11 @@ export interface TraceMessage {
   readonly summary: string;
   /** The remote address, if the summary does not contain it. */
   readonly peer?: string;
+  /** The local IP:PORT of a signaling message in an example. */
+  readonly local?: string;
+  readonly retransmission?: true;
+  /** Encodes a binary message without its credentials, and without any text that `isSecret` accepts. Undefined if that is impossible. */
+  readonly maskedWire?: (isSecret: (text: string) => boolean) => Uint8Array | undefined;
   readonly headers?: readonly TraceHeader[];
   /** Bytes need to stay valid only during the call. */
   readonly body?: string | Uint8Array;

@@ -54,6 +54,7 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
     this.#aor = aor;
     this.#ports = await media.openPorts();
     this.#agent = await stack.createAgent({
+      session: this.context,
       aor,
       contactUser: `${values['endpoint.id']}.${sessionIndex}${this.#contactSuffix}`,
       displayName,

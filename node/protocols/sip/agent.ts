@@ -50,6 +50,7 @@ export class Agent implements SipAgent, StackAgent {
 
   invite(init: InviteInit): OutgoingCallFace {
     assert(!this.#isClosed, 'invite on a closed agent');
+    this.#identity.beginCallHistory();
     const call = new SipDialingCall(this.#identity, init);
     const hasCapacity = this.#hasCapacity();
     if (hasCapacity) this.#add(call);
@@ -64,7 +65,9 @@ export class Agent implements SipAgent, StackAgent {
 
   onInvite(request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const core = this.#core;
-    const { init } = this.#identity;
+    const { init, history } = this.#identity;
+    this.#identity.beginCallHistory();
+    transaction.recordIn(history?.call, atMs);
     const reject = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
       core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
     const mergeKey = `${request.callId} ${request.fromTag} ${request.cseq}`;
@@ -128,6 +131,8 @@ export class Agent implements SipAgent, StackAgent {
     for (const call of [...calls]) call.drop();
     for (const registration of this.#registrations) registration.drop();
     this.#registrations.clear();
+    this.#identity.history?.close();
+    this.#identity.history = undefined;
     const { agents, agentsByPort, paths } = this.#core;
     if (agents.get(init.contactUser) === this) agents.delete(init.contactUser);
     if (init.localSocket !== 'own') return;

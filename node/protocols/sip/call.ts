@@ -68,9 +68,9 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   readonly callId: string;
   readonly localTag: string;
   readonly startedAtMs: number;
+  readonly identity: AgentIdentity;
 
   protected readonly core: SipCore;
-  protected readonly identity: AgentIdentity;
   protected listener: SipEventListener | null = null;
   protected offerSource: OfferSource | undefined;
   protected phase: 'early' | 'established' | 'ending' | 'over' = 'early';
@@ -341,16 +341,13 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected acknowledge(cseq: number, sdp = ''): void {
     const { core, identity } = this;
     const dialog = this.dialog as SipDialog;
-    if (this.#ack?.cseq === cseq) {
-      this.#ack.path.send(this.#ack.text);
-      return;
-    }
+    if (this.#ack?.cseq === cseq) return identity.sendAck(this.#ack.text, this.#ack.path);
     withPath(identity, dialog, (path) => {
       if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
       const credentials = identity.credentials('ACK', dialog.requestUri, sdp);
       const text = requestText('ACK', dialog, cseq, path, core.ids.branch(), credentials + identity.lines, contentTypeOf(sdp), sdp);
       this.#ack = { cseq, text, path };
-      if (!path.send(text)) core.count('send-failed', 1);
+      identity.sendAck(text, path);
     });
   }
 

@@ -5,6 +5,7 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
 import type { SipHeader, SipRequest } from './codec/message.ts';
 import type { SipDialog } from './dialog.ts';
+import type { SipHistory } from './history.ts';
 import type { IdMap } from './id-map.ts';
 import type { SipIdGenerator } from './ids.ts';
 import type { SipPath, SipPort } from './path.ts';
@@ -15,6 +16,7 @@ import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './typ
 
 export interface SipStackCall extends TimerWheelItem {
   readonly callId: string;
+  readonly identity?: { readonly history: SipHistory | undefined };
   /** Returns null if the call has no dialog with this peer. */
   dialogWith(remoteTag: string): SipDialog | null;
   serve(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void;

@@ -8,11 +8,13 @@ import { bracketed, flattened } from './codec/text.ts';
 import type { SipCore } from './core.ts';
 import { AgentCredentials } from './credentials.ts';
 import { callerDialog } from './dialog.ts';
+import { SipHistory } from './history.ts';
+import { withPath } from './next-hop.ts';
 import { newRequest } from './outgoing-request.ts';
-import type { SipPort } from './path.ts';
+import type { SipPath, SipPort } from './path.ts';
 import { headerLines, requestText } from './request-text.ts';
 import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
-import { transmit, transmitStatelessly } from './transmit.ts';
+import { transmit } from './transmit.ts';
 import type { SipAgentInit } from './types.ts';
 
 export const SUPPORTED_SIP_METHODS = [
@@ -34,9 +36,12 @@ const ignoreResponses: ClientTransactionOwner = { onResponse: () => {}, onNoResp
 interface AgentCall {
   /** The position in `AgentIdentity.calls`, or -1. */
   agentIndex: number;
+  state(): string;
   drop(): void;
   cut(): void;
 }
+
+const isEnding = (call: AgentCall): boolean => call.state() === 'ending';
 
 /** It also takes over transactions whose call has ended, to handle late 2xx responses. */
 export class AgentIdentity implements ClientTransactionOwner {
@@ -62,12 +67,18 @@ export class AgentIdentity implements ClientTransactionOwner {
   readonly responseHeaders: readonly SipHeader[];
   /** The calls in progress, in no particular order. */
   readonly calls: AgentCall[] = [];
+  /** Absent if no examples are kept, and once the agent is closed. */
+  history: SipHistory | undefined;
   readonly #credentials: AgentCredentials;
 
   constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
     this.core = core;
     this.port = port;
     this.init = init;
+    if (init.session?.addHistory !== undefined) {
+      this.history = new SipHistory();
+      init.session.addHistory(this.history);
+    }
     this.#credentials = new AgentCredentials(init.auth, core.random, init.reusesNonces);
     const { local, flow } = port;
     const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
@@ -100,6 +111,17 @@ export class AgentIdentity implements ClientTransactionOwner {
       { name: 'supported', value: extensions },
       { name: 'server', value: init.userAgentName },
     ];
+  }
+
+  /** A call that overlaps another, as in a transfer, continues its history. */
+  beginCallHistory(): void {
+    if (this.calls.every(isEnding)) this.history?.beginCall();
+  }
+
+  /** Sends the ACK for a 2xx, which has no transaction. A failure is only counted, because the 2xx will be retransmitted. */
+  sendAck(text: string, path: SipPath): void {
+    this.history?.call?.sent(text, path, this.core.clock.nowMs());
+    if (!path.send(text)) this.core.count('send-failed', 1);
   }
 
   addCall(call: AgentCall): void {
@@ -151,9 +173,10 @@ export class AgentIdentity implements ClientTransactionOwner {
     const dialog = callerDialog(invite, response, this.init.aor);
     const sdp = this.delaysOffers ? decliningAnswerTo(response) : '';
     const ackLines = this.credentials('ACK', dialog.requestUri, sdp) + lines;
-    transmitStatelessly(this, dialog, (path) =>
-      requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, contentTypeOf(sdp), sdp),
-    );
+    withPath(this, dialog, (path) => {
+      if ('cause' in path || core.isClosed) return core.count('send-failed', 1);
+      this.sendAck(requestText('ACK', dialog, response.cseq, path, core.ids.branch(), ackLines, contentTypeOf(sdp), sdp), path);
+    });
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
     transmit(this, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }

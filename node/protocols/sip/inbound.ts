@@ -38,7 +38,7 @@ export function dispatchSipMessage(core: SipCore, message: SipMessage, path: Sip
     return;
   }
   if (core.servers.absorb(message, atMs)) return;
-  if (message.method === 'ACK') return onAck(core, message, atMs);
+  if (message.method === 'ACK') return onAck(core, message, path, atMs);
   const transaction = core.servers.serve(message, path, responsePath(message, path));
   if (transaction === null) return respondStatelessly(core, message, path, 503);
   serve(core, message, transaction, path, atMs);
@@ -65,9 +65,10 @@ function responsePath(request: SipRequest, path: SipPath): SipPath {
   }
 }
 
-function onAck(core: SipCore, request: SipRequest, atMs: number): void {
+function onAck(core: SipCore, request: SipRequest, path: SipPath, atMs: number): void {
   const call = core.calls.get(request.toTag);
   const isOurs = call !== undefined && call.callId === request.callId && call.dialogWith(request.fromTag) !== null;
+  call?.identity?.history?.call?.received(request, path, atMs);
   if (!isOurs) core.count('stray-ack', 1);
   // A repeated ACK answers a retransmitted 2xx.
   else if (!call.onAck(request, atMs)) core.count('retransmission-received', 1);
@@ -77,11 +78,12 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
   const respond = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
     core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
   if (request.method === 'CANCEL') return serveCancel(core, request, transaction, atMs);
+  const call = request.toTag === '' ? undefined : core.calls.get(request.toTag);
+  transaction.recordIn(call?.identity?.history?.call, atMs);
   const ignoresBodyType = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
   const problem = ignoresBodyType ? null : requestProblem(request, request.method === 'NOTIFY' ? notifyCapabilities : capabilities);
   if (problem !== null) return respond(problem.status, problem.headers, problem.reason);
   if (request.toTag !== '') {
-    const call = core.calls.get(request.toTag);
     const dialog = call?.callId === request.callId ? call.dialogWith(request.fromTag) : null;
     if (call !== undefined && dialog !== null) return call.serve(dialog, request, transaction, atMs);
     // A request that matches only part of a dialog's identity counts as forged.
@@ -138,6 +140,7 @@ function serveCancel(core: SipCore, request: SipRequest, transaction: ServerTran
     core.servers.respond(transaction, { status: 481, toTag: core.ids.tag() });
     return;
   }
+  transaction.recordIn(invite.recorder, atMs);
   const { owner } = invite;
   const call = owner instanceof SipAnsweringCall ? owner : null;
   core.servers.respond(transaction, { status: 200, toTag: call?.localTag ?? core.ids.tag() });

@@ -9,6 +9,7 @@ import { preferFamily, resolverOf } from '../dns/resolver.ts';
 import { LookupError } from '../dns/system-lookup.ts';
 import type { SipCore } from './core.ts';
 import { SipDialog } from './dialog.ts';
+import type { SipHistory } from './history.ts';
 import type { SipPath, SipPort } from './path.ts';
 import type { RequestAddressing } from './request-text.ts';
 import { destinationOf, type SipDestination } from './transport/destinations.ts';
@@ -18,12 +19,15 @@ import type { NoResponseCause } from './types.ts';
 export interface SipHop extends RequestAddressing {
   /** URI of the next hop: a route, the proxy or the target. */
   readonly hopUri: string;
+  /** Only calls and their dialogs have it. */
+  readonly localTag?: string;
 }
 
 /** The agent that sends a request. */
 export interface SipSender {
   readonly core: SipCore;
   readonly port: SipPort;
+  readonly history?: SipHistory | undefined;
 }
 
 export interface NoPath {

@@ -293,7 +293,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     if (this.#cancelReason !== undefined)
       text = text.replace('Content-Length', `${headerLine('Reason', this.#cancelReason)}Content-Length`);
     const nowMs = clock.nowMs();
-    clients.start(transaction.key, text, transaction.path, this, newRequest('CANCEL', this.#invite.cseq, '', '', '', nowMs));
+    const cancel = newRequest('CANCEL', this.#invite.cseq, '', '', '', nowMs);
+    clients.start(transaction.key, text, transaction.path, this, cancel, transaction.recorder);
     this.#cancelEndAtMs = nowMs + transactionTimeoutMs(timers);
     this.rearm();
   }

@@ -12,6 +12,8 @@ export interface SipPath {
   /** The start of the Via header, such as 'SIP/2.0/UDP 10.0.0.1:5060'. */
   readonly via: string;
   readonly remote: { readonly host: string; readonly port: number };
+  /** The address of a connection's own socket, once it is known. */
+  readonly local?: SipPath['remote'] | undefined;
   readonly port: SipPort;
   /** False for a broken connection. Request a new path from the port. */
   readonly isOpen: boolean;

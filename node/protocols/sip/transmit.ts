@@ -24,12 +24,12 @@ export function transmit(
 ): void {
   const { core } = sender;
   const cached = cachedPath(sender, hop.hopUri);
-  if (cached !== null) return start(core, cached, hop, request, credentials, owner);
+  if (cached !== null) return start(sender, cached, hop, request, credentials, owner);
   const send = (path: SipPath | NoPath, alternatives?: Alternatives): void => {
     if (core.isClosed || request.isDropped) return;
     if ('cause' in path) return failLater(core, request, path.cause, path.detail, owner);
     const previous = request.transaction;
-    start(core, path, hop, request, credentials, owner);
+    start(sender, path, hop, request, credentials, owner);
     const { transaction } = request;
     if (alternatives === undefined || transaction === null || transaction === previous) return;
     watchAttempt(core, transaction, alternatives, () => send(alternatives.openPath(), alternatives));
@@ -56,7 +56,7 @@ function watchAttempt(core: SipCore, transaction: ClientTransaction, { failover 
 }
 
 function start(
-  core: SipCore,
+  { core, history }: SipSender,
   path: SipPath,
   hop: SipHop,
   request: SipOutgoingRequest,
@@ -78,7 +78,8 @@ function start(
       text = requestText(method, hop, cseq, sendPath, branch, lines, contentType, body);
     } else core.count('large-request', 1);
   }
-  if (core.clients.start(branch, text, sendPath, owner, request) === null)
+  const recorder = hop.localTag === undefined ? history?.registration : history?.call;
+  if (core.clients.start(branch, text, sendPath, owner, request, recorder) === null)
     failLater(core, request, 'overload', 'too many transactions', owner);
 }
 
@@ -92,13 +93,5 @@ function failLater(
   const nowMs = core.clock.nowMs();
   core.clock.at(nowMs, () => {
     if (!core.isClosed && !request.isDropped) owner.onNoResponse(request, cause, detail, core.clock.nowMs());
-  });
-}
-
-/** Sends a message outside any transaction: the ACK for a 2xx. A failure is only counted, because the 2xx will be retransmitted. */
-export function transmitStatelessly(sender: SipSender, hop: SipHop, write: (path: SipPath) => string): void {
-  const { core } = sender;
-  withPath(sender, hop, (path) => {
-    if ('cause' in path || core.isClosed || !path.send(write(path))) core.count('send-failed', 1);
   });
 }

@@ -3,6 +3,7 @@
 // the clock time of the packet that caused them. Peer behavior never causes an exception.
 
 import type { Clock } from '../../base/clock.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
@@ -118,6 +119,8 @@ export interface SipGauges {
 export type CreateSipStack = (init: SipStackInit) => Promise<SipStack>;
 
 export interface SipAgentInit {
+  /** The session that may ask for the agent's recent messages. */
+  readonly session?: SessionHistory;
   /** Address of record, a URI: sip:alice@example.test. */
   readonly aor: string;
   /** User part of the Contact, which routes requests to this agent on a shared socket. Must be unique in the stack. */

@@ -18,7 +18,7 @@ export type ExampleReason =
   | { readonly kind: 'quality'; readonly media: 'audio' | 'video'; readonly score: number }
   | { readonly kind: 'healthy' };
 
-export interface ExampleMessage extends Omit<TraceMessage, 'body'> {
+export interface ExampleMessage extends Omit<TraceMessage, 'body' | 'maskedWire'> {
   /** The start of a text body. */
   readonly body?: string;
   readonly bodyTruncated?: true;

@@ -98,6 +98,10 @@ class CommonResponse implements SipResponse, HeaderFields {
     return this;
   }
 
+  get headText(): string {
+    return this.#head;
+  }
+
   get headers(): readonly SipHeader[] {
     return this.list();
   }

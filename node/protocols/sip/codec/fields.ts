@@ -11,6 +11,8 @@ export interface SipHeader {
 }
 
 export interface HeaderFields {
+  /** The start line, the fields and the empty line, as they were received. */
+  readonly headText: string;
   /** Whether the parser has already established that there is exactly one Via value. */
   readonly isSingleViaKnown: boolean;
   /** Returns the index of the first field with this name at or after `from`, or -1. Indexes increase, but may have gaps. */
@@ -37,6 +39,10 @@ export class IndexedFields implements HeaderFields {
     this.#text = text;
     this.#spans = spans;
     this.#hasFolds = hasFolds;
+  }
+
+  get headText(): string {
+    return `${this.#text}\r\n\r\n`;
   }
 
   nameAt(index: number): string {

@@ -7,6 +7,7 @@ import { TimerWheel, type TimerWheelItem, type TimerWheelSlot } from '../../../b
 import type { AddressFailure } from '../../dns/address-rotation.ts';
 import type { SipResponse } from '../codec/message.ts';
 import { derivedRequest } from '../derived-request.ts';
+import type { SipRecorder } from '../history.ts';
 import { IdMap } from '../id-map.ts';
 import type { SipPath } from '../path.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
@@ -84,6 +85,7 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   sendError: string | null = null;
   /** Set until the first response, if the request can fail over. */
   attempt: AddressAttempt | null = null;
+  recorder: SipRecorder | undefined;
 
   constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
     this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
@@ -94,6 +96,11 @@ export class ClientTransaction implements TransactionMachine, TimerWheelItem {
     this.text = text;
     this.owner = owner;
     this.request = request;
+  }
+
+  send(atMs: number): boolean {
+    this.recorder?.sent(this.text, this.path, atMs);
+    return this.path.send(this.text);
   }
 }
 
@@ -133,14 +140,16 @@ export class ClientTransactions {
     path: SipPath,
     owner: ClientTransactionOwner | null,
     request: SipOutgoingRequest,
+    recorder?: SipRecorder,
   ): ClientTransaction | null {
     if (this.#byKey.size >= this.#init.countMax && !this.#evictOldest()) return null;
     const transaction = new ClientTransaction(branch, text, path, owner, request);
     request.transaction = transaction;
+    transaction.recorder = recorder;
     this.#byKey.set(transaction.key, transaction);
     const nowMs = this.#init.clock.nowMs();
     startClient(transaction, nowMs, this.#init.timers);
-    if (!path.send(text)) {
+    if (!transaction.send(nowMs)) {
       transaction.sendError = 'could not be sent';
       transaction.endAtMs = nowMs;
     } else if (path.isReliable) this.#trackByStream(transaction);
@@ -153,6 +162,7 @@ export class ClientTransactions {
     const transaction = this.#byKey.get(keyOf(response.branch, response.cseqMethod));
     if (transaction === undefined) return this.#receiveLate(response, atMs);
     if (transaction.method !== response.cseqMethod) return false;
+    transaction.recorder?.received(response, transaction.path, atMs);
     transaction.attempt?.onResponse();
     transaction.attempt = null;
     const { status } = response;
@@ -225,10 +235,10 @@ export class ClientTransactions {
       transaction.machine === 'other-client' && transaction.state === 'completed' && this.#moveToLingering(transaction, transaction.method);
     if (!isMoved) this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0) {
-      transaction.path.send(transaction.text);
+      transaction.send(atMs);
       count('retransmission-sent', 1);
     }
-    if ((effects & ACK) !== 0 && response !== null) this.#acknowledge(transaction, response, wasFinal);
+    if ((effects & ACK) !== 0 && response !== null) this.#acknowledge(transaction, response, wasFinal, atMs);
     if ((effects & TERMINATED) !== 0) this.#byKey.delete(transaction.key);
     if (wasFinal && response !== null) {
       if (event === 'provisional') count('late-response', 1);
@@ -242,9 +252,9 @@ export class ClientTransactions {
     if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', detail, atMs);
   }
 
-  #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean): void {
+  #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean, atMs: number): void {
     if (!isRetransmission) transaction.text = derivedRequest(transaction.text, 'ACK', response);
-    transaction.path.send(transaction.text);
+    transaction.send(atMs);
   }
 
   /** Releases state after a final response or a timeout. Only an accepted INVITE still reports to its owner. */

@@ -7,6 +7,7 @@ import { TransientMap } from '../../../base/transient-map.ts';
 import type { SipRequest } from '../codec/message.ts';
 import { isUniqueBranch } from '../codec/via.ts';
 import { type ResponseParts, writeResponse } from '../codec/write.ts';
+import type { SipRecorder } from '../history.ts';
 import type { SipPath } from '../path.ts';
 import { findOldestEvictable, type TransactionsInit } from './client-transactions.ts';
 import {
@@ -51,6 +52,7 @@ export class ServerTransaction implements TransactionMachine, TimerWheelItem {
   request: SipRequest | null;
   lastResponse: Uint8Array | null = null;
   owner: ServerTransactionOwner | null = null;
+  recorder: SipRecorder | undefined;
 
   constructor(key: string, request: SipRequest, from: SipPath, path: SipPath) {
     this.machine = request.method === 'INVITE' ? 'invite-server' : 'other-server';
@@ -60,6 +62,12 @@ export class ServerTransaction implements TransactionMachine, TimerWheelItem {
     this.from = from;
     this.isReliable = path.isReliable;
     this.request = request;
+  }
+
+  /** Records the request, which has just arrived, and all later messages of the transaction. */
+  recordIn(recorder: SipRecorder | undefined, atMs: number): void {
+    this.recorder = recorder;
+    if (this.request !== null) recorder?.received(this.request, this.from, atMs);
   }
 }
 
@@ -89,6 +97,7 @@ export class ServerTransactions {
     const isAck = request.method === 'ACK';
     const transaction = this.#byKey.get(serverKey(request, isAck ? 'INVITE' : request.method));
     if (transaction === undefined) return false;
+    transaction.recorder?.received(request, transaction.from, atMs);
     if (!isAck) this.#init.count('retransmission-received', 1);
     this.#step(transaction, isAck ? 'ack' : 'request', atMs, request);
     return true;
@@ -126,6 +135,7 @@ export class ServerTransactions {
   retransmit(transaction: ServerTransaction): void {
     if (transaction.lastResponse === null) return;
     this.#init.count('retransmission-sent', 1);
+    transaction.recorder?.sent(transaction.lastResponse, transaction.path, this.#init.clock.nowMs());
     transaction.path.send(transaction.lastResponse);
   }
 
@@ -151,6 +161,7 @@ export class ServerTransactions {
     this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0 && transaction.lastResponse !== null) {
       if (event === 'timer') count('retransmission-sent', 1);
+      transaction.recorder?.sent(transaction.lastResponse, transaction.path, atMs);
       if (!transaction.path.send(transaction.lastResponse)) count('send-failed', 1);
     }
     if ((effects & TRYING) !== 0) this.respond(transaction, { status: 100 });

@@ -35,6 +35,7 @@ export class SipConnection implements SipPath {
   readonly via: string;
   readonly remote: { readonly host: string; readonly port: number };
   readonly port: SipPort;
+  local: SipPath['local'];
   isOpen = true;
   isEstablished = false;
   /** Time of the last traffic in either direction. */
@@ -67,6 +68,9 @@ export class SipConnection implements SipPath {
       },
     });
     socket.setNoDelay(true);
+    socket.once('connect', () => {
+      this.local = { host: socket.localAddress ?? port.local.host, port: socket.localPort ?? 0 };
+    });
     socket.on('data', (bytes: Buffer) => this.#receive(bytes));
     socket.once('end', () => this.end(null));
     socket.once('close', () => this.end(null));

@@ -67,6 +67,7 @@ export class SipSession implements SignalingSession {
     this.#connection = stack.attach(
       { url, instanceId, send: (message) => client.send(message) },
       {
+        session: this.#host.context,
         aor,
         contactUser: instanceId.split('-', 2).join(''),
         displayName: client.render(account.displayName),

@@ -1,0 +1,75 @@
+// Remembers the messages of one user agent for its example: those of its latest call, and the last few of its
+// registration and keep-alives. It keeps the strings that the stack has built anyway, and parses them only on request.
+
+import { bufferOf } from '../../base/byte-source.ts';
+import { uriHost } from '../../base/host-port.ts';
+import { MessageLog } from '../../base/trace/message-log.ts';
+import type { ExampleWriter, HistorySource, SessionAddress } from '../../base/trace/session-history.ts';
+import type { SipMessage } from './codec/message.ts';
+import type { SipPath } from './path.ts';
+import { traceSipText } from './trace.ts';
+
+/** A call keeps this many of its first messages, and as many of its last. */
+const CALL_MESSAGES = 14;
+/** One registration with its challenge. Every idle phone holds these. */
+const REGISTRATION_MESSAGES = 4;
+const CALL_ID = /^(?:call-id|i)[ \t]*:\s*(\S+)/im;
+
+function signalingAddressOf({ transport, remote, port, local = port.local }: SipPath): SessionAddress {
+  const textOf = (address: SipPath['remote']): string => `${uriHost(address.host)}:${address.port}`;
+  return { role: 'signaling', transport, remote: textOf(remote), ...(local.port !== 0 && { local: textOf(local) }) };
+}
+
+/** The way into a log. Transactions linger for 32 s, so they hold this object, which lets go of a log that is obsolete. */
+export class SipRecorder {
+  log: MessageLog<SipPath> | null;
+
+  constructor(log: MessageLog<SipPath>) {
+    this.log = log;
+  }
+
+  sent(message: string | Uint8Array, path: SipPath, atMs: number): void {
+    this.log?.add(atMs, 'sent', typeof message === 'string' ? message : bufferOf(message).toString(), path);
+  }
+
+  received(message: SipMessage, path: SipPath, atMs: number): void {
+    this.log?.add(atMs, 'received', message.fields.headText + message.bodyText, path);
+  }
+}
+
+export class SipHistory implements HistorySource {
+  call: SipRecorder | undefined;
+  #registration: SipRecorder | undefined;
+  #callLog: MessageLog<SipPath> | undefined;
+  #registrationLog: MessageLog<SipPath> | undefined;
+
+  get registration(): SipRecorder {
+    this.#registrationLog ??= new MessageLog(0, REGISTRATION_MESSAGES);
+    this.#registration ??= new SipRecorder(this.#registrationLog);
+    return this.#registration;
+  }
+
+  /** Forgets the previous call. */
+  beginCall(): void {
+    if (this.call !== undefined) this.call.log = null;
+    this.#callLog = new MessageLog(CALL_MESSAGES, CALL_MESSAGES);
+    this.call = new SipRecorder(this.#callLog);
+  }
+
+  /** Stops recording. The history can still be written. */
+  close(): void {
+    for (const recorder of [this.call, this.#registration]) if (recorder !== undefined) recorder.log = null;
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    const logs = [this.#callLog, this.#registrationLog];
+    const [lastOfCall, last] = logs.map((log) => log?.messages.at(-1));
+    const isRegistrationFailing = last !== undefined && !last.text.startsWith('SIP/2.0 2') && last.atMs > (lastOfCall?.atMs ?? 0);
+    const callMessages = this.#callLog?.messages ?? [];
+    const latestFirst = this.#registrationLog?.messages.toReversed() ?? [];
+    const byRelevance = isRegistrationFailing ? [...latestFirst, ...callMessages] : [...callMessages, ...latestFirst];
+    for (const callId of new Set(byRelevance.flatMap(({ text }) => CALL_ID.exec(text)?.[1] ?? []))) writer.identify('callId', callId);
+    for (const log of logs)
+      log?.write(writer, signalingAddressOf, (trace, { direction, text, path }) => traceSipText(trace, direction, text, path));
+  }
+}
