@@ -61,3 +61,6 @@ export function addToTallies(scopes: ScopedTallies, scope: string, value: string
 /** Pass the transport that the scenario assigns. The one that an endpoint ends up with depends on whether it fails. */
 export const transportLabels = (transport: string | undefined): AttemptLabel[] =>
   transport === undefined ? [] : [{ dimension: 'transport', value: transport }];
+
+export const serverLabels = (address: string | undefined): AttemptLabel[] =>
+  address === undefined ? [] : [{ dimension: 'server', value: address }];

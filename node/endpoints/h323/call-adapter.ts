@@ -15,6 +15,7 @@ import type {
   H323Failure,
   H323IncomingCall as IncomingH323Call,
 } from '../../protocols/h323/types.ts';
+import { type AttemptRoute, serverLabels } from '../../stats/attempt-rows.ts';
 import { type H323MediaOffers, streamsForChannels } from './channels.ts';
 import type { H323Options } from './options.ts';
 
@@ -72,6 +73,11 @@ export class H323CallAdapter implements Call {
     this.#call = connect(this.#onEvent.bind(this));
     this.direction = this.#call.direction;
     this.media.requestFastUpdate = () => this.#call.requestFastUpdate();
+  }
+
+  /** The server is the one that DNS, the gatekeeper or a forwarding chose. */
+  get route(): AttemptRoute {
+    return { labels: serverLabels(this.#call.dialed?.host) };
   }
 
   listen(listener: CallListener): void {

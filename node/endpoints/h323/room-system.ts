@@ -61,6 +61,7 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     this.#ports = await media.openPorts();
     try {
       this.#terminal = await stack.createTerminal({
+        session: this.#context,
         role: options.role,
         aliases,
         displayName: displayName || aliases[0]!.text,

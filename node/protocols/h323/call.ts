@@ -49,6 +49,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
     this.bitsPerSecond = bitsPerSecond;
     this.state = identity.direction === 'out' ? 'initiated' : 'incoming';
     terminal.calls.add(this);
+    if (terminal.history !== undefined) terminal.history.call ??= identity;
     terminal.core.callCount++;
   }
 

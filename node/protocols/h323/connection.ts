@@ -8,12 +8,14 @@ import { addressText } from './addresses.ts';
 import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import type { H323Core, TimerTarget } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';
+import type { H323History, H323Path } from './history.ts';
 import { traceH245, traceQ931 } from './trace.ts';
 import type { H323Address, H323Failure, TcpStream, TcpStreamReader } from './types.ts';
 
 export interface TpktConnectionOwner {
   /** The connection carries H.245 instead of Q.931. */
   readonly carriesH245?: true;
+  readonly history: H323History | undefined;
   onOpen?(): void;
   /** `payload` is valid only during the callback. */
   onPacket(payload: Uint8Array, connection: TpktConnection): void;
@@ -33,8 +35,9 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   slot: TimerWheelSlot | null = null;
   readonly #core: H323Core;
   readonly #framer = new TpktFramer(this);
-  /** Remote address, or null for an accepted connection. */
-  readonly #remote: H323Address | null;
+  readonly #isAccepted: boolean;
+  readonly #remote: H323Address;
+  #path: H323Path | null = null;
   #stream: TcpStream | null = null;
   #owner: TpktConnectionOwner | null;
   /** 'unidentified' is an accepted connection that has not identified its call yet. */
@@ -49,23 +52,24 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
     } catch (error) {
       return targetFailure('redirect-refused', (error as Error).message);
     }
-    const connection = new TpktConnection(core, remote, owner);
+    const connection = new TpktConnection(core, remote, owner, false);
     connection.#stream = core.tcp.connect(remote, connection);
     return connection;
   }
 
   /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
-  static accept(core: H323Core, stream: TcpStream, owner: TpktConnectionOwner): TpktConnection {
-    const connection = new TpktConnection(core, null, owner);
+  static accept(core: H323Core, stream: TcpStream, remote: H323Address, owner: TpktConnectionOwner): TpktConnection {
+    const connection = new TpktConnection(core, remote, owner, true);
     connection.#stream = stream;
     return connection;
   }
 
-  private constructor(core: H323Core, remote: H323Address | null, owner: TpktConnectionOwner) {
+  private constructor(core: H323Core, remote: H323Address, owner: TpktConnectionOwner, isAccepted: boolean) {
     this.#core = core;
     this.#remote = remote;
     this.#owner = owner;
-    this.#state = remote === null ? 'unidentified' : 'connecting';
+    this.#isAccepted = isAccepted;
+    this.#state = isAccepted ? 'unidentified' : 'connecting';
     core.connections.add(this);
     this.#setDeadline(core.timers.connectMs);
   }
@@ -143,7 +147,7 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
 
   onEnd(code: string | null): void {
     if (this.#owner === null) return this.destroy();
-    const address = this.#remote === null ? null : addressText(this.#remote);
+    const address = this.#isAccepted ? null : addressText(this.#remote);
     this.#fail(
       code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
     );
@@ -155,10 +159,21 @@ export class TpktConnection implements TcpStreamReader, TimerTarget {
   }
 
   #trace(direction: TraceDirection, payload: Uint8Array): void {
+    this.#owner?.history?.add(this.#core.nowMs(), direction, payload, this.#pathOfHistory());
     const { trace } = this.#core.init;
     if (trace === undefined) return;
-    const peer = this.#remote === null ? undefined : addressText(this.#remote);
+    const peer = this.#isAccepted ? undefined : addressText(this.#remote);
     (this.#owner?.carriesH245 ? traceH245 : traceQ931)(trace, direction, payload, peer);
+  }
+
+  #pathOfHistory(): H323Path {
+    const stream = this.#stream;
+    this.#path ??= {
+      protocol: this.#owner?.carriesH245 ? 'h245' : 'q931',
+      local: stream?.localPort && { host: stream.localHost(), port: stream.localPort() },
+      remote: this.#remote,
+    };
+    return this.#path;
   }
 
   #setDeadline(waitMs: number): void {

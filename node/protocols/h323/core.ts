@@ -2,6 +2,7 @@
 
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
 import type { EndpointType } from './codec/h225-common.ts';
+import type { H323History } from './history.ts';
 import type { Ras } from './ras/types.ts';
 import type { H323Address, H323Alias, H323Limits, H323StackInit, H323TerminalInit, H323Timers, Tcp } from './types.ts';
 
@@ -39,6 +40,8 @@ export interface TerminalContext {
   readonly endpointType: EndpointType;
   readonly address: H323Address | null;
   readonly ras: Ras | null;
+  /** Absent if no examples are kept. */
+  readonly history: H323History | undefined;
   readonly calls: Set<StackCall>;
 }
 

@@ -6,10 +6,12 @@ import { ipBytesOf } from './addresses.ts';
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
 import type { H323Core } from './core.ts';
 import { socketFailure } from './failure.ts';
+import type { H323History } from './history.ts';
 import type { IncomingSignal, OutgoingSignal } from './signal.ts';
 import type { H323Address, H323Failure, TcpListener, TcpStream } from './types.ts';
 
 export interface H245TransportOwner {
+  readonly history: H323History | undefined;
   localHost(): string;
   /** The transport's state changed, so pending work may be able to proceed. */
   onTransportChange(): void;
@@ -46,6 +48,10 @@ export class H245Transport implements TpktConnectionOwner {
     this.#core = core;
     this.#owner = owner;
     this.#tunnel = isTunnelling ? 'offered' : 'off';
+  }
+
+  get history(): H323History | undefined {
+    return this.#owner.history;
   }
 
   get isTunnelling(): boolean {
@@ -174,7 +180,7 @@ export class H245Transport implements TpktConnectionOwner {
       this.#core.count('h245-stranger');
       return null;
     }
-    this.#connection = TpktConnection.accept(this.#core, stream, this);
+    this.#connection = TpktConnection.accept(this.#core, stream, from, this);
     this.#connection.onOpen();
     return this.#connection;
   }

@@ -8,6 +8,7 @@ import type { H245Event, H245Session, H245SessionOwner, H323LocalMedia } from '.
 import type { CallIdentity, TerminalContext } from './core.ts';
 import { type ReleaseReason, releaseReasons, targetFailure } from './failure.ts';
 import { H245Transport, type H245TransportOwner } from './h245-transport.ts';
+import type { H323History } from './history.ts';
 import { type IncomingSignal, type OutgoingSignal, readSignal } from './signal.ts';
 import { writeSignal } from './signal-write.ts';
 import type { H323Address, H323Failure } from './types.ts';
@@ -50,6 +51,10 @@ export class H323CallLeg implements TpktConnectionOwner, H245TransportOwner, H24
     this.#terminal = terminal;
     this.#owner = owner;
     this.#transport = new H245Transport(terminal.core, this, terminal.init.procedures.isTunnelling);
+  }
+
+  get history(): H323History | undefined {
+    return this.#terminal.history;
   }
 
   /** Whether either side wants H.245 before Connect. */

@@ -11,12 +11,13 @@ import { type ReleaseReason, releaseReasons, targetFailure } from './failure.ts'
 import { H323CallLeg } from './leg.ts';
 import type { Grant } from './ras/types.ts';
 import type { CallForward, IncomingSignal } from './signal.ts';
-import type { H323CallInit, H323Failure } from './types.ts';
+import type { H323Address, H323CallInit, H323Failure } from './types.ts';
 
 /** Breaks forwarding loops. */
 const FORWARDS_MAX = 5;
 
 export class OutgoingCall extends BaseH323Call {
+  dialed: H323Address | undefined;
   #destination: H323Destination;
   /** Set until a connection to a host name has opened. */
   #failover: Failover | undefined;
@@ -99,6 +100,8 @@ export class OutgoingCall extends BaseH323Call {
     const invitation = { to, bitsPerSecond, endpointId, tokens, hasVideo, isJoining: this.#isJoining };
     leg.send({ kind: 'setup', invitation, fastStart: this.#isFastConnectOffered ? offers : undefined });
     if (this.#failover !== undefined) this.waitFor(this.#failover.deadlineMs - this.terminal.core.nowMs());
+    this.dialed = address;
+    if (this.terminal.history !== undefined) this.terminal.history.dialed = address;
     leg.dial(address);
   }
 

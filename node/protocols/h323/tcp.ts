@@ -86,6 +86,10 @@ class NodeTcpStream implements TcpStream {
     return normalizeHost(this.#socket.localAddress ?? '0.0.0.0');
   }
 
+  localPort(): number {
+    return this.#socket.localPort ?? 0;
+  }
+
   queuedBytes(): number {
     return this.#socket.writableLength;
   }

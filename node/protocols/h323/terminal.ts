@@ -7,6 +7,7 @@ import { isWildcard } from './addresses.ts';
 import type { EndpointType } from './codec/h225-common.ts';
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
 import type { H323Core, StackCall, TerminalContext } from './core.ts';
+import { H323History } from './history.ts';
 import { AnsweringCall } from './incoming-call.ts';
 import { OutgoingCall } from './outgoing-call.ts';
 import { RasClient } from './ras/client.ts';
@@ -32,6 +33,7 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
   readonly init: H323TerminalInit;
   readonly endpointType: EndpointType;
   readonly calls = new Set<StackCall>();
+  readonly history: H323History | undefined;
   address: H323Address | null = null;
   ras: Ras | null = null;
   readonly #rasComponents: RasComponents;
@@ -44,12 +46,16 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     this.init = init;
     this.endpointType = endpointType;
     this.#rasComponents = rasComponents;
+    if (init.session?.addHistory !== undefined) {
+      this.history = new H323History();
+      init.session.addHistory(this.history);
+    }
     this.#callReference = Math.floor(core.init.random() * CALL_REFERENCE_MAX);
   }
 
   async listen(port: number): Promise<void> {
     const { host, advertisedHost = host } = this.core.init;
-    this.#listener = await this.core.tcp.listen(port, (stream) => this.#accept(stream));
+    this.#listener = await this.core.tcp.listen(port, (stream, from) => this.#accept(stream, from));
     this.address = { host: advertisedHost, port: this.#listener.port };
   }
 
@@ -57,12 +63,17 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     const { address } = this;
     assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
     this.ras?.close();
-    this.ras = new RasClient(this.#rasComponents, { role: this.init.role, aliases: this.init.aliases, address }, init);
+    this.ras = new RasClient(
+      { ...this.#rasComponents, history: this.history },
+      { role: this.init.role, aliases: this.init.aliases, address },
+      init,
+    );
     return this.ras;
   }
 
   call(init: H323CallInit): H323Call {
     this.#callReference = (this.#callReference % CALL_REFERENCE_MAX) + 1;
+    this.history?.beginCall();
     const call = new OutgoingCall(this, this.#callReference, init);
     if (!this.core.terminals.has(this)) call.abandon();
     return call;
@@ -95,12 +106,13 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     this.#unidentified.delete(connection);
   }
 
-  #accept(stream: TcpStream): TpktConnection | null {
+  #accept(stream: TcpStream, from: H323Address): TpktConnection | null {
     if (this.#unidentified.size >= this.core.limits.unidentifiedConnections) {
       this.core.count('overload');
       return null;
     }
-    const connection = TpktConnection.accept(this.core, stream, this);
+    if (this.calls.size === 0) this.history?.beginCall();
+    const connection = TpktConnection.accept(this.core, stream, from, this);
     this.#unidentified.add(connection);
     return connection;
   }

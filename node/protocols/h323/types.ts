@@ -4,6 +4,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { Failover } from '../dns/failover.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
@@ -49,6 +50,8 @@ export interface TcpListener {
 
 export interface TcpStream {
   localHost(): string;
+  /** Available while the connection is open. */
+  localPort?(): number;
   /** Bytes written but not yet accepted by the kernel. */
   queuedBytes(): number;
   write(bytes: Uint8Array): void;
@@ -106,6 +109,8 @@ export interface H323Procedures {
 }
 
 export interface H323TerminalInit {
+  /** The session that may ask for the terminal's recent messages. */
+  readonly session?: SessionHistory;
   readonly role: 'terminal' | 'mcu';
   readonly aliases: readonly H323Alias[];
   readonly displayName: string;
@@ -201,6 +206,8 @@ export type H323CallEvent =
   | { readonly kind: 'ended'; readonly by: string; readonly detail: string };
 
 export interface H323Call {
+  /** The address that an outgoing call's latest Setup was for. */
+  readonly dialed?: H323Address | undefined;
   readonly direction: 'out' | 'in';
   /** Returns the open logical channels. */
   channels(): readonly LogicalChannel[];

@@ -4,6 +4,7 @@
 // unsigned ones are accepted, because gatekeepers sign only some messages.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import type { TraceDirection } from '../../../base/trace/trace.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp/udp.ts';
 import { addressText, fromTransport } from '../addresses.ts';
 import type { H235Signer } from '../codec/h235-auth.ts';
@@ -148,8 +149,7 @@ export class RasChannel {
     const signer = message.gatekeeperRequest === undefined ? this.#signer : null;
     if (to === null || this.#socket === null) return;
     const bytes = encodeRas(message, signer);
-    const { trace } = this.#components;
-    if (trace !== undefined) traceRas(trace, 'sent', bytes, addressText(to));
+    this.#trace('sent', bytes, to);
     this.#socket.send(bytes, to);
   }
 
@@ -217,8 +217,7 @@ export class RasChannel {
 
   #receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {
     if (this.#isClosed) return;
-    const { trace } = this.#components;
-    if (trace !== undefined) traceRas(trace, 'received', bytes, addressText(from));
+    this.#trace('received', bytes, from);
     const decoded = decodePer(RasMessage, bytes);
     if (!decoded.ok) return this.#components.onCount('malformed', 1);
     const message = decoded.value;
@@ -236,6 +235,12 @@ export class RasChannel {
     if (pending !== undefined) this.#onResponse(pending, message, atMs);
     else if (!isRequest) this.#components.onCount('stray-response', 1);
     else if (!this.#listener.onRequest(message)) this.send(unknownMessageResponseFor(message, bytes));
+  }
+
+  #trace(direction: TraceDirection, bytes: Uint8Array, remote: NetAddress): void {
+    const { trace, history, clock } = this.#components;
+    history?.add(clock.nowMs(), direction, bytes, { protocol: 'ras', local: this.#socket?.local, remote });
+    if (trace !== undefined) traceRas(trace, direction, bytes, addressText(remote));
   }
 
   #ignore(kind: string, pending: PendingRasRequest | undefined, ignoredResponse: RasFailure): void {

@@ -3,12 +3,15 @@
 // both.
 
 import type { H235Signer } from '../codec/h235-auth.ts';
+import type { H323History } from '../history.ts';
 import type { H323Address, H323Alias, H323Failure, H323Registration, H323StackInit, H323TerminalInit } from '../types.ts';
 
 /** Shared by all terminals of a stack. */
 export interface RasComponents
   extends Pick<H323StackInit, 'clock' | 'wallMs' | 'random' | 'network' | 'host' | 'product' | 'admit' | 'onCount' | 'trace'> {
   readonly rasMs: number;
+  /** Each terminal adds its own. */
+  readonly history?: H323History | undefined;
 }
 
 export interface RasTerminal extends Pick<H323TerminalInit, 'role' | 'aliases'> {
