@@ -25,6 +25,18 @@ export interface ErrorFields {
 /** Counts an error under a short stable cause, with one example for the report. */
 export type ReportError = (cause: string, example: string, fields?: ErrorFields) => void;
 
+const OWN_TEXT = Symbol('own text');
+type ReportedFields = ErrorFields & { [OWN_TEXT]?: () => string };
+
+/** Marks the fields of an error that, to save time, is reported with the text of an earlier one. `describe` is valid only during the report. */
+export function withOwnText(fields: ReportedFields, describe: () => string): ErrorFields {
+  fields[OWN_TEXT] = describe;
+  return fields;
+}
+
+/** Returns the text to keep for a reported error, which is about the same response as its fields. */
+export const exampleText = (text: string, fields: ReportedFields | undefined): string => fields?.[OWN_TEXT]?.() ?? text;
+
 /** Keeps the fields that occur together within the 512 characters that a window allows for one text. */
 const FIELD_LENGTH_MAX = { address: 120, request: 120, code: 50, tlsError: 120, traceparent: 55 } as const;
 

@@ -4,7 +4,7 @@
 // "other", and reported. What thresholds select is never affected (overflow.ts). Secrets are redacted here, when a
 // series is resolved and when an example is kept, so recording a sample does no such work.
 
-import { boundedFields, type ErrorFields, hasSampledTrace } from '../base/error-fields.ts';
+import { boundedFields, type ErrorFields, exampleText, hasSampledTrace } from '../base/error-fields.ts';
 import { NO_REDACTION, type Redactor } from '../base/redactor.ts';
 import {
   createHistogram,
@@ -226,7 +226,8 @@ function countError(store: Store, side: ErrorCount['side'], group: string, rawCa
 }
 
 /** Redacts before it truncates, so that no part of a secret remains. */
-function sampleOf({ redactor, redactTag, limits }: Store, text: string, fields?: ErrorFields): Pick<ErrorCount, 'example' | 'fields'> {
+function sampleOf({ redactor, redactTag, limits }: Store, reported: string, fields?: ErrorFields): Pick<ErrorCount, 'example' | 'fields'> {
+  const text = exampleText(reported, fields);
   const { request } = fields ?? {};
   // The request keeps the name that it has in the metrics, which may be numbered.
   const name = request && [' ', ':'].some((next) => text.startsWith(request + next)) ? request : '';

@@ -48,6 +48,7 @@ export interface HistorySource {
 
 /** The part of a session's context that collects its history. It is absent where no examples are kept. */
 export interface SessionHistory {
+  readonly keepsBodies?: boolean;
   /** The session keeps its latest few sources, and asks them when it becomes an example. */
   addHistory?(source: HistorySource): void;
   /** Offers a request or call setup that has just ended as one of the slowest. An ordinary duration costs one comparison. */

@@ -1,6 +1,7 @@
 // Implements `user.check`. A failed check is an error of the target, as in the `http` type, but does not end the iteration.
 
 import { inspect } from 'node:util';
+import { withOwnText } from '../../base/error-fields.ts';
 import { excerpt } from '../../protocols/http/excerpt.ts';
 import { comparedStatusesIn } from '../../protocols/http/status-comparisons.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
@@ -22,16 +23,16 @@ const NAME_LENGTH_MAX = 80;
 
 const createChecks = (): Map<string, CheckSeries> => new Map();
 
-function exampleOf(session: ScriptSession, series: CheckSeries, value: unknown): string {
+function reportFailure(session: ScriptSession, cause: string, series: CheckSeries, value: unknown): void {
+  const isResponse = value instanceof ScriptResponse;
+  const describe = (): string =>
+    isResponse ? ScriptResponse.describe(value) : `the value was ${excerpt(inspect(value), [], session.context.redactor)}`;
+  const fields = isResponse ? ScriptResponse.selectForError(value) : {};
   const nowMs = session.group.context.clock.nowMs();
-  if (nowMs - series.exampleAtMs >= 1000) {
-    series.exampleAtMs = nowMs;
-    series.example =
-      value instanceof ScriptResponse
-        ? ScriptResponse.describe(value)
-        : `the value was ${excerpt(inspect(value), [], session.context.redactor)}`;
-  }
-  return series.example;
+  if (nowMs - series.exampleAtMs < 1000) return session.countFailure(cause, series.example, withOwnText(fields, describe));
+  series.exampleAtMs = nowMs;
+  series.example = describe();
+  session.countFailure(cause, series.example, fields);
 }
 
 /** A condition that has held before is sound, so its exception shows a wrong value, such as a body without the field. */
@@ -80,7 +81,7 @@ export function check<Value>(session: ScriptSession, value: Value, conditions: C
     if (response?.ok !== false) session.accountCheck(passed, route?.name ?? '', name);
     if (passed) continue;
     isRight = false;
-    session.countFailure(`check-failed:${name}`, exampleOf(session, series, value), route === null ? {} : { request: route.name });
+    reportFailure(session, `check-failed:${name}`, series, value);
   }
   if (response?.ok) route?.metrics.addContent?.(isRight);
   else if (response !== null && isRight && namesStatus(conditions, response.status)) ScriptResponse.markIntended(response);

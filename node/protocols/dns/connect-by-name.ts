@@ -13,8 +13,18 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 type Destination = { readonly host: string; readonly port: number };
 type ConnectOptions = Destination & Pick<TcpSocketConnectOpts, 'lookup' | 'autoSelectFamily' | 'autoSelectFamilyAttemptTimeout'>;
 
+export interface DialObserver {
+  /** Receives the address that a failure would now be due to. After a failover, there is none until one accepts, because all may be down. */
+  onServer(address: string | undefined): void;
+}
+
 /** `open` passes the options, with any of its own, to the `connect` of node:net or node:tls. */
-export function connectByName<S extends Socket>(resolver: Resolver, { host, port }: Destination, open: (options: ConnectOptions) => S): S {
+export function connectByName<S extends Socket>(
+  resolver: Resolver,
+  { host, port }: Destination,
+  open: (options: ConnectOptions) => S,
+  observer?: DialObserver,
+): S {
   if (isIP(host) !== 0) return open({ host, port });
   const { promise, resolve, reject } = Promise.withResolvers<AddressOrder>();
   let attemptMsMax = ATTEMPT_MS_MIN;
@@ -30,16 +40,17 @@ export function connectByName<S extends Socket>(resolver: Resolver, { host, port
   );
   const lookup: LookupFunction = (_host, _options, callback) => void answer.then(({ error, found }) => callback(error, found));
   const socket = open({ host, port, lookup, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: attemptMsMax });
-  observeAttempts(socket, resolver, { host, port });
+  observeAttempts(socket, resolver, { host, port }, observer);
   return socket;
 }
 
-function observeAttempts(socket: Socket, resolver: Resolver, { host, port }: Destination): void {
+function observeAttempts(socket: Socket, resolver: Resolver, { host, port }: Destination, observer?: DialObserver): void {
   let current: string | null = null;
   let startedMs = 0;
   let isPending = false;
   socket.on('connectionAttempt', (address: string) => {
     if (current !== null) resolver.observer?.onFailover(current);
+    observer?.onServer(current === null ? address : undefined);
     current = address;
     startedMs = resolver.nowMs();
     isPending = true;
@@ -57,6 +68,7 @@ function observeAttempts(socket: Socket, resolver: Resolver, { host, port }: Des
   socket.once('close', onClose);
   socket.once('connect', () => {
     socket.off('close', onClose);
+    observer?.onServer(current ?? undefined);
     resolver.rotationOf(host, port).recordSuccess(current as string, resolver.nowMs() - startedMs);
   });
 }

@@ -3,6 +3,7 @@
 
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import type { ReportError } from '../../base/error-fields.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
 import { HttpClient } from '../http/client.ts';
 import type { CookieJar } from '../http/cookies.ts';
@@ -30,7 +31,7 @@ export interface HttpLoaderContext {
   readonly tcpLink?: ImpairedLink | undefined;
   readonly delayMs: number;
   readonly memory: BodyMemoryBudget;
-  readonly attempts?: AttemptReporter;
+  readonly session?: AttemptReporter & SessionHistory;
   readonly fail: ReportError;
   readonly reportGeneratorError: (cause: string, example: string) => void;
 }
@@ -57,8 +58,8 @@ export class HttpLoader implements HlsLoader {
 
   constructor(context: HttpLoaderContext) {
     this.#context = context;
-    const { transport, cookies, throttle, tcpLink } = context;
-    this.#client = new HttpClient({ transport, cookies, observer: null, throttle, tcpLink });
+    const { transport, cookies, throttle, tcpLink, session } = context;
+    this.#client = new HttpClient({ transport, cookies, observer: null, throttle, tcpLink, session });
     this.#delay = new InterruptibleSleep(context.transport.clock);
   }
 
@@ -80,13 +81,15 @@ export class HttpLoader implements HlsLoader {
       memory: isPlaylist ? memory : undefined,
     });
     const { status, bodyBytes, firstByteMs, endMs } = response;
+    this.#client.selectInHistory();
     const defect = defectOf(load, response);
     const isOk = response.ended === 'answered' && isContentStatus(status) && defect === null;
     const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
     // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
     if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
-    if (isOk && !isRangeIgnored) this.#context.attempts?.countAttempt?.('request', false, response.route);
+    if (isOk && !isRangeIgnored) this.#context.session?.countAttempt?.('request', false, response.route);
+    if (isOk) this.#context.session?.reportDuration?.(name, endMs - response.dueMs);
     if (ended === 'failed') this.#reportError(name, response, defect);
     if (isRangeIgnored)
       this.#reportError(name, response, {
@@ -155,7 +158,7 @@ export class HttpLoader implements HlsLoader {
         : { side: 'target', cause: defect.cause, example: `${label}: ${defect.detail}`, fields: traceFields(response) };
     series.error(cause);
     if (side !== 'target') return reportGeneratorError(cause, example);
-    this.#context.attempts?.countAttempt?.('request', true, response.route);
+    this.#context.session?.countAttempt?.('request', true, response.route);
     fail(cause, example, { ...fields, request: name });
   }
 }

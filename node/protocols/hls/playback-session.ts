@@ -314,7 +314,7 @@ export class PlaybackSession {
       series,
       fail: this.#fail,
       reportGeneratorError,
-      attempts: context,
+      session: context,
       throttle: this.#slowLink,
       tcpLink: context.tcpLink,
       delayMs: this.#delayMs,

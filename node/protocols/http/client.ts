@@ -5,9 +5,11 @@
 
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { assert } from '../../base/assert.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
+import { RequestHistory } from './request-history.ts';
 import { traceRequest, traceResponse } from './trace.ts';
 import { continueTrace, startTrace, traceparentIn, withTraceparent } from './trace-context.ts';
 import { type CertificateOwner, type ConnectionSettings, settingsFor } from './transport/connection-settings.ts';
@@ -21,6 +23,8 @@ export interface HttpClientInit {
   /** Null if cookies are not stored. */
   readonly cookies: CookieJar | null;
   readonly observer: RequestObserver | null;
+  /** The session whose examples show the requests. */
+  readonly session?: SessionHistory | undefined;
   readonly throttle?: ReadThrottle | null;
   readonly tcpLink?: ImpairedLink | undefined;
   /** Selects the client certificate, if each user has its own. */
@@ -32,6 +36,7 @@ export interface HttpClientInit {
 export class HttpClient implements ExchangeOwner {
   readonly #init: HttpClientInit;
   readonly #connections: EndpointConnections;
+  readonly #history: RequestHistory | null;
   #exchange: HttpExchange;
   /** Options of the request in flight, or null if there is none. */
   #options: HttpSendOptions | null = null;
@@ -44,6 +49,7 @@ export class HttpClient implements ExchangeOwner {
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
+    this.#history = RequestHistory.of(init.session);
     const { transport, user } = init;
     const userLink = init.userLink ?? (user && transport.link.userContextOf && settingsFor(transport.link, user));
     this.#connections =
@@ -93,6 +99,7 @@ export class HttpClient implements ExchangeOwner {
       exchange.generatedTraceparent = own === undefined ? exchange.traceparent : undefined;
     }
     const dispatcher = transport.connections.dispatcherOf(this.#connections, origin);
+    if (body === 'count' && this.#history?.keepsBodies) options.body = 'beginning';
     if (transport.trace !== undefined) {
       traceRequest(transport.trace, request, withTraceparent(headers, exchange.traceparent));
       // The trace shows every body. One that would only be counted is not subject to the limits of shared memory.
@@ -107,6 +114,7 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
     transport.sweeper.remove(exchange);
+    if (this.#history !== null) exchange.requestNumber = this.#history.add(exchange);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
@@ -139,6 +147,11 @@ export class HttpClient implements ExchangeOwner {
 
   isStreaming(nowMs: number): boolean {
     return this.#init.observer?.isStreaming?.(nowMs) === true;
+  }
+
+  /** Makes the last request the subject of the error or duration that the session reports next. */
+  selectInHistory(): void {
+    this.#history?.select(this.#exchange.requestNumber);
   }
 
   /** Progress of the request in flight. */

@@ -7,11 +7,11 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
-import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { redirectedRequest } from './redirect.ts';
 import { type BodyText, bodyText } from './response-body.ts';
+import type { ConnectionRoute } from './transport/connection-route.ts';
 import { TruncationCheck } from './truncation-check.ts';
 import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
 
@@ -73,7 +73,10 @@ const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], 
 export class HttpExchange implements HttpResponse {
   ended: RequestEnd = 'refused';
   request = noRequest;
-  route: AttemptRoute | undefined;
+  /** The headers of the request, with cookies. */
+  sentHeaders = noRequest.headers;
+  route: ConnectionRoute | undefined;
+  requestNumber = 0;
   redirects = 0;
   traceparent: string | undefined;
   /** The same, unless the user set it. The connection adds it, so that the cached encoding of the other headers stays valid. */
@@ -89,6 +92,8 @@ export class HttpExchange implements HttpResponse {
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
   chainDueMs = Number.NaN;
+  /** How long the request has waited for name lookups. */
+  lookupMs = 0;
   /** Checked by the sweeper. When it passes, the exchange times out, even if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
@@ -124,7 +129,6 @@ export class HttpExchange implements HttpResponse {
   #progressBytes = 0;
   #progressMs = Number.NaN;
   #pauseMsMax = 0;
-  #lookupMs = 0;
 
   constructor(clock: Clock, owner: ExchangeOwner) {
     this.#clock = clock;
@@ -138,6 +142,7 @@ export class HttpExchange implements HttpResponse {
   start(dispatcher: RequestDispatcher, request: HttpRequest, headers: readonly string[], options: ExchangeOptions): void {
     this.#reset(request, options);
     this.#isOpen = true;
+    this.sentHeaders = headers;
     this.#isDispatching = true;
     try {
       dispatcher.dispatch(headers === request.headers ? request : { ...request, headers }, this);
@@ -171,7 +176,7 @@ export class HttpExchange implements HttpResponse {
     this.#progressBytes = 0;
     this.#progressMs = Number.NaN;
     this.#pauseMsMax = 0;
-    this.#lookupMs = 0;
+    this.lookupMs = 0;
     this.dueMs = dueMs;
     if (redirects === 0) this.chainDueMs = dueMs;
     this.dispatchedMs = nowMs;
@@ -276,13 +281,13 @@ export class HttpExchange implements HttpResponse {
 
   /** Keeps a name lookup out of the latency. `totalMs` is all the time that the request has waited for lookups. */
   excludeLookup(totalMs: number): void {
-    if (!this.#isOpen || totalMs <= this.#lookupMs) return;
-    this.chainDueMs += totalMs - this.#lookupMs;
-    this.#lookupMs = totalMs;
+    if (!this.#isOpen || totalMs <= this.lookupMs) return;
+    this.chainDueMs += totalMs - this.lookupMs;
+    this.lookupMs = totalMs;
   }
 
   /** Records that the request is being sent. `transfer` can abort it. */
-  sent(transfer: AbortableTransfer, route?: AttemptRoute): void {
+  sent(transfer: AbortableTransfer, route?: ConnectionRoute): void {
     if (!this.#isOpen) return transfer.abort(new Error('aborted before it was sent'));
     this.#transfer = transfer;
     this.route = route;

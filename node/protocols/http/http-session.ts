@@ -5,9 +5,10 @@
 import type { LeaveReason } from '../../api/endpoint.ts';
 import type { ImpairedLink } from '../../api/impaired-link.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import type { ReportError } from '../../base/error-fields.ts';
+import { type ErrorFields, type ReportError, withOwnText } from '../../base/error-fields.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
 import type { Rng } from '../../base/rng.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import type { AttemptReporter } from '../../stats/attempt-rows.ts';
@@ -20,14 +21,14 @@ import type { CookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
 import { emptyListOf, missingItemFieldOf, renderRequest } from './render.ts';
-import { requestErrorOf, traceFields } from './request-error.ts';
+import { describeResponse, requestErrorOf, traceFields } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { CheckedStream } from './stream/checked-stream.ts';
 import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
 
 /** The part of an endpoint's context that is needed to make requests. */
-export interface HttpSessionContext extends SecretKeeper, AttemptReporter {
+export interface HttpSessionContext extends SecretKeeper, AttemptReporter, SessionHistory {
   /** Template values other than captures. */
   readonly values: TemplateValues;
   /** Reports an error of the target. */
@@ -112,7 +113,10 @@ export class HttpSession implements RequestObserver {
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
-    this.#client = new HttpClient({ transport, cookies, observer: this, tcpLink: context.tcpLink, user: context }, sibling);
+    this.#client = new HttpClient(
+      { transport, cookies, observer: this, tcpLink: context.tcpLink, user: context, session: context },
+      sibling,
+    );
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */
@@ -226,6 +230,7 @@ export class HttpSession implements RequestObserver {
       if (RETRYABLE_STATUSES.has(response.status)) this.#account(false);
       if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
         compiled.metrics?.giveUp();
+        this.#client.selectInHistory();
         this.#reportFailure(compiled, response);
         return 'left';
       }
@@ -234,6 +239,7 @@ export class HttpSession implements RequestObserver {
     // A stream ends at its final event, and the wait for the end of its body must not delay the next request's schedule.
     this.lastEndMs = this.#stream === null ? response.endMs : clock.nowMs();
     this.#waitingSinceMs = Number.NaN;
+    this.#client.selectInHistory();
     if (response.ended !== 'answered') this.#checkUnfinishedStream(compiled, response);
     switch (response.ended) {
       case 'answered':
@@ -291,6 +297,8 @@ export class HttpSession implements RequestObserver {
     if (this.#isExpected && hasChecksOrCaptures(compiled)) compiled.metrics?.addContent?.(content === 'right');
     this.#account(this.#isExpected && content === 'right');
     this.#context.countAttempt?.('request', this.#hasLastFailed, response.route);
+    // This follows the captures, so that an example masks the secret ones.
+    if (this.#stream === null) this.#context.reportDuration?.(compiled.name, response.endMs - response.chainDueMs);
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
   }
@@ -382,22 +390,35 @@ export class HttpSession implements RequestObserver {
   }
 
   #reportFailure(compiled: CompiledRequest, response: HttpResponse): void {
-    const { side, cause, example, fields } = requestErrorOf(compiled.name, response, () => this.#describe(compiled, response));
+    const { side, cause, example, fields } = requestErrorOf(compiled.name, response, () => '');
     if (side !== 'target') return this.#reportGeneratorError(cause, example);
     if (response.ended !== 'answered') {
       this.#account(false);
       this.#context.countAttempt?.('request', true, response.route);
+      return this.#context.fail(cause, example, fields);
     }
-    const hint = response.ended === 'answered' ? this.#hint(response) : '';
+    const hint = this.#hint(response);
     // A long body must not push the hint beyond the length that a report keeps.
-    this.#context.fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
+    const textOf = (description: string): string =>
+      hint === '' ? example + description : (example + description).slice(0, BEFORE_HINT_LENGTH_MAX) + hint;
+    this.#failResponse(compiled, response, cause, textOf, fields);
   }
 
-  /** The status and the start of the body, without this endpoint's cookies and secrets. */
-  #describe({ descriptions, digest }: CompiledRequest, response: HttpResponse): string {
+  /** `textOf` receives the status and the start of the body, without this endpoint's cookies and secrets. */
+  #failResponse(
+    { name, descriptions, digest }: CompiledRequest,
+    response: HttpResponse,
+    cause: string,
+    textOf: (description: string) => string,
+    fields: ErrorFields = { request: name, ...traceFields(response) },
+  ): void {
     const { values, redactor } = this.#context;
     const secrets = (): string[] => [...cookieSecrets(this.#cookies, response), digest?.password.render(values, this.#captured) ?? ''];
-    return descriptions.of(response, secrets, redactor);
+    const describe = (): string => describeResponse(response, secrets, redactor);
+    // Only journeys fail at a high rate. The owners of other sessions may report the error after the response is gone.
+    if (this.#expectation === null) return this.#context.fail(cause, textOf(describe()), fields);
+    const text = textOf(descriptions.of(response, describe));
+    this.#context.fail(cause, text, descriptions.wasReused ? withOwnText(fields, () => textOf(describe())) : fields);
   }
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
@@ -440,10 +461,7 @@ export class HttpSession implements RequestObserver {
       isRight &&= passed || check.isInformational;
       this.#recordCheck(check, passed, checked);
       if (!passed && !(check.needsBody && problem !== null))
-        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(compiled, response)}`, {
-          request: name,
-          ...traceFields(response),
-        });
+        this.#failResponse(compiled, response, `check-failed:${check.name}`, (description) => `${name} ${description}`);
     }
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
@@ -458,8 +476,8 @@ export class HttpSession implements RequestObserver {
         foundAll = false;
         // After an unexpected status or an unreadable body, a missing value is not a separate error.
         if (problem !== null || !this.#isExpected) continue;
-        const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(compiled, response)}`;
-        this.#context.fail(`capture-failed:${capture.name}`, example, { request: name, ...traceFields(response) });
+        const missing = `${name}: no value at ${capture.description} for '${capture.name}'`;
+        this.#failResponse(compiled, response, `capture-failed:${capture.name}`, (description) => `${missing}; the request ${description}`);
       } else {
         this.#captured[capture.key] = value;
         this.#context.noteValue?.(capture.key, value);

@@ -75,15 +75,18 @@ const DESCRIBED_PER_SECOND = 5;
 
 /** Reuses the latest description when a request fails at a high rate, because decoding and masking cost as much as a request. */
 export class ResponseDescriptions {
+  /** Whether the last result describes an earlier response. */
+  wasReused = false;
   readonly #byStatus = new Map<number, { readonly sinceMs: number; count: number; text: string }>();
 
-  of(response: HttpResponse, otherSecrets: () => readonly string[], redactor?: Redactor): string {
+  of(response: HttpResponse, describe: () => string): string {
     let latest = this.#byStatus.get(response.status);
     if (latest === undefined || response.endMs - latest.sinceMs >= 1000) {
       latest = { sinceMs: response.endMs, count: 0, text: '' };
       this.#byStatus.set(response.status, latest);
     }
-    if (latest.count++ < DESCRIBED_PER_SECOND) latest.text = describeResponse(response, otherSecrets, redactor);
+    this.wasReused = latest.count++ >= DESCRIBED_PER_SECOND;
+    if (!this.wasReused) latest.text = describe();
     return latest.text;
   }
 }

@@ -63,8 +63,10 @@ export interface HttpResponse {
   readonly redirects: number;
   /** The request's `traceparent` header, which contains its trace ID. Undefined without `traceContext`. */
   readonly traceparent?: string | undefined;
-  /** Identifies the connection that the request was sent on, if it was sent. */
+  /** Identifies the connection that the request was sent on, or that it waited for. */
   readonly route?: AttemptRoute | undefined;
+  /** Its number in the history of its session. */
+  readonly requestNumber?: number;
   /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;

@@ -1,11 +1,12 @@
 // Sends one request of a user at a time, over its own connections, and records its outcome as the `http` type does. A user
 // gets another channel whenever it starts a request while all of its channels are busy.
 
+import { withOwnText } from '../../../base/error-fields.ts';
 import { isStatusIn } from '../../../plan/option-schemas.ts';
 import { HttpClient } from '../../../protocols/http/client.ts';
 import { cookieSecrets } from '../../../protocols/http/excerpt.ts';
 import { IN_FLIGHT_MS } from '../../../protocols/http/recent-max-latency.ts';
-import { requestErrorOf } from '../../../protocols/http/request-error.ts';
+import { describeResponse, requestErrorOf } from '../../../protocols/http/request-error.ts';
 import type { StreamReader } from '../../../protocols/http/stream/reader.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, Redirection, RequestObserver } from '../../../protocols/http/types.ts';
 import { OVERDUE_MS_MIN, type Resource, type ScriptSession, userLeft } from '../session.ts';
@@ -46,6 +47,7 @@ export class HttpChannel implements RequestObserver, Resource {
       observer: this,
       tcpLink: session.context.tcpLink,
       user: session.context,
+      session: session.context,
     });
   }
 
@@ -112,14 +114,17 @@ export class HttpChannel implements RequestObserver, Resource {
     else if (ended === 'answered' && this.isExpected) {
       this.#session.account(true, prepared.route);
       this.#session.context.countAttempt?.('request', false, response.route);
+      // Streams and long polls are slow by design.
+      if (this.#reader === null && prepared.allowedMs === 0)
+        this.#session.context.reportDuration?.(prepared.route.name, endMs - response.chainDueMs);
     }
   }
 
   #reportFailure(route: HttpRoute, response: HttpResponse, redirection: Redirection): void {
     const session = this.#session;
     const { name, descriptions } = route;
-    const describe = (): string => descriptions.of(response, () => cookieSecrets(session.cookies, response), session.context.redactor);
-    const error = requestErrorOf(name, response, describe);
+    const describe = (): string => describeResponse(response, () => cookieSecrets(session.cookies, response), session.context.redactor);
+    const error = requestErrorOf(name, response, () => descriptions.of(response, describe));
     if (error.side !== 'target') {
       this.failure = session.generatorFailed(error.cause, error.example);
       return;
@@ -129,7 +134,8 @@ export class HttpChannel implements RequestObserver, Resource {
     const { cause, example } = redirection === 'too-many' ? { cause: 'redirect-limit', example: redirectLimit } : error;
     this.failure = { cause, example };
     session.account(false, route);
-    session.countFailure(cause, example, error.fields);
+    const isTextReused = response.ended === 'answered' && redirection === 'none' && descriptions.wasReused;
+    session.countFailure(cause, example, isTextReused ? withOwnText(error.fields, () => `${name} ${describe()}`) : error.fields);
   }
 
   #overdueAfterMs({ route, allowedMs }: PreparedRequest): number {

@@ -2,7 +2,9 @@
 // their headers and decode their bodies only on demand.
 
 import type { IncomingHttpHeaders } from 'node:http';
+import type { ErrorFields } from '../../../base/error-fields.ts';
 import { bodySuffix, secretsSent } from '../../../protocols/http/excerpt.ts';
+import { RequestHistory } from '../../../protocols/http/request-history.ts';
 import { bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
 import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
 import { INTENDED_REQUESTS } from '../../../stats/metrics/intended-requests.ts';
@@ -58,6 +60,8 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   readonly #fields: () => IncomingHttpHeaders;
   /** Null if the body was too long to keep. */
   readonly #content: Buffer | null;
+  readonly #traceparent: string | undefined;
+  readonly #requestNumber: number | undefined;
   #text: string | null = null;
   #isIntended = false;
 
@@ -67,12 +71,14 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     this.duration = response.endMs - response.chainDueMs;
     this.#session = session;
     this.#route = route;
+    this.#traceparent = response.traceparent;
+    this.#requestNumber = response.requestNumber;
     this.#request = response.request;
     this.#fields = response.lazyHeaders;
     this.#content = content.length < response.bodyBytes ? null : content;
   }
 
-  /** These three are static, so that they are not part of what a script sees. */
+  /** These four are static, so that they are not part of what a script sees. */
   static routeOf(response: ScriptResponse): HttpRoute {
     return response.#route;
   }
@@ -84,6 +90,12 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     const route = response.#route;
     route.recorder.counter(INTENDED_REQUESTS.name, { name: route.name }).add(1);
     response.#session.account(true, route);
+  }
+
+  /** Makes the response the subject of the error that the session reports next, and returns the fields of that error. */
+  static selectForError(response: ScriptResponse): ErrorFields {
+    RequestHistory.of(response.#session.context)?.select(response.#requestNumber);
+    return { request: response.#route.name, ...(response.#traceparent && { traceparent: response.#traceparent }) };
   }
 
   static describe(response: ScriptResponse): string {
@@ -131,6 +143,6 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
     if (!this.ok) return this.#session.failed(`status-${this.status}`, example);
     this.#route.metrics.addContent?.(false);
     this.#session.account(false, this.#route);
-    return this.#session.fail('body-unreadable', example, { request: this.#route.name });
+    return this.#session.fail('body-unreadable', example, ScriptResponse.selectForError(this));
   }
 }

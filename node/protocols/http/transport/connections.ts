@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { RequestDispatcher } from '../exchange.ts';
 import type { SocketReader } from '../socket-reader.ts';
+import type { ConnectionRoute } from './connection-route.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { Http1Client } from './http1-client.ts';
 import { Http1Pool } from './http1-pool.ts';
@@ -37,7 +38,7 @@ interface Connection extends RequestDispatcher {
 
 interface AdoptsSocket {
   /** Adopts an established connection that has not been used yet. */
-  adoptSocket(socket: Socket, reader: SocketReader): void;
+  adoptSocket(socket: Socket, reader: SocketReader, route: ConnectionRoute): void;
 }
 
 /** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
@@ -84,9 +85,9 @@ export function createHttpConnections(options: HttpConnectionsOptions, groupSock
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
     if (!isOffered) return create(origin);
-    const fallBack = (socket: Socket, reader: SocketReader): Connection => {
+    const fallBack = (socket: Socket, reader: SocketReader, route: ConnectionRoute): Connection => {
       const client = create(origin);
-      client.adoptSocket(socket, reader);
+      client.adoptSocket(socket, reader, route);
       return client;
     };
     return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, keepAlive, fallBack, tcpLink });

@@ -4,11 +4,11 @@
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
-import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { Resolver } from '../../dns/resolver.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import type { SocketReader } from '../socket-reader.ts';
+import type { ConnectionRoute } from './connection-route.ts';
 import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
 
 export interface DialInit {
@@ -23,6 +23,8 @@ export interface DialInit {
   readonly timeoutMs: number;
   /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
   readonly reader?: SocketReader;
+  /** Learns which server the attempt goes to. */
+  readonly route?: ConnectionRoute | undefined;
   readonly tcpLink?: ImpairedLink | undefined;
 }
 
@@ -38,7 +40,7 @@ class DialError extends Error {
 
 /** Returns a function that aborts the attempt or closes its socket. */
 export function dial(init: DialInit, callback: DialCallback): () => void {
-  const { link: settings, resolver, origin, protocols, session, timeoutMs, reader, tcpLink } = init;
+  const { link: settings, resolver, origin, protocols, session, timeoutMs, reader, tcpLink, route } = init;
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
@@ -61,9 +63,12 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
     };
     const tlsSocket =
       socket === null
-        ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }))
+        ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }), route)
         : connectSafely({ socket, host, ...options });
     currentSocket = tlsSocket;
+    tlsSocket.once('connect', () => {
+      if (route !== undefined) route.tlsStartMs = resolver.nowMs();
+    });
     whenReady(tlsSocket, 'secureConnect', finish);
   };
   const onTunnel: DialCallback = (error, socket) =>
@@ -72,7 +77,7 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
     currentSocket = openTunnel(settings.proxy, init, `${hostname}:${address.port}`, onTunnel);
   } else if (isSecure) startTls(impaired ?? null);
   else {
-    currentSocket = impaired ?? connectByName(resolver, address, connectPlainly);
+    currentSocket = impaired ?? connectByName(resolver, address, connectPlainly, route);
     whenReady(currentSocket, 'connect', finish);
   }
   return () => void currentSocket?.destroy();
@@ -90,14 +95,6 @@ export const lookupWaitMs = ({ link, resolver }: Route, origin: string, sinceMs:
 /** Returns the error for a connection to the origin that times out now, if it is still waiting for a name lookup. */
 export const pendingLookupError = ({ link, resolver }: Route, origin: string): Error | null =>
   resolver.pendingError(resolvedHost(link, origin));
-
-const ADDRESS_ORIGIN = /\/\/(\[|[\d.]+(:|$))/;
-
-/** Describes a new connection. Reading its address costs a system call, and only a host name can have several servers. */
-export function attemptRouteOf(socket: Socket, origin: string, { proxy }: ConnectionSettings): AttemptRoute {
-  const address = proxy !== null || ADDRESS_ORIGIN.test(origin) ? undefined : socket.remoteAddress;
-  return { labels: address === undefined ? [] : [{ dimension: 'server', value: address, scope: origin }] };
-}
 
 /** Returns the TLS options for connecting to a target. */
 export const tlsOptionsFor = (settings: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({

@@ -5,7 +5,6 @@
 
 import { connect, type Socket } from 'node:net';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
-import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { DirectSocket, DirectSocketListener } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
@@ -23,8 +22,9 @@ import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
 import { TRACEPARENT } from '../trace-context.ts';
 import type { HttpRequest } from '../types.ts';
+import { ConnectionRoute } from './connection-route.ts';
 import type { ForwardProxy } from './connection-settings.ts';
-import { attemptRouteOf, lookupWaitMs } from './dial.ts';
+import { lookupWaitMs } from './dial.ts';
 import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
 import type { HttpSockets } from './sockets.ts';
 import { SMALL_BODY_BYTES_MAX, Upload, type UploadListener } from './upload.ts';
@@ -75,7 +75,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   readonly #prefix: string;
   readonly #parser: ResponseParser = new ResponseParser(this);
   #socket: Socket | null = null;
-  #route: AttemptRoute | undefined;
+  #route: ConnectionRoute | undefined;
   /** If set, it reads the socket instead of Node, until it hands it back. */
   #direct: DirectSocket | null = null;
   #exchange: HttpExchange | null = null;
@@ -207,23 +207,26 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
   #connect(): void {
     this.#hasCompletedResponse = false;
     const { origin, sockets } = this.#init;
-    if (origin.startsWith('https:') || sockets.link.proxy?.isSecure === true) this.#dial();
-    else this.#connectTcp(this.#proxy ?? addressOf(origin));
+    const route = new ConnectionRoute(origin, sockets.link);
+    if (this.#exchange !== null) this.#exchange.route = route;
+    if (origin.startsWith('https:') || sockets.link.proxy?.isSecure === true) this.#dial(route);
+    else this.#connectTcp(this.#proxy ?? addressOf(origin), route);
   }
 
-  #connectTcp({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
+  #connectTcp({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>, route: ConnectionRoute): void {
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
     const { tcpLink, throttle, sockets } = this.#init;
     const socket = tcpLink
       ? connectImpaired(tcpLink, { host, port })
-      : connectByName(sockets.resolver, { host, port }, (to) => connect({ ...to, noDelay: true, onread: reader.options() }));
+      : connectByName(sockets.resolver, { host, port }, (to) => connect({ ...to, noDelay: true, onread: reader.options() }), route);
     this.#listen(socket, reader);
     this.#attach(socket);
     socket.once('connect', () => {
       this.#connectMs = this.#elapsedSince(startedMs);
       if (this.#socket !== socket) return sockets.adopt(socket, this.#connectMs);
-      this.#route = attemptRouteOf(socket, this.#init.origin, sockets.link);
+      this.#route = route;
+      route.onConnected(socket, this.#init.keepAlive);
       if (!tcpLink && throttle === null) this.#direct = sockets.poller?.takeOver(socket, this) ?? null;
       sockets.adopt(socket, this.#connectMs, this.#direct ?? socket);
       this.#send(socket);
@@ -236,26 +239,27 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     return nowMs() - startedMs - lookupWaitMs(sockets, origin, startedMs);
   }
 
-  #dial(): void {
+  #dial(route: ConnectionRoute): void {
     const exchange = this.#exchange;
     const startedMs = this.#init.nowMs();
     const reader = this.#createReader();
     const { origin, tcpLink } = this.#init;
-    const target = { origin, protocols: ['http/1.1'], session: this.#tlsSession, reader, tcpLink };
+    const target = { origin, protocols: ['http/1.1'], session: this.#tlsSession, reader, tcpLink, route };
     this.#init.sockets.dial(target, (error, socket) => {
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
       if (error !== null || socket === null) return this.#fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
       this.#connectMs = this.#elapsedSince(startedMs);
-      this.adoptSocket(socket, reader);
+      this.adoptSocket(socket, reader, route);
       this.#send(socket);
     });
   }
 
   /** Adopts an established connection that has not been used yet. */
-  adoptSocket(socket: Socket, reader: SocketReader): void {
+  adoptSocket(socket: Socket, reader: SocketReader, route: ConnectionRoute): void {
     this.#attach(socket);
-    this.#route = attemptRouteOf(socket, this.#init.origin, this.#init.sockets.link);
+    this.#route = route;
+    route.onConnected(socket, this.#init.keepAlive);
     this.#hasCompletedResponse = false;
     this.#idleSinceMs = this.#init.nowMs();
     socket.on('session', (session: Buffer) => {

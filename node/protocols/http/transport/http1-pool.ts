@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import type { HttpExchange, RequestDispatcher } from '../exchange.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import type { HttpRequest } from '../types.ts';
+import type { ConnectionRoute } from './connection-route.ts';
 import { Http1Client, type Http1ClientInit } from './http1-client.ts';
 
 interface QueuedRequest {
@@ -35,10 +36,10 @@ export class Http1Pool implements RequestDispatcher {
   }
 
   /** Adopts an established connection that has not been used yet. */
-  adoptSocket(socket: Socket, reader: SocketReader): void {
+  adoptSocket(socket: Socket, reader: SocketReader, route: ConnectionRoute): void {
     const client = this.#createClient();
     if (client === undefined) return void socket.destroy();
-    client.adoptSocket(socket, reader);
+    client.adoptSocket(socket, reader, route);
     this.#free.push(client);
   }
 

@@ -7,14 +7,14 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
-import type { AttemptRoute } from '../../../stats/attempt-rows.ts';
 import { decodeFieldValue, unsendableField } from '../codec/http1.ts';
 import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
 import type { HeaderField } from '../codec/http2/hpack.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { SocketReader } from '../socket-reader.ts';
 import type { HttpRequest } from '../types.ts';
-import { attemptRouteOf, lookupWaitMs } from './dial.ts';
+import { ConnectionRoute } from './connection-route.ts';
+import { lookupWaitMs } from './dial.ts';
 import { HttpClientError, unsendableRequestError } from './http1-client.ts';
 import type { HttpSockets } from './sockets.ts';
 
@@ -27,7 +27,7 @@ export interface Http2DispatcherInit {
   readonly keepAlive: boolean;
   readonly tcpLink?: ImpairedLink | undefined;
   /** Creates the client for a connection that negotiated HTTP/1.1. */
-  readonly fallBack: (socket: Socket, reader: SocketReader) => RequestDispatcher & { destroy(): unknown };
+  readonly fallBack: (socket: Socket, reader: SocketReader, route: ConnectionRoute) => RequestDispatcher & { destroy(): unknown };
 }
 
 interface QueuedRequest {
@@ -46,6 +46,7 @@ export class Http2Dispatcher implements RequestDispatcher {
   readonly #connections = new Set<Http2ClientConnection>();
   #queue: QueuedRequest[] = [];
   #connecting = 0;
+  #latestRoute: ConnectionRoute | undefined;
   #http1Fallback: ReturnType<Http2DispatcherInit['fallBack']> | null = null;
   /** True once the server has answered HTTP_1_1_REQUIRED. All later requests use HTTP/1.1. */
   #requiresHttp1 = false;
@@ -66,6 +67,7 @@ export class Http2Dispatcher implements RequestDispatcher {
     if (connection !== undefined) return connection.send(queued);
     this.#queue.push(queued);
     this.#maybeConnect();
+    if (this.#connecting > 0) queued.exchange.route = this.#latestRoute;
   }
 
   /** With keep-alive, opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
@@ -89,29 +91,35 @@ export class Http2Dispatcher implements RequestDispatcher {
     this.#connecting++;
     const protocols = hasPriorKnowledge ? ['h2'] : this.#requiresHttp1 ? ['http/1.1'] : ['h2', 'http/1.1'];
     const reader = new SocketReader();
-    sockets.dial({ origin, protocols, session: this.#tlsSession, reader, tcpLink }, (error, socket) => {
+    const route = new ConnectionRoute(origin, sockets.link);
+    this.#latestRoute = route;
+    sockets.dial({ origin, protocols, session: this.#tlsSession, reader, tcpLink, route }, (error, socket) => {
       this.#connecting--;
       if (this.#isDestroyed || this.#http1Fallback !== null) return void socket?.destroy();
       if (error !== null || socket === null) {
         const failed = this.#queue.splice(0, this.#init.keepAlive ? this.#queue.length : 1);
-        for (const { exchange } of failed) exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
+        for (const { exchange } of failed) {
+          exchange.route = route;
+          exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
+        }
         return this.#drainQueue();
       }
       for (const { exchange } of this.#queue) exchange.excludeLookup(lookupWaitMs(sockets, origin, exchange.dispatchedMs));
-      if (hasPriorKnowledge || (socket as TLSSocket).alpnProtocol === 'h2') this.#addConnection(socket, reader);
-      else this.#http1Fallback = this.#init.fallBack(socket, reader);
+      if (hasPriorKnowledge || (socket as TLSSocket).alpnProtocol === 'h2') this.#addConnection(socket, reader, route);
+      else this.#http1Fallback = this.#init.fallBack(socket, reader, route);
       this.#drainQueue();
     });
   }
 
-  #addConnection(socket: Socket, reader: SocketReader): void {
+  #addConnection(socket: Socket, reader: SocketReader, route: ConnectionRoute): void {
     socket.on('session', (session: Buffer) => {
       this.#tlsSession = session;
     });
-    const { sockets } = this.#init;
+    const { sockets, keepAlive } = this.#init;
+    route.onConnected(socket, keepAlive);
     const connection = new Http2ClientConnection(socket, reader, {
       ...this.#init,
-      route: attemptRouteOf(socket, this.#init.origin, sockets.link),
+      route,
       onCapacity: () => this.#drainQueue(),
       onClosed: () => this.#connections.delete(connection),
       onUnprocessed: (unprocessed) => {
@@ -147,7 +155,7 @@ export class Http2Dispatcher implements RequestDispatcher {
 }
 
 interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs' | 'keepAlive'> {
-  readonly route: AttemptRoute;
+  readonly route: ConnectionRoute;
   readonly onCapacity: () => void;
   readonly onClosed: () => void;
   readonly onUnprocessed: (unprocessed: QueuedRequest) => void;

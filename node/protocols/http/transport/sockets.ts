@@ -18,7 +18,7 @@ export interface HttpSockets {
   readonly poller: SocketPoller | null;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
   readonly dial: (
-    target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink'>,
+    target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reader' | 'tcpLink' | 'route'>,
     callback: DialCallback,
     userLink?: ConnectionSettings,
   ) => void;
@@ -90,9 +90,9 @@ export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs,
     countQueued: () => metrics?.queued?.add(1),
     countReceived: (bytes) => metrics?.bytesReceived.add(bytes),
     idleTimeouts: new IdleTimeouts(),
-    dial({ origin, protocols, session, reader, tcpLink }, callback, userLink = link) {
+    dial({ origin, protocols, session, reader, tcpLink, route }, callback, userLink = link) {
       const startedMs = clock.nowMs();
-      dial({ link: userLink, resolver, timeoutMs, origin, protocols, session, reader, tcpLink }, (error, socket) => {
+      dial({ link: userLink, resolver, timeoutMs, origin, protocols, session, reader, tcpLink, route }, (error, socket) => {
         if (socket !== null) adopt(socket, clock.nowMs() - startedMs - lookupWaitMs({ link, resolver }, origin, startedMs));
         callback(error, socket);
       });

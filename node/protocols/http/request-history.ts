@@ -1,0 +1,208 @@
+// Remembers the latest HTTP requests of a session, in case it becomes an example. All clients of the session share one
+// ring of records, which are overwritten in place, so an ordinary request allocates nothing for it.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { traceIdOf } from '../../base/error-fields.ts';
+import type { ExampleWriter, HistorySource, SessionHistory } from '../../base/trace/session-history.ts';
+import type { TraceHeader } from '../../base/trace/trace.ts';
+import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
+import type { HttpExchange } from './exchange.ts';
+import { bodyBytes } from './request-body.ts';
+import { bodyStart } from './response-body.ts';
+import { requestMessage, responseHead, responseHeaders, traceFailure } from './trace.ts';
+import { TRACEPARENT, withTraceparent } from './trace-context.ts';
+import { type ConnectionRoute, sessionAddressOf } from './transport/connection-route.ts';
+import type { HttpRequest, RequestBody, RequestEnd } from './types.ts';
+
+/** Each record takes about 300 bytes in every session, and keeps its headers alive. */
+const REQUESTS_MAX = 8;
+
+/** The headers in which proxies, frameworks and CDNs carry the ID that they log. The application's own come first. */
+export const REQUEST_ID_HEADERS = [
+  'x-request-id',
+  'request-id',
+  'x-correlation-id',
+  'correlation-id',
+  'x-amzn-requestid',
+  'x-amz-request-id',
+  'x-ms-request-id',
+  'x-amzn-trace-id',
+  'x-cloud-trace-context',
+  'x-amz-cf-id',
+  'x-azure-ref',
+  'cf-ray',
+] as const;
+
+/** The examples that have a subject. */
+const identified = new WeakSet<ExampleWriter>();
+
+/**
+ * Writes the identifiers in the headers of an exchange. Only the first exchange of an example counts, because the ID of
+ * an earlier, successful request would lead to the wrong line of the log.
+ */
+export function identifyExchange(writer: ExampleWriter, headers: readonly TraceHeader[]): void {
+  if (identified.has(writer)) return;
+  identified.add(writer);
+  const valuesOf = (wanted: string): string[] => headers.flatMap(([name, value]) => (name.toLowerCase() === wanted && value) || []);
+  const traceId = traceIdOf({ traceparent: valuesOf(TRACEPARENT)[0] });
+  if (traceId !== undefined) writer.identify('traceId', traceId);
+  for (const requestId of new Set(REQUEST_ID_HEADERS.flatMap(valuesOf))) writer.identify('requestId', requestId);
+}
+
+/** Copies the start of a body, so that the rest can be freed. */
+export function copyBodyStart(body: RequestBody | Uint8Array): Uint8Array {
+  const parts = typeof body === 'string' ? [Buffer.from(body.slice(0, EXCERPT_SOURCE_BYTES))] : [body].flat();
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  return new Uint8Array(Buffer.concat(parts, Math.min(length, EXCERPT_SOURCE_BYTES)));
+}
+
+/** What remains of an exchange that has ended. */
+export class RequestRecord {
+  request!: HttpRequest;
+  ended: RequestEnd = 'refused';
+  status = 0;
+  httpVersion: HttpExchange['httpVersion'] = '1.1';
+  error: { readonly message: string } | null = null;
+  dispatchedMs = Number.NaN;
+  sentMs = Number.NaN;
+  firstByteMs = Number.NaN;
+  endMs = Number.NaN;
+  #dequeuedMs = Number.NaN;
+  #lookupMs = 0;
+  #sentHeaders!: readonly string[];
+  #traceparent: string | undefined;
+  #lazyHeaders!: () => IncomingHttpHeaders;
+  #route: ConnectionRoute | undefined;
+  #sentBytes: number | undefined;
+  #receivedBytes = 0;
+  #bodies: { readonly sent: Uint8Array; readonly received: Uint8Array } | null = null;
+
+  copy(exchange: HttpExchange, keepsBodies: boolean): this {
+    const { request, error } = exchange;
+    const { body } = request;
+    this.request = body === undefined ? request : { ...request, body: undefined };
+    this.ended = exchange.ended;
+    this.status = exchange.status;
+    this.httpVersion = exchange.httpVersion;
+    // The stack of an error refers to its socket.
+    this.error = error && { message: error.message || String((error as NodeJS.ErrnoException).code) };
+    this.dispatchedMs = exchange.dispatchedMs;
+    this.sentMs = exchange.sentMs;
+    this.firstByteMs = exchange.firstByteMs;
+    this.endMs = exchange.endMs;
+    this.#dequeuedMs = exchange.dequeuedMs;
+    this.#lookupMs = exchange.lookupMs;
+    this.#sentHeaders = exchange.sentHeaders;
+    this.#traceparent = exchange.generatedTraceparent;
+    this.#lazyHeaders = exchange.lazyHeaders;
+    this.#route = exchange.route;
+    this.#sentBytes = body === undefined ? undefined : bodyBytes(body);
+    this.#receivedBytes = exchange.bodyBytes;
+    if (keepsBodies) this.#bodies = { sent: copyBodyStart(body ?? ''), received: copyBodyStart(exchange.content()) };
+    return this;
+  }
+
+  get headers(): IncomingHttpHeaders {
+    return this.#lazyHeaders();
+  }
+
+  get wasSent(): boolean {
+    return !Number.isNaN(this.sentMs);
+  }
+
+  get #sentMessage(): ReturnType<typeof requestMessage> {
+    return requestMessage(this.request, withTraceparent(this.#sentHeaders, this.#traceparent));
+  }
+
+  /** Writes the identifiers and the addresses. No server knows the IDs of a request that was never sent. */
+  identify(writer: ExampleWriter): void {
+    identifyExchange(writer, this.wasSent ? [...this.#sentMessage.headers, ...responseHeaders(this.headers)] : []);
+    if (this.ended !== 'refused') writer.address(sessionAddressOf(this.request.origin, this.#route?.labels[0], this.#route?.local));
+  }
+
+  writeEvents(writer: ExampleWriter): void {
+    const traceEnd = writer.traceAt(this.endMs);
+    if (this.ended === 'refused') return traceFailure(traceEnd, this);
+    const sentBody = this.#sentBytes ? this.#bodies?.sent : undefined;
+    writer.traceAt(this.dispatchedMs)({ ...this.#sentMessage, body: sentBody, bodyBytes: this.#sentBytes });
+    if (this.status !== 0)
+      traceEnd({ ...responseHead(this), body: this.#receivedBody(), bodyBytes: this.#receivedBytes, timingsMs: this.#timings() });
+    traceFailure(traceEnd, this);
+  }
+
+  #receivedBody(): string | Uint8Array | undefined {
+    const bytes = this.#bodies?.received;
+    if (bytes === undefined || bytes.length === 0) return undefined;
+    const text = bodyStart(bytes, this.headers, EXCERPT_SOURCE_BYTES);
+    // The cut may have split the last character.
+    return text.slice(0, -1).includes('\ufffd') ? bytes : text;
+  }
+
+  /** The phases follow each other, and add up to `total`. */
+  #timings(): Record<string, number> {
+    const { dispatchedMs, sentMs, firstByteMs, endMs } = this;
+    const readyMs = this.#dequeuedMs <= sentMs ? this.#dequeuedMs : dispatchedMs;
+    const queued = readyMs - dispatchedMs;
+    const tlsStartMs = this.#route?.tlsStartMs ?? sentMs;
+    const tls = tlsStartMs >= readyMs ? sentMs - tlsStartMs : 0;
+    const beforeTlsMs = sentMs - readyMs - tls;
+    const lookup = Math.min(this.#lookupMs, beforeTlsMs);
+    return {
+      ...(queued > 0 && { queued }),
+      ...(lookup > 0 && { lookup }),
+      connecting: beforeTlsMs - lookup,
+      ...(tls > 0 && { tls }),
+      waiting: firstByteMs - sentMs,
+      receiving: endMs - firstByteMs,
+      total: endMs - dispatchedMs,
+    };
+  }
+}
+
+const histories = new WeakMap<SessionHistory, RequestHistory>();
+
+export class RequestHistory implements HistorySource {
+  readonly keepsBodies: boolean;
+  readonly #session: SessionHistory;
+  readonly #records: (RequestRecord | undefined)[] = new Array(REQUESTS_MAX);
+  #count = 0;
+  /** The number of the request that an example would be about. */
+  #subject = 0;
+
+  private constructor(session: SessionHistory) {
+    this.#session = session;
+    this.keepsBodies = session.keepsBodies === true;
+  }
+
+  /** Returns null if the session keeps no history. */
+  static of(session: SessionHistory | undefined): RequestHistory | null {
+    if (session?.addHistory === undefined) return null;
+    const history = histories.get(session) ?? new RequestHistory(session);
+    histories.set(session, history);
+    return history;
+  }
+
+  /** Returns the number of the request. */
+  add(exchange: HttpExchange): number {
+    const slot = this.#count % REQUESTS_MAX;
+    this.#records[slot] ??= new RequestRecord();
+    this.#records[slot].copy(exchange, this.keepsBodies);
+    this.select(this.#count++);
+    return this.#subject;
+  }
+
+  /** Makes a request the subject of what the session reports next. Parallel requests may have ended since. */
+  select(requestNumber = -1): void {
+    this.#subject = requestNumber;
+    this.#session.addHistory?.(this);
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    const first = Math.max(0, this.#count - REQUESTS_MAX);
+    const recordOf = (requestNumber: number) => this.#records[requestNumber % REQUESTS_MAX] as RequestRecord;
+    writer.omit(2 * first);
+    if (this.#subject < first) identifyExchange(writer, []);
+    else recordOf(this.#subject).identify(writer);
+    for (let requestNumber = first; requestNumber < this.#count; requestNumber++) recordOf(requestNumber).writeEvents(writer);
+  }
+}
