@@ -62,5 +62,5 @@ export function addToTallies(scopes: ScopedTallies, scope: string, value: string
 export const transportLabels = (transport: string | undefined): AttemptLabel[] =>
   transport === undefined ? [] : [{ dimension: 'transport', value: transport }];
 
-export const serverLabels = (address: string | undefined): AttemptLabel[] =>
-  address === undefined ? [] : [{ dimension: 'server', value: address }];
+export const serverLabels = (address: string | undefined, scope = ''): AttemptLabel[] =>
+  address === undefined ? [] : [{ dimension: 'server', value: address, scope }];

@@ -7,6 +7,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Template } from '../../plan/template.ts';
 import { CallExpectations } from '../../protocols/calls/call-expectations.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
+import { identifyStream } from '../../protocols/calls/stream-identity.ts';
 import { preferFamily } from '../../protocols/dns/resolver.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { audioListenerOf, mediaHistoryOf } from '../../protocols/media/history/media-history.ts';
@@ -90,10 +91,10 @@ export class RtpParticipant implements Endpoint {
       const { payloadType, isReceiving, series } = compiled;
       const script = compiled.scriptOf(this.#context.endpointIndex);
       const expectations = new CallExpectations(this.#context, options.firstPacketTimeout);
+      const identity = { port, remote, ssrc: rng.uint32() };
+      this.#context.addHistory?.({ writeHistory: (writer) => identifyStream(writer, identity) });
       const stream = engine.openStream({
-        port,
-        remote,
-        ssrc: rng.uint32(),
+        ...identity,
         firstSequence: rng.below(0x10000),
         firstTimestamp: rng.uint32(),
         cname: rng.uint32().toString(36),

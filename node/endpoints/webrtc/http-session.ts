@@ -101,6 +101,8 @@ class HttpSession implements SignalingSession {
     this.#sessionUrl = offerResponse.then(sessionUrlOf);
     const sessionUrl = await this.#sessionUrl;
     const response = await offerResponse;
+    // MediaMTX logs the start of the UUID in its ID header.
+    this.#host.client.history?.identify('sessionId', /^[\da-f]{8}(?=-)/.exec(String(response.headers.id))?.[0]);
     assertHasDescription(response);
     this.#entityTag = response.headers.etag;
     shared.iceServers = parseIceServerLinks(response.headers.link);

@@ -4,7 +4,7 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
-import type { TraceDirection, TraceEvent } from '../../base/trace/trace.ts';
+import { hostPortOf } from '../../base/host-port.ts';
 import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { HttpClient } from '../../protocols/http/client.ts';
 import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
@@ -17,9 +17,12 @@ import type { ConnectionSettings } from '../../protocols/http/transport/connecti
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { HttpRequest, HttpResponse } from '../../protocols/http/types.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
+import { WebrtcHistory } from '../../protocols/webrtc/history.ts';
 import { connectorFor } from '../../protocols/websocket/connect.ts';
 import type { WebSocketConnection, WebSocketListener } from '../../protocols/websocket/connection.ts';
+import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import type { VisitSeries } from './metrics.ts';
+import { type SignalingTraceOptions, signalingTraceOf } from './signaling-trace.ts';
 import { VisitError, type VisitFailure, visitGeneratorError, visitTargetError } from './visit-error.ts';
 
 export interface SignalingClientGroup {
@@ -40,17 +43,13 @@ export interface SignalingClientInit {
   readonly onError: (error: unknown) => void;
 }
 
-export interface SignalingSocketOptions {
+export interface SignalingSocketOptions extends SignalingTraceOptions {
   readonly url: string;
   /** Alternating names and values. */
   readonly headers?: readonly string[];
   readonly subprotocols?: readonly string[];
   /** May throw a `VisitError`. `data` is valid only during the call. */
   readonly onMessage: (data: Buffer) => void;
-  /** The protocol traces its messages itself, so that only the handshake and control frames remain. */
-  readonly tracesMessages?: boolean;
-  /** Converts a binary message to text for the trace, in which credentials are found by their names. Must not throw. */
-  readonly decode?: (data: Uint8Array, direction: TraceDirection) => string;
 }
 
 /** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
@@ -66,6 +65,10 @@ const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 const QUEUED_MAX = 256;
 
 export class SignalingClient {
+  /** Absent if no examples are kept. */
+  readonly history: WebrtcHistory | undefined;
+  /** The server of the first signaling request or connection. */
+  server: AttemptLabel | undefined;
   readonly #group: SignalingClientGroup;
   readonly #init: SignalingClientInit;
   readonly #timers = new Set<TimerEntry>();
@@ -80,6 +83,9 @@ export class SignalingClient {
   constructor(group: SignalingClientGroup, init: SignalingClientInit) {
     this.#group = group;
     this.#init = init;
+    if (init.context.addHistory === undefined) return;
+    this.history = new WebrtcHistory(group.clock);
+    init.context.addHistory(this.history);
   }
 
   /** Reports a captured value, so that it is redacted if it is secret. */
@@ -196,12 +202,13 @@ export class SignalingClient {
 
   async request(name: string, request: HttpRequest, isExpected: (response: HttpResponse) => boolean): Promise<HttpResponse> {
     const { transport, clock, series, timeoutMs } = this.#group;
-    const client = new HttpClient({ transport, cookies: this.#init.cookies, observer: null });
+    const client = new HttpClient({ transport, cookies: this.#init.cookies, observer: null, session: this.#init.context });
     const response = await this.#runRequest(name, client, () =>
       client.send(request, clock.nowMs(), { timeoutMs, redirectsMax: 0, body: 'text' }),
     );
     if (response.ended === 'refused')
       throw visitGeneratorError('target-refused', `${name}: ${request.origin} is not among the run's targets`);
+    this.server ??= response.route?.labels[0];
     const isAnswered = response.ended === 'answered';
     const hasFailed = !isAnswered || !isExpected(response);
     series.request(name, isAnswered ? response.endMs - response.dueMs : null, hasFailed);
@@ -227,6 +234,7 @@ export class SignalingClient {
       transport,
       {
         values,
+        historyOwner: context,
         redactor: context.redactor,
         noteValue: (name, value) => this.noteValue(name, value),
         rng: context.rng,
@@ -244,7 +252,7 @@ export class SignalingClient {
   }
 
   /** Opens the visit's single WebSocket. Its closing is reported as an error. */
-  connect({ url, headers = [], subprotocols = [], onMessage, decode, tracesMessages }: SignalingSocketOptions): Promise<void> {
+  connect({ url, headers = [], subprotocols = [], onMessage, ...traceOptions }: SignalingSocketOptions): Promise<void> {
     const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
     const opening = this.expectResponse('connect');
@@ -256,12 +264,8 @@ export class SignalingClient {
       onClosed: ({ code, example, fields }) => onError(visitTargetError(`closed-${code}`, `signaling connection ${example}`, fields)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
-    const decoded = (event: TraceEvent): TraceEvent =>
-      decode !== undefined && event.kind === 'message' && event.summary === 'message' && event.body instanceof Uint8Array
-        ? { ...event, body: decode(event.body, event.direction), bodyBytes: event.body.length }
-        : event;
-    const isOmitted = (event: TraceEvent): boolean => tracesMessages === true && event.kind === 'message' && event.summary === 'message';
-    const trace = transport.trace && ((event: TraceEvent) => (isOmitted(event) ? undefined : transport.trace?.(decoded(event))));
+    const trace = signalingTraceOf(traceOptions, transport.trace, this.history);
+    this.history?.addAddress({ role: 'signaling', transport: /^wss/i.test(url) ? 'wss' : 'ws', remote: hostPortOf(url) ?? '' });
     const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace });
     try {
       admitTarget(url);
@@ -291,6 +295,7 @@ export class SignalingClient {
     this.#isClosed = true;
     this.#stopTimers();
     for (const cancel of this.#pending.keys()) cancel();
+    this.server ??= this.#socket?.server;
     this.#socket?.destroy();
     this.#socket = null;
   }

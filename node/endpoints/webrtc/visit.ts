@@ -19,7 +19,7 @@ import { type IceTransport, isRelayTransport } from '../../protocols/webrtc/link
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, PeerInit, RtcMediaKind } from '../../protocols/webrtc/types.ts';
-import { transportLabels } from '../../stats/attempt-rows.ts';
+import { serverLabels, transportLabels } from '../../stats/attempt-rows.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { VisitControls } from './controls.ts';
@@ -90,6 +90,7 @@ export class Visit implements SignalingHost {
   readonly #transport: IceTransport | undefined;
   /** The transport under which the visit's outcome is counted. */
   #transportTag: IceTransport | undefined;
+  #mediaHost: string | undefined;
   #hasConnected = false;
   #hasJoined = false;
   /** The event of `joinedWhen` has occurred. */
@@ -249,6 +250,7 @@ export class Visit implements SignalingHost {
       dueMs: peerOptions.isLate ? clock.nowMs() : this.#init.dueMs,
       sends: isSending ? sendsOf(this.#init.context.endpointIndex) : PUBLISH_PROFILES.viewer,
       receives: peerOptions.receives ?? { audio: 0, video: 0 },
+      history: this.client.history,
       isCall: this.#callState !== null,
       requiredKinds: this.#requiredKinds(peerOptions),
       toward: hostOf(hostPortOf(peerOptions.url) ?? ''),
@@ -284,12 +286,12 @@ export class Visit implements SignalingHost {
         this.#init.context.reportScore?.(kind, score);
       },
       onMedia: () => {
-        if (!this.#hasMedia) this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: 'first media packet received' });
+        if (!this.#hasMedia) peer.traceState('first media packet received');
         this.#hasMedia = true;
         this.#onMilestone('media');
       },
       onChannel: (channel) => {
-        this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: `data channel ${channel.label} open` });
+        peer.traceState(`data channel ${channel.label} open`);
         this.#messages?.attach(channel, isSending && channel.label === channels?.[0], peerOptions.envelope);
         this.#onMilestone('data channel');
       },
@@ -355,6 +357,7 @@ export class Visit implements SignalingHost {
     this.#group.hasAnyJoined = true;
     series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
+    this.context.reportDuration?.('join', clock.nowMs() - this.#init.dueMs);
     this.#init.context.session?.('up');
     const { expectations } = this.#init;
     this.#measureData();
@@ -463,6 +466,7 @@ export class Visit implements SignalingHost {
 
   #closePeers(): void {
     if (this.#closePeersTimer !== null) this.#group.clock.cancel(this.#closePeersTimer);
+    this.#mediaHost ??= this.#peers.find((peer) => peer.serverHost !== undefined)?.serverHost;
     for (const peer of this.#peers.splice(0)) peer.close();
   }
 
@@ -477,8 +481,9 @@ export class Visit implements SignalingHost {
     this.client.close();
     this.#closePeers();
     if (failure !== null) this.#report(failure);
+    const labels = [this.client.server ?? [], serverLabels(this.#mediaHost, 'media'), transportLabels(this.#transport)].flat();
     const isCounted = failure === null ? this.#hasJoined : failure.side !== 'generator';
-    if (isCounted) this.#init.context.countAttempt?.('call', failure !== null, { labels: transportLabels(this.#transport) });
+    if (isCounted) this.#init.context.countAttempt?.('call', failure !== null, { labels });
     if (this.#hasJoined) series.dropped.add(failure !== null);
     else if (failure !== null) {
       series.joinFailed.add(true);

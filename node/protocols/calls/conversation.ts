@@ -239,7 +239,10 @@ export class Conversation<C extends Call> implements CallListener {
     this.#answeredMs = atMs;
     this.#packetsAtLastCheck = this.#call.media.packetsReceived();
     series.callsActive.add(1);
-    if (this.#direction === 'out') series.callSetup.record(responseMs);
+    if (this.#direction === 'out') {
+      series.callSetup.record(responseMs);
+      this.#context.reportDuration?.('call setup', responseMs);
+    }
     this.#watchMedia(behavior.options.media.firstPacketTimeout, 'media-silent');
   }
 

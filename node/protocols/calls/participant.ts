@@ -4,6 +4,7 @@
 
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { networkCause } from '../../base/network-cause.ts';
+import type { ExampleWriter } from '../../base/trace/session-history.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { CallExpectations } from './call-expectations.ts';
 import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
@@ -32,6 +33,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
   readonly #expectations: CallExpectations;
   readonly #controller: CallController<C> | undefined;
   #conversation: Conversation<C> | null = null;
+  #latestMedia: C['media'] | null = null;
   #isDone = false;
   /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
@@ -49,6 +51,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     const { signal, dueMs } = this.#context;
     const { registration } = this.#signaling;
     signal.addEventListener('abort', this, { once: true });
+    this.#context.addHistory?.(this);
     try {
       const isReady = (await this.#open()) && (registration === null || (await registration.register()));
       if (signal.aborted) return;
@@ -72,6 +75,10 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
     if (signal.reason === 'now') return conversation.abandon();
     conversation.leave();
     clock.at(clock.nowMs() + graceMs * HANG_UP_GRACE_FRACTION, () => conversation.abandon());
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    this.#latestMedia?.writeHistory?.(writer);
   }
 
   cut(): void {
@@ -128,6 +135,7 @@ export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHa
       onEnd(outcome);
     });
     this.#conversation = conversation;
+    this.#latestMedia = call.media;
     this.#controller?.started(conversation);
     return conversation;
   }

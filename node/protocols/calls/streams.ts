@@ -4,6 +4,7 @@
 
 import type { EndpointContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
+import type { ExampleWriter } from '../../base/trace/session-history.ts';
 import { allowsSilence } from '../../stats/delivery-account.ts';
 import { callStatsOf, mergeTotals, NOTHING_RECEIVED } from '../clients/call-stats.ts';
 import type { CallStats } from '../clients/types.ts';
@@ -22,6 +23,7 @@ import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.t
 import type { MediaKind } from './media-options.ts';
 import type { UnmeasuredReason } from './metrics.ts';
 import { allowsComfortNoise, hasSameEncoding, hasSameReceiveFormat, type NegotiatedStream } from './negotiated-stream.ts';
+import { identifyStream } from './stream-identity.ts';
 import type { CallMedia } from './types.ts';
 
 /** The cause of the generator's error if `describeUnsendable` finds a reason. */
@@ -173,6 +175,13 @@ export class CallStreams implements CallMedia {
     const notify = this.#onFirstPacket;
     this.#onFirstPacket = () => {};
     notify(atMs);
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    for (const { kind, remote } of this.#negotiated ?? []) {
+      const port = this.#ports[kind];
+      if (port !== null && kind !== 'content') identifyStream(writer, { port, remote, ssrc: this.ssrcs[kind] });
+    }
   }
 
   setMuted(isMuted: boolean): void {

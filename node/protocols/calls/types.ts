@@ -6,6 +6,7 @@
 // logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
+import type { HistorySource } from '../../base/trace/session-history.ts';
 import type { AttemptRoute } from '../../stats/attempt-rows.ts';
 import type { CallStats } from '../clients/types.ts';
 import type { MeetingMember } from '../meetings/member.ts';
@@ -77,7 +78,7 @@ export interface IncomingCall extends Call {
   answer(): void;
 }
 
-export interface CallMedia {
+export interface CallMedia extends Partial<HistorySource> {
   /**
    * Starts the negotiated media. `onFirstPacket` is called at most once. It is called immediately if packets have
    * already arrived, as when a call with early media is answered.

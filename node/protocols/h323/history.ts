@@ -27,9 +27,6 @@ const sessionAddressOf = ({ protocol, local, remote }: H323Path): SessionAddress
   ...(local && { local: addressText(local) }),
 });
 
-/** The usual form of a GUID, which Wireshark shows too. */
-const guidText = (guid: Uint8Array): string => hexOf(guid).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-
 export class H323History implements HistorySource {
   /** The identity of the latest call. Forwarding changes its ID. */
   call: { readonly callId: Uint8Array } | null = null;
@@ -50,7 +47,7 @@ export class H323History implements HistorySource {
   }
 
   writeHistory(writer: ExampleWriter): void {
-    if (this.call !== null) writer.identify('h323CallId', guidText(this.call.callId));
+    if (this.call !== null) writer.identify('h323CallId', hexOf(this.call.callId));
     if (this.dialed !== null && this.#callLog.messages.length === 0)
       writer.address(sessionAddressOf({ protocol: 'q931', remote: this.dialed }));
     for (const log of [this.#callLog, this.#rasLog])

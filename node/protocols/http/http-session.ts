@@ -29,6 +29,8 @@ import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './
 
 /** The part of an endpoint's context that is needed to make requests. */
 export interface HttpSessionContext extends SecretKeeper, AttemptReporter, SessionHistory {
+  /** The session whose history has the requests, if this context only stands in for it. */
+  readonly historyOwner?: SessionHistory;
   /** Template values other than captures. */
   readonly values: TemplateValues;
   /** Reports an error of the target. */
@@ -114,7 +116,7 @@ export class HttpSession implements RequestObserver {
     this.#context = context;
     this.#cookies = cookies;
     this.#client = new HttpClient(
-      { transport, cookies, observer: this, tcpLink: context.tcpLink, user: context, session: context },
+      { transport, cookies, observer: this, tcpLink: context.tcpLink, user: context, session: context.historyOwner ?? context },
       sibling,
     );
   }

@@ -3,11 +3,12 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
+import type { SessionAddress } from '../../base/trace/session-history.ts';
 import type { Trace, TraceEvent } from '../../base/trace/trace.ts';
 import { NOTHING_RECEIVED, type ReceivedTotals } from '../clients/call-stats.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import { callAnswer, callOffer, withDtmf, withSpareVideo } from './call-sections.ts';
-import { type IceTransport, isTcpTransport } from './link/candidate.ts';
+import { type IceTransport, isTcpTransport, parseCandidate } from './link/candidate.ts';
 import type {
   DataChannel,
   LinkFailure,
@@ -26,6 +27,7 @@ import {
   negotiateMedia,
   offerSections,
   type ReceiveParameters,
+  videoSource,
 } from './negotiation.ts';
 import type { PublishPreferences } from './publisher.ts';
 import type { PublisherSet } from './publisher-set.ts';
@@ -51,11 +53,10 @@ export interface PeerComponents {
 
 const NOTHING_NEGOTIATED: NegotiatedMedia = { sending: { audio: null, video: null }, receiving: [] };
 
-const stateEvent = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
-
 export class PeerConnection implements Peer, LinkListener {
   readonly party: LocalParty;
   isRestartingIce = false;
+  serverHost: string | undefined;
   readonly #init: PeerInit;
   readonly #components: PeerComponents;
   readonly #sent: PublisherSet | undefined;
@@ -134,10 +135,11 @@ export class PeerConnection implements Peer, LinkListener {
     if (link === null || this.#isClosed) return false;
     const { ufrag } = link.local;
     this.#negotiated ??= NOTHING_NEGOTIATED;
-    this.#components.trace?.(stateEvent(`remote parameters applied, ICE candidates in them: ${candidates.length}`));
+    this.traceState(`remote parameters applied, ICE candidates in them: ${candidates.length}`);
     link.setRemote(parameters);
     if (link.local.ufrag !== ufrag) this.#onIceRestart();
-    for (const line of [...candidates, null]) link.addCandidate(line);
+    for (const line of [...candidates, null]) this.addCandidate(line);
+    this.#init.history?.identify('iceUsername', link.local.ufrag);
     this.#markSignaled();
     return true;
   }
@@ -187,6 +189,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   addCandidate(line: string | null): void {
+    if (line !== null) this.serverHost ??= parseCandidate(line)?.host;
     if (this.#link !== null) this.#link.addCandidate(line);
     else if (this.#earlyCandidates.length < EARLY_CANDIDATES_MAX) this.#earlyCandidates.push(line);
   }
@@ -219,7 +222,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   sendDtmf(digits: string): number | null {
     const endMs = this.#session?.describedPublisher?.sendDtmf(digits, this.#components.clock.nowMs()) ?? null;
-    if (endMs !== null) this.#components.trace?.(stateEvent(`sending DTMF as telephone-events, digits: ${digits.length}`));
+    if (endMs !== null) this.traceState(`sending DTMF as telephone-events, digits: ${digits.length}`);
     return endMs;
   }
 
@@ -250,7 +253,7 @@ export class PeerConnection implements Peer, LinkListener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.isRestartingIce = false;
-    this.#components.trace?.(stateEvent('peer connection closed'));
+    this.traceState('peer connection closed');
     this.#finalTotals = this.totals();
     this.#session?.close(this.#components.clock.nowMs());
     if (endsTracks) this.setReceiving([]);
@@ -260,6 +263,12 @@ export class PeerConnection implements Peer, LinkListener {
     this.#onGathered?.();
     this.#components.schedule.setPromptReading(this, false);
     this.#components.onClosed(this);
+  }
+
+  traceState(text: string): void {
+    const event: TraceEvent = { kind: 'state', protocol: 'webrtc', text };
+    this.#components.trace?.(event);
+    this.#init.history?.add(event);
   }
 
   get pendingFailure(): LinkFailure | null {
@@ -309,6 +318,8 @@ export class PeerConnection implements Peer, LinkListener {
 
   #parseDescription(sdp: string, type: 'offer' | 'answer'): RtcDescription | null {
     if (this.#isClosed) return null;
+    // A call's descriptions are in its SIP messages.
+    if (!this.#init.isCall) this.#init.history?.addDescription('received', sdp);
     const result = readRtcDescription(sdp);
     if (!('cause' in result)) return result;
     this.failed({ side: 'target', cause: result.cause, detail: `the ${type}: ${result.detail}` });
@@ -320,13 +331,15 @@ export class PeerConnection implements Peer, LinkListener {
     const negotiated = this.#init.isCall ? withSpareVideo(agreed, ours) : agreed;
     if (this.#negotiated === null) this.#checkNegotiated(negotiated, theirs.sections);
     if (this.#isClosed) return;
+    if (negotiated.sending.audio !== null) this.#init.history?.identify('ssrc', this.party.ssrc);
+    if (negotiated.sending.video !== null) this.#init.history?.identify('ssrc', videoSource(this.party, 0).ssrc);
     this.#negotiated = negotiated;
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
     this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
     this.#session?.setNegotiated(negotiated, theirs.hasReducedRtcp, this.#components.clock.nowMs());
-    this.#components.trace?.(stateEvent(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
+    this.traceState(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`);
     link.setRemote(this.#remote);
-    for (const line of theirs.candidates) link.addCandidate(line);
+    for (const line of theirs.candidates) this.addCandidate(line);
     if (theirs.hasAllCandidates) link.addCandidate(null);
   }
 
@@ -360,7 +373,10 @@ export class PeerConnection implements Peer, LinkListener {
       hasAllCandidates: included.includes(null),
       hasReducedRtcp: this.#hasReducedRtcp,
     };
-    return writeRtcDescription(description, this.party.ssrc, ++this.#version);
+    const sdp = writeRtcDescription(description, this.party.ssrc, ++this.#version);
+    this.#init.history?.identify('iceUsername', transport.ufrag);
+    if (!this.#init.isCall) this.#init.history?.addDescription('sent', sdp);
+    return sdp;
   }
 
   async #gathered(): Promise<void> {
@@ -392,17 +408,18 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   candidate(line: string | null): void {
-    this.#components.trace?.(stateEvent(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
+    this.traceState(line === null ? 'ICE gathering complete' : `local ICE ${line}`);
     this.#candidates.push(line);
     if (this.#signaledCount >= 0) this.#trickle();
     if (line === null) this.#onGathered?.();
   }
 
-  reached(atMs: number, kind: string, transport: IceTransport): void {
+  reached(atMs: number, kind: string, transport: IceTransport, address?: SessionAddress): void {
+    if (address !== undefined) this.#init.history?.addAddress(address);
     const tag = this.#init.transport ?? (transport === 'udp' ? undefined : transport);
     if (this.#iceConnectedMs === null) this.#transport = tag;
     const series = this.#components.seriesOf(tag);
-    this.#components.trace?.(stateEvent(`ICE connected through a ${kind} candidate${transport === 'udp' ? '' : ` over ${transport}`}`));
+    this.traceState(`ICE connected through a ${kind} candidate${transport === 'udp' ? '' : ` over ${transport}`}`);
     series.countPath(kind);
     this.isRestartingIce = false;
     if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
@@ -415,7 +432,7 @@ export class PeerConnection implements Peer, LinkListener {
     const peer = this.#init;
     const link = this.#link;
     if (link === null || this.#negotiated === null) return;
-    this.#components.trace?.(stateEvent('DTLS handshake complete'));
+    this.traceState('DTLS handshake complete');
     // What passes through node-datachannel has no kernel receive time.
     schedule.setPromptReading(this, peer.channels !== null || links.fallback !== null);
     series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));

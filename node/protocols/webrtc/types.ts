@@ -13,6 +13,7 @@ import type { RtcSection } from '../media/sdp/sdp-webrtc.ts';
 import type { SendStamps } from '../media/send-stamp.ts';
 import type { FrameLoop, PacketizedClip } from './clip-player.ts';
 import type { TrackExpectations } from './expectations.ts';
+import type { WebrtcHistory } from './history.ts';
 import type { IceTransport } from './link/candidate.ts';
 import type { DataChannel, LinkFailure, LinkInit, LinkParameters, NegotiatedChannel, NegotiatedChannelInit } from './link/types.ts';
 
@@ -97,6 +98,7 @@ export interface PeerInit
   readonly receives: Readonly<Record<RtcMediaKind, number>>;
   /** It carries a telephone call: it negotiates DTMF, can be held, and accepts only the kinds in `receives`. */
   readonly isCall?: boolean | undefined;
+  readonly history?: WebrtcHistory | undefined;
   /** The kinds that are undelivered if the server's first description sends nothing. */
   readonly requiredKinds?: readonly RtcMediaKind[];
   /**
@@ -138,6 +140,10 @@ export interface PeerTransport {
 
 /** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
 export interface Peer {
+  /** The address of the server's first candidate. Unlike the selected one, it is also known if ICE fails. */
+  readonly serverHost: string | undefined;
+  /** Reports a phase to `run --once` and to the history. */
+  traceState(text: string): void;
   readonly party: LocalParty;
   /** The error that has kept ICE from connecting so far. `onFailed` reports it only after the timeout. */
   readonly pendingFailure: LinkFailure | null;

@@ -291,7 +291,9 @@ export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
     this.#selectedAgent = agent;
     this.#clearDeadline();
     const directType = mapped === null || path.isTcp || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
-    this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType, path.base.transport);
+    const { transport, local } = path.base;
+    const address = { role: 'media', transport, local: formatIceAddress(local), remote: formatIceAddress(path.remote) } as const;
+    this.#listener.reached(atMs, path.isRelayed ? 'relay' : directType, transport, address);
     if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
   }
 

@@ -4,6 +4,7 @@
 
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import type { Clock } from '../../../base/clock.ts';
+import type { SessionAddress } from '../../../base/trace/session-history.ts';
 import type { ConnectionSettings } from '../../http/transport/connection-settings.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../media/sdp/sdp-webrtc.ts';
@@ -62,7 +63,7 @@ export interface LinkListener {
   /** A local candidate in SDP form without `a=`, or null after the last. */
   candidate(line: string | null): void;
   /** A candidate pair works. Called again after a restart. `kind` is the type of the local candidate. */
-  reached(atMs: number, kind: 'host' | 'srflx' | 'relay', transport: IceTransport): void;
+  reached(atMs: number, kind: 'host' | 'srflx' | 'relay', transport: IceTransport, address: SessionAddress): void;
   /** Called once, when keys are established and the peer's fingerprint is verified. */
   secured(atMs: number): void;
   /** An authenticated, non-replayed packet, decrypted in bytes[start, end). The bytes are valid only during the callback. */

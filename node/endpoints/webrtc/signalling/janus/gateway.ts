@@ -49,6 +49,8 @@ export class JanusGateway {
   async attach(plugin: string, listener: (message: JanusMessage) => void): Promise<number> {
     const id = await this.#createAndGetId({ janus: 'attach', plugin: `janus.plugin.${plugin}` });
     this.#handles.set(id, listener);
+    // Most lines of Janus's log name the handle. The ID of the session is a credential.
+    this.#client.history?.identify('sessionId', id);
     return id;
   }
 

@@ -163,6 +163,7 @@ export class LivekitSession implements SignalingSession {
     const { client, turns } = this.#host;
     const { protocol, wallNowMs } = this.#shared;
     this.#localParticipant = participant;
+    this.#host.client.history?.identify('sessionId', participant?.sid);
     this.#iceServers = iceServers.flatMap(({ urls, username, credential }) => urls.map((url) => ({ url, username, credential })));
     // After ICE failures, the server moves an identity to TCP candidates, and then to TURN over TLS.
     this.#isRelayForced = clientConfiguration?.forceRelay === protocol.ClientConfigSetting.ENABLED;
