@@ -1,7 +1,15 @@
 // Hides secrets in text: known values in any encoding (value-search.ts), and whatever its name or syntax marks as a
 // credential (secrets.ts). Workers, `run --once`, validation and reports all use it. Redacting a text twice changes nothing.
 
-import { credentialSpans, headerCredentialSpans, MASK, type Span, urlCredentialSpans, writtenCredentialSpans } from './secrets.ts';
+import {
+  credentialSpans,
+  headerCredentialSpans,
+  MASK,
+  type Span,
+  TRACE_MASK,
+  urlCredentialSpans,
+  writtenCredentialSpans,
+} from './secrets.ts';
 import { ValueSearch } from './value-search.ts';
 
 export interface Redactor {
@@ -29,6 +37,12 @@ export interface SecretKeeper {
   readonly redactor?: Redactor | undefined;
   /** Reports the new value of a template name such as `captured.token`, so that it is redacted if it is secret. */
   noteValue?(name: string, value: string): void;
+  /** Names the values that the endpoint itself holds in `redactor`, so that its examples are masked even after their release. */
+  shareSecrets?(holder: SecretHolder): void;
+}
+
+export interface SecretHolder {
+  readonly secrets: readonly string[];
 }
 
 const RELEASED_MAX = 1000;
@@ -57,8 +71,19 @@ function withMasks(text: string, spans: Span[], mask: string): string {
   return masked + text.slice(copiedTo);
 }
 
-export function createRedactor(values: Iterable<string> = [], mask = MASK): Redactor {
+const searches = new WeakMap<Redactor, ValueSearch>();
+
+export const createRedactor = (values: Iterable<string> = [], mask = MASK): Redactor => redactorOf(values, mask);
+
+/**
+ * Returns a redactor for whole messages that knows more values than `base`, which stays unchanged. Applying two redactors
+ * in turn is not enough, because the first may mask a part of a value that only the second knows.
+ */
+export const extendRedactor = (base: Redactor, values: Iterable<string>): Redactor => redactorOf(values, TRACE_MASK, searches.get(base));
+
+function redactorOf(values: Iterable<string>, mask: string, inherited?: ValueSearch): Redactor {
   const search = new ValueSearch();
+  const find = (text: string, mayBeCut: boolean): Span[] => [...search.find(text, mayBeCut), ...(inherited?.find(text, mayBeCut) ?? [])];
   const released: string[] = [];
   let releasedCount = 0;
   // A mask is not a secret, although a stored run has it in place of one.
@@ -71,12 +96,12 @@ export function createRedactor(values: Iterable<string> = [], mask = MASK): Reda
   };
   for (const value of values) add(value);
   const text = (original: string, spans: Span[] = []): string =>
-    withMasks(original, [...spans, ...credentialSpans(original), ...search.find(original, true)], mask);
-  return {
+    withMasks(original, [...spans, ...credentialSpans(original), ...find(original, true)], mask);
+  const redactor: Redactor = {
     text: (original) => text(original),
-    name: (original) => withMasks(original, [...urlCredentialSpans(original), ...search.find(original, false)], mask),
-    declaredName: (original) => withMasks(original, [...writtenCredentialSpans(original), ...search.find(original, false)], mask),
-    values: (original) => withMasks(original, search.find(original, true), mask),
+    name: (original) => withMasks(original, [...urlCredentialSpans(original), ...find(original, false)], mask),
+    declaredName: (original) => withMasks(original, [...writtenCredentialSpans(original), ...find(original, false)], mask),
+    values: (original) => withMasks(original, find(original, true), mask),
     field: (name, value) => text(value, headerCredentialSpans(name, value)),
     add,
     hold,
@@ -86,6 +111,8 @@ export function createRedactor(values: Iterable<string> = [], mask = MASK): Reda
       released[slot] = value;
     },
   };
+  searches.set(redactor, search);
+  return redactor;
 }
 
 /** Returns the redacted form of each name that has a secret. Names that differ only in their secrets are numbered, so that they stay distinct. */

@@ -2,6 +2,8 @@
 // or a bearer token. redactor.ts hides what these rules find.
 
 export const MASK = '...';
+/** The mask in whole messages, where it must differ from the ellipsis that marks a shortened text. */
+export const TRACE_MASK = '***';
 
 /** Parts of names that no ordinary word contains. */
 const SECRET_STEM =
@@ -77,6 +79,7 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
   /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
+  /(?:k=(?:clear|base64):|a=key-mgmt:\w+ )(?<value>[^\s\\"]+)/dg, // other keys in SDP (RFC 4566, RFC 4567)
   /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
   /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
   /\n(?<=^[A-Z]+\r?\n(?:[^\r\n]+\r?\n){0,32})(?<name>[\w.-]{1,64}):(?<value>[^\r\n]+)/dg, // header of a STOMP frame

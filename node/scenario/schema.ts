@@ -4,6 +4,7 @@
 
 import { z } from 'zod';
 import { isEncoding } from '../base/decode-text.ts';
+import { examplesSchema } from '../plan/examples-schema.ts';
 import type { HostPick } from '../plan/fault-types.ts';
 import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
@@ -18,7 +19,6 @@ import {
   thinkSchema,
 } from '../plan/option-schemas.ts';
 import { STREAM_POLICIES } from '../stats/delivery-account.ts';
-import { examplesSchema } from './validate/examples.ts';
 
 /** Names are used as tag values, template names and file names. */
 const nameSchema = z

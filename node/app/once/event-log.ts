@@ -3,8 +3,9 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Redactor } from '../../base/redactor.ts';
+import { learnCredentials, roundMs } from '../../runtime/worker/examples/sanitize-trace.ts';
 import type { OnceEvent, PrintedEvent } from './events.ts';
-import { learnCredentials, roundMs, sanitize } from './sanitize.ts';
+import { sanitize } from './sanitize.ts';
 
 export interface OnceEventLog {
   readonly add: (group: string | null, event: OnceEvent) => void;

@@ -9,6 +9,7 @@ import { environmentVariable, isColorDisabled } from '../../adapters/environment
 import { isTty, out } from '../../adapters/terminal.ts';
 import { EXIT } from '../../base/errors.ts';
 import { createRedactor, NO_REDACTION } from '../../base/redactor.ts';
+import { TRACE_MASK } from '../../base/secrets.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { createStyle } from '../../results/render/terminal/style.ts';
@@ -29,7 +30,6 @@ import type { OnceFlags } from './flags.ts';
 import type { GroupRun } from './group-run.ts';
 import { PROVISION } from './meeting.ts';
 import { createRenderer } from './render.ts';
-import { ONCE_MASK } from './sanitize.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */
 const STAY_MS_DEFAULT = 3000;
@@ -44,7 +44,7 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
   const { scenario } = prepared.value;
   const { scenarioText, scenarioFile, variables } = bundle.value;
 
-  const redactor = flags.showSecrets === true ? NO_REDACTION : createRedactor(scenario.secrets.values, ONCE_MASK);
+  const redactor = flags.showSecrets === true ? NO_REDACTION : createRedactor(scenario.secrets.values, TRACE_MASK);
   let hasCrashed = false;
   const runs = new Map<string, GroupRun>();
   const onInternalError = (error: unknown): void => {

@@ -36,7 +36,6 @@ export interface ExampleWriter {
   /** Of each kind, the first value is the one to search for. */
   identify(kind: IdentifierKind, value: string): void;
   address(address: SessionAddress): void;
-  quality(point: QualityPoint): void;
   /** Counts events that were not kept. */
   omit(count: number): void;
 }

@@ -332,6 +332,7 @@ export class ScriptSession {
     this.#secrets[origin] ??= [];
     const held = this.#secrets[origin];
     if (value === '' || held.includes(value)) return;
+    this.context.shareSecrets?.(this);
     this.context.redactor?.hold(value);
     if (held.push(value) > SECRETS_MAX[origin]) this.context.redactor?.release(held.shift() as string);
   }

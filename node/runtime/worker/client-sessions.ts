@@ -27,7 +27,11 @@ interface Running {
 
 export interface ClientSessionsInit<Session> {
   readonly scope: Pick<ClientScope, 'group' | 'seed'> & { readonly timers: Clock };
-  readonly user: EndpointContext;
+  /** It only counts the errors of a client session, which is the one to become their example. */
+  readonly user: EndpointContext & {
+    countTargetError: WorkerGroup['reportTargetError'];
+    countGeneratorError: WorkerGroup['reportGeneratorError'];
+  };
   readonly startSession: (scope: ClientScope, dueMs: number, onEnd: () => void) => Session;
 }
 
@@ -127,11 +131,11 @@ export class ClientSessions<Session extends Running> {
       },
       reportTargetError(cause, example, fields) {
         observed.error = { side: 'target', cause, example };
-        user.fail(cause, example, fields);
+        user.countTargetError(cause, example, fields);
       },
       reportGeneratorError(cause, example) {
         observed.error = { side: 'generator', cause, example };
-        user.reportGeneratorError(cause, example);
+        user.countGeneratorError(cause, example);
       },
     };
   }

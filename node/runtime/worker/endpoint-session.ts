@@ -6,9 +6,11 @@
 import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../../api/endpoint.ts';
 import { ImpairedLink } from '../../api/impaired-link.ts';
 import type { TimerEntry } from '../../base/clock.ts';
-import type { Redactor } from '../../base/redactor.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import type { Redactor, SecretHolder } from '../../base/redactor.ts';
 import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import { isOrdinaryValue } from '../../base/secrets.ts';
+import type { HistorySource } from '../../base/trace/session-history.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
@@ -27,6 +29,7 @@ import type {
 } from '../../stats/delivery-account.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';
 import { ClientSessions } from './client-sessions.ts';
+import type { SampledSession } from './examples/draft.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import { SessionValueSource, type ShardIterations } from './iterations.ts';
 import type { SessionState } from './session-counters.ts';
@@ -62,6 +65,8 @@ export interface SessionScope {
   readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
   /** Returns a new object, which the session then owns. */
   readonly valuesOf: (planned: PlannedSession) => TemplateValues;
+  /** The user that started a client session. */
+  readonly user?: SampledSession;
   /** The link that the client sessions of one user share. */
   readonly sharedLink?: () => ImpairedLink;
   /** Receives each value that the session captures from an HTTP response with an expected status. */
@@ -83,6 +88,13 @@ const HANDOVER_WORK_FRACTION = 0.7;
 /** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
 const OVERSTAY_MS = 600;
 
+/** Each history source stays in memory, although its call or socket may have ended. */
+const EARLIER_SOURCES_MAX = 3;
+/** A long journey is offered as healthy after this many requests, because hardly any gets to its end without an error. */
+const HEALTHY_REQUESTS = 8;
+/** A call with a lower score in any interval is no healthy example. */
+const HEALTHY_SCORE_MIN = 3.5;
+
 /** The stream that every type with `session` events expects. */
 const CONNECTION_STREAM = 'connection';
 
@@ -90,7 +102,7 @@ const CONNECTION_STREAM = 'connection';
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class EndpointSession implements RunningSession, ClientHost, MeetingHost, ExpectationOwner {
+class EndpointSession implements RunningSession, ClientHost, MeetingHost, ExpectationOwner, SampledSession {
   readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
@@ -113,6 +125,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   #connection: Expectation | null = null;
   #abandoned: readonly AbandonedStay[] | null = null;
   #clients: ClientSessions<RunningSession> | null = null;
+  #latestSource: HistorySource | null = null;
+  #earlierSources: HistorySource[] | null = null;
+  #requestCount = 0;
+  #hasPoorScore = false;
   #isJoined = false;
   #hasFailed = false;
   #hasEnded = false;
@@ -202,18 +218,31 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   get tags(): EndpointContext['tags'] {
     return this.#part.tags;
   }
+  get keepsBodies(): boolean {
+    return this.#scope.group.sampler?.context.options.bodies === true;
+  }
+  get addHistory(): EndpointContext['addHistory'] {
+    return this.#scope.group.sampler && this.#addHistory;
+  }
+  get historySources(): HistorySource[] {
+    return this.#latestSource === null ? [] : [this.#latestSource, ...(this.#earlierSources ?? [])];
+  }
+  get secrets(): SessionSecrets[] {
+    return [this.#secrets ?? [], this.#scope.user?.secrets ?? []].flat();
+  }
+  get isHealthy(): boolean {
+    return this.#isJoined && !this.#hasFailed && !this.#hasPoorScore && !this.#abandoned?.length;
+  }
   get fail(): EndpointContext['fail'] {
     return (cause, example, fields) => {
-      this.#hasFailed = true;
-      this.#scope.group.sessions.hit(this.planned.meetingIndex);
-      this.#scope.group.failingRows?.add(cause, this.planned.endpointIndex);
-      this.#scope.group.reportTargetError(cause, example, fields);
+      this.countTargetError(cause, example, fields);
+      this.#scope.group.sampler?.offerError(this, 'target', cause, example, fields);
     };
   }
   get reportGeneratorError(): EndpointContext['reportGeneratorError'] {
     return (cause, example) => {
-      this.#hasFailed = true;
-      this.#scope.group.reportGeneratorError(cause, example);
+      this.countGeneratorError(cause, example);
+      this.#scope.group.sampler?.offerError(this, 'generator', cause, example);
     };
   }
   get joined(): EndpointContext['joined'] {
@@ -228,6 +257,34 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
       this.#hasFailed = true;
       this.#isJoined = false;
     };
+  }
+
+  countTargetError(cause: string, example: string, fields?: ErrorFields): void {
+    this.#hasFailed = true;
+    this.#scope.group.sessions.hit(this.planned.meetingIndex);
+    this.#scope.group.failingRows?.add(cause, this.planned.endpointIndex);
+    this.#scope.group.reportTargetError(cause, example, fields);
+  }
+
+  countGeneratorError(cause: string, example: string): void {
+    this.#hasFailed = true;
+    this.#scope.group.reportGeneratorError(cause, example);
+  }
+
+  #addHistory(source: HistorySource): void {
+    if (source === this.#latestSource) return;
+    if (this.#latestSource !== null) {
+      this.#earlierSources = this.historySources.filter((known) => known !== source);
+      // The oldest source stays, because it is the login or the phone.
+      if (this.#earlierSources.length > EARLIER_SOURCES_MAX) this.#earlierSources.splice(-2, 1);
+    }
+    this.#latestSource = source;
+  }
+
+  reportDuration(name: string, durationMs: number): void {
+    const { sampler } = this.#scope.group;
+    sampler?.offerDuration(this, name, durationMs);
+    if (++this.#requestCount === HEALTHY_REQUESTS) sampler?.offerHealthy(this);
   }
 
   expect(stream: string, options?: ExpectationOptions): Expectation {
@@ -258,9 +315,17 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   noteValue(name: string, value: string): void {
     const { secretNames, ambiguousNames } = this.#scope.group;
     if (!secretNames.has(name) || (ambiguousNames.has(name) && isOrdinaryValue(name, value))) return;
-    this.#secrets ??= new SessionSecrets(this.redactor);
-    this.#secrets.set(name, value);
-    if (this.#hasEnded) this.#secrets.release();
+    this.#ownSecrets.set(name, value);
+    if (this.#hasEnded) this.#ownSecrets.release();
+  }
+
+  shareSecrets(holder: SecretHolder): void {
+    this.#ownSecrets.holder = holder;
+  }
+
+  get #ownSecrets(): SessionSecrets {
+    this.#secrets ??= new SessionSecrets(this.redactor, this.#scope.group.sampler && this.#scope.timers);
+    return this.#secrets;
   }
 
   onCapture(name: string, value: string): void {
@@ -273,6 +338,8 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
 
   reportScore(media: ScoredMedia, score: number): void {
     this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
+    this.#hasPoorScore ||= score < HEALTHY_SCORE_MIN;
+    this.#scope.group.sampler?.offerScore(this, media, score);
   }
 
   attendMeeting(call: MeetingCall): MeetingMember | null {
@@ -283,7 +350,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     this.#clients ??= new ClientSessions({
       scope: this.#scope,
       user: this,
-      startSession: (scope, dueMs, onEnd) => startSession({ ...this.#scope, ...scope }, this.planned, dueMs, onEnd),
+      startSession: (scope, dueMs, onEnd) => startSession({ ...this.#scope, ...scope, user: this }, this.planned, dueMs, onEnd),
     });
     return this.#clients.start(name, start, this.#leaveTimer.atMs);
   }
@@ -383,16 +450,13 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
   }
 
   #onGraceExceeded(): void {
-    const { group } = this.#scope;
-    group.reportGeneratorError('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
-    this.#hasFailed = true;
+    this.reportGeneratorError('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
     this.#end();
   }
 
   #onCrash(error: unknown): void {
-    this.#hasFailed = true;
     this.#isJoined = false;
-    this.#scope.group.reportGeneratorError('contract-broken', `endpoint ${this.endpointIndex}: ${describeError(error)}`);
+    this.reportGeneratorError('contract-broken', `endpoint ${this.endpointIndex}: ${describeError(error)}`);
     this.#end();
   }
 
@@ -413,6 +477,9 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     const { group, timers } = this.#scope;
     timers.cancel(this.#leaveTimer);
     group.sessions.attend(this.planned.meetingIndex, -1);
+    group.sampler?.onEnd(this);
+    // Lingering SIP transactions keep the session in memory.
+    this.#latestSource = this.#earlierSources = null;
     group.load.active--;
     group.workerLevels.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error

@@ -19,6 +19,7 @@ import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import { AttemptCounters } from './attempt-counters.ts';
 import { type GroupClient, prepareWithClients } from './client-factories.ts';
+import type { GroupSampler } from './examples/group-sampler.ts';
 import { FailingRows } from './failing-rows.ts';
 import { GroupIterations } from './iterations.ts';
 import { WorkCounters } from './progress/work-counters.ts';
@@ -60,6 +61,8 @@ export interface WorkerGroup {
   readonly workerLevels: LevelCounts;
   readonly sessions: SessionCounters;
   readonly attempts: AttemptCounters;
+  /** Absent if the group keeps no examples. */
+  readonly sampler?: GroupSampler | undefined;
   readonly iterations: GroupIterations;
   readonly workCounters: WorkCounters;
   /** Null unless each endpoint keeps one data row. */
@@ -79,7 +82,7 @@ export interface WorkerGroup {
   readonly reportGeneratorError: (cause: string, example: string) => void;
 }
 
-export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' | 'ambiguousNames'> {
+export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' | 'ambiguousNames' | 'sampler'> {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
   readonly clients?: readonly GroupClient[];
@@ -95,7 +98,6 @@ export interface GroupInit extends Pick<WorkerGroup, 'redactor' | 'secretNames' 
   readonly log?: GroupContext<unknown>['log'];
   readonly runId?: string | undefined;
   readonly traceContext?: GroupContext<unknown>['traceContext'];
-  readonly examples?: GroupContext<unknown>['examples'];
   readonly plan?: GroupContext<unknown>['plan'];
   readonly selectors?: GroupContext<unknown>['selectors'];
   readonly setupData?: () => unknown;
@@ -150,6 +152,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
     attempts: new AttemptCounters(group.name, init.redactor),
+    sampler: init.sampler,
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,
     mayEndItself: type.mayEndItself === true || group.dataRowCount !== undefined,
@@ -189,7 +192,7 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     log: init.log,
     runId: init.runId,
     traceContext: init.traceContext,
-    examples: init.examples,
+    examples: init.sampler?.context.options,
     plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

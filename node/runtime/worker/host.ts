@@ -22,6 +22,7 @@ import { type ClientFaults, createClientFaults } from './client-faults.ts';
 import { createDeltaReporter } from './deltas.ts';
 import { growDescriptorTable } from './descriptor-table.ts';
 import { type SessionScope, startSession } from './endpoint-session.ts';
+import { ExampleQueue } from './examples/example-queue.ts';
 import { createGrantGuard } from './grant-guard.ts';
 import { claimError, closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
@@ -54,6 +55,9 @@ export interface WorkerHost {
 
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
+/** How long examples may delay the confirmation of a stop. The pool kills a worker that exceeds its STOP_SLACK_MS. */
+const EXAMPLES_DRAIN_MS = 500;
+
 /** The state after a successful setup. */
 interface ReadyState extends WorkerSetup {
   readonly types: EndpointRegistry;
@@ -77,8 +81,11 @@ class WorkerHostImpl implements WorkerHost {
   readonly #grant: ReturnType<typeof createGrantGuard>;
   readonly #deltas: ReturnType<typeof createDeltaReporter>;
   readonly #checkpoints: CheckpointReporter;
-  readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
-  readonly #endedIds = new Map<ClaimId, boolean>();
+  readonly #examples: ExampleQueue;
+  readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad; graceEndMs: number }>();
+  readonly #endedIds = new Map<ClaimId, { readonly isFinished: boolean; readonly dueMs: number }>();
+  /** The 'stopped' messages that wait for the last examples. */
+  readonly #confirmations: FromWorker[] = [];
   /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
   #finishedEarly: ClaimLoad[] = [];
   /** Claims that ended since the last delta. The next delta holds their final samples. */
@@ -93,6 +100,7 @@ class WorkerHostImpl implements WorkerHost {
     this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onError: (error) => this.fault(error) });
     this.#restarts = createRestartLimiter(init.nowMs);
     this.#checkpoints = new CheckpointReporter(this.#timers, init.send);
+    this.#examples = new ExampleQueue(this.#timers, this.#init.send);
     this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
     this.#deltas = createDeltaReporter({
       timers: this.#timers,
@@ -199,6 +207,7 @@ class WorkerHostImpl implements WorkerHost {
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: (count) => this.#onSocketDrops(count) },
+      examples: this.#examples,
       scalesNow: () => this.#scales,
       log: (text) => this.#init.send({ type: 'note', level: 'info', message: text }),
       onGeneratorError: (cause) => {
@@ -292,7 +301,7 @@ class WorkerHostImpl implements WorkerHost {
       },
       onEnd: (finished) => this.#onClaimEnded(message.id, finished),
     });
-    this.#claims.set(message.id, { message, load });
+    this.#claims.set(message.id, { message, load, graceEndMs: Number.POSITIVE_INFINITY });
     this.#grant.arm();
     load.begin();
   }
@@ -324,6 +333,7 @@ class WorkerHostImpl implements WorkerHost {
     if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
+      if (claim !== undefined) claim.graceEndMs = Math.min(claim.graceEndMs, this.#timers.nowMs() + graceMs);
       // The node needs a response for every claim that it stops, even one that this worker never had.
       if (claim === undefined) this.#onClaimEnded(id, false);
       else if (isHandover && graceMs > 0) claim.load.handOver(graceMs);
@@ -339,7 +349,8 @@ class WorkerHostImpl implements WorkerHost {
     this.#claims.delete(id);
     this.#checkpoints.end(id, finished);
     if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
-    this.#endedIds.set(id, finished);
+    const nowMs = this.#timers.nowMs();
+    this.#endedIds.set(id, { isFinished: finished, dueMs: Math.min(nowMs, claim?.graceEndMs ?? nowMs) + EXAMPLES_DRAIN_MS });
     if (this.#claims.size === 0) this.#grant.disarm();
   }
 
@@ -356,11 +367,19 @@ class WorkerHostImpl implements WorkerHost {
     this.#deltas.flush();
     // The planned stay of an endpoint that gave up counts as undelivered only while the run lasts.
     const hasGivenUp = this.#ready?.groups.some(({ parts }) => parts.some(({ account }) => account.hasAbandoned));
-    for (const finished of [true, false]) {
-      const ids = [...this.#endedIds].filter(([, isFinished]) => isFinished === finished).map(([id]) => id);
-      if (ids.length > 0) this.#init.send({ type: 'stopped', ids, finished, ...(finished && !hasGivenUp && { isComplete: true }) });
-    }
+    const ended = [...this.#endedIds];
     this.#endedIds.clear();
+    for (const finished of [true, false]) {
+      const ids = ended.filter(([, { isFinished }]) => isFinished === finished).map(([id]) => id);
+      if (ids.length > 0)
+        this.#confirmations.push({ type: 'stopped', ids, finished, ...(finished && !hasGivenUp && { isComplete: true }) });
+    }
+    const confirm = (): void => {
+      for (const message of this.#confirmations.splice(0)) this.#init.send(message);
+    };
+    // The run may end with the last claim.
+    if (this.#claims.size === 0) this.#examples.drain(confirm, Math.min(...ended.map(([, { dueMs }]) => dueMs)));
+    else confirm();
   }
 
   #onGrantExpired(): void {

@@ -103,7 +103,7 @@ export type FromWorker =
       readonly load: readonly GroupLoad[];
       readonly health: WorkerHealth;
     }
-  /** The examples that are new in the worker's sample. Those of a claim are sent before its 'stopped'. */
+  /** The examples that are new in the worker's sample. Waiting ones are sent before the 'stopped' of its last claim. */
   | { readonly type: 'examples'; readonly examples: readonly Example[] }
   /** Sent when a client fault has ended, with the number of endpoints that it affected. */
   | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }

@@ -16,10 +16,12 @@ import type { ScaleCommand } from '../../plan/plan-types.ts';
 import { runnerTypeOf, type ValidGroup, type ValidScenario } from '../../plan/scenario-types.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import { DEFAULT_EXAMPLE_OPTIONS } from '../../stats/examples/example-types.ts';
-import { createTagRedactor } from '../../stats/redact-tags.ts';
+import { createTagRedactor, type TagRedactor } from '../../stats/redact-tags.ts';
 import { createStatistics, type Statistics } from '../../stats/stats.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
+import type { ExampleQueue } from './examples/example-queue.ts';
+import { GroupSampler } from './examples/group-sampler.ts';
 import { closeParts, type GroupInit, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
 import type { ToWorker } from './protocol.ts';
 import { SetupData } from './setup-data.ts';
@@ -35,6 +37,8 @@ export interface WorkerSetupDependencies {
   readonly health: GeneratorHealthReporter;
   /** Returns the operator's commands so far. Absent outside a swarm. */
   readonly scalesNow?: () => readonly ScaleCommand[];
+  /** Absent outside a swarm. */
+  readonly examples?: ExampleQueue;
   readonly log?: (text: string) => void;
   /** Overrides the sampling rate of a scenario with `traceContext`. */
   readonly samplesEveryTrace?: boolean;
@@ -67,7 +71,8 @@ export async function setUpWorker(
   const { secrets } = scenario;
   for (const value of secrets.values) redactor.add(value);
   withholdFromPrograms(secrets);
-  dependencies.statistics.redactWith(redactor, createTagRedactor(redactor, new Map(secrets.tagValues)));
+  const redactTag = createTagRedactor(redactor, new Map(secrets.tagValues));
+  dependencies.statistics.redactWith(redactor, redactTag);
   const admitTarget = createAdmission(targets);
   const runValues = createRunValues(scenario, dependencies.wallNowMs, runId);
   const groups: WorkerGroup[] = [];
@@ -95,7 +100,7 @@ export async function setUpWorker(
     log: dependencies.log,
     runId,
     traceContext: scenario.traceContext,
-    examples: scenario.examples === false ? undefined : (scenario.examples ?? DEFAULT_EXAMPLE_OPTIONS),
+    sampler: samplerOf(group, scenario, redactTag, dependencies),
     selectors: selectorsOf({ ...scenario, ...secrets.unredacted }),
     setupData: () => setupData.result.groups[group.name]?.data,
     workFolder,
@@ -116,12 +121,23 @@ export async function setUpWorker(
   const prepareUnmeasured: WorkerSetup['prepareUnmeasured'] = ({ impairment: _, ...group }, type) =>
     prepareGroup({
       ...initOf({ ...group, data: null, clientFaults: [] }, type),
-      examples: undefined,
+      sampler: undefined,
       statistics: createStatistics(),
       health: { taint: () => {}, socketDrops: () => {} },
       workerLevels: { active: 0, activePeak: 0 },
     });
   return ok({ scenario, groups, admitTarget, runValues, setupData, prepareUnmeasured });
+}
+
+function samplerOf(
+  { name, type }: ValidGroup,
+  { examples: options = DEFAULT_EXAMPLE_OPTIONS }: ValidScenario,
+  redactTag: TagRedactor,
+  { examples: queue, redactor, clock, wallNowMs }: WorkerSetupDependencies,
+): GroupSampler | undefined {
+  if (options === false || queue === undefined) return undefined;
+  const toUnixMs = (clockMs: number): number => wallNowMs() - clock.nowMs() + clockMs;
+  return new GroupSampler({ group: name, type, options, redactor, redactTag, toUnixMs }, queue);
 }
 
 /** Returns every selector that the run evaluates: thresholds, the steady state, stop conditions and the triggers of faults. */

@@ -1,5 +1,6 @@
 // Checks and fills in the URL templates that link an example to the user's tracing or log system.
 
+import type { Redactor } from '../../base/redactor.ts';
 import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 import type { Example } from './example-types.ts';
 
@@ -8,6 +9,8 @@ const PLACEHOLDER = /\{(\w+)\}/g;
 const PLACEHOLDER_NAMES: readonly string[] = ['id', ...IDENTIFIER_KINDS, 'from', 'to', 'fromIso', 'toIso'];
 /** The time range is this much wider on both sides, because a server's clock and its log lag behind or run ahead. */
 const RANGE_MARGIN_MS = 60_000;
+/** Longer links would take the room of the example's messages. */
+const URL_LENGTH_MAX = 2000;
 
 const placeholdersIn = (template: string): string[] => [...template.matchAll(PLACEHOLDER)].map(([, name]) => name!);
 
@@ -25,7 +28,7 @@ export function linkTemplateProblem(template: string): string | null {
 }
 
 /** A template that needs an identifier which the example lacks gives no link. */
-export function linksOf(example: Example, templates: Readonly<Record<string, string>>): NonNullable<Example['links']> {
+export function linksOf(example: Example, templates: Readonly<Record<string, string>>, redactor: Redactor): NonNullable<Example['links']> {
   const { identifiers, startedAtUnixMs, events, atMs } = example;
   const timesMs = [atMs, ...events.map((event) => event.atMs)];
   const from = Math.floor(startedAtUnixMs + Math.min(...timesMs) - RANGE_MARGIN_MS);
@@ -41,7 +44,10 @@ export function linksOf(example: Example, templates: Readonly<Record<string, str
   const encoded = (_: string, name: string): string =>
     // Kibana's URLs give a meaning to the characters that encodeURIComponent leaves.
     encodeURIComponent(String(values[name]).toWellFormed()).replace(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`);
+  // Written as a reference, a placeholder is not mistaken for the value of a secret parameter.
+  const masked = (template: string): string => redactor.declaredName(template.replace(PLACEHOLDER, '$$$&')).replaceAll('${', '{');
   return Object.entries(templates)
     .filter(([, template]) => placeholdersIn(template).every((name) => values[name] !== undefined))
-    .map(([name, template]) => ({ name, url: template.replace(PLACEHOLDER, encoded) }));
+    .map(([name, template]) => ({ name, url: masked(template).replace(PLACEHOLDER, encoded) }))
+    .filter(({ url }) => url.length <= URL_LENGTH_MAX && URL.canParse(url));
 }

@@ -4,13 +4,15 @@ import { describe, expect, test } from 'vitest';
 import { createOnceEventLog } from '../../../../node/app/once/event-log.ts';
 import type { PrintedEvent, PrintedMessage } from '../../../../node/app/once/events.ts';
 import { createRenderer } from '../../../../node/app/once/render.ts';
-import { learnCredentials, ONCE_MASK, sanitize } from '../../../../node/app/once/sanitize.ts';
+import { sanitize } from '../../../../node/app/once/sanitize.ts';
 import { createRedactor, NO_REDACTION, type Redactor } from '../../../../node/base/redactor.ts';
+import { TRACE_MASK } from '../../../../node/base/secrets.ts';
 import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
+import { learnCredentials } from '../../../../node/runtime/worker/examples/sanitize-trace.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
-const createMasker = (): Redactor => createRedactor([], ONCE_MASK);
+const createMasker = (): Redactor => createRedactor([], TRACE_MASK);
 const message = (overrides: Partial<TraceMessage>): TraceMessage => ({
   kind: 'message',
   protocol: 'http',

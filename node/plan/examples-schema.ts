@@ -1,7 +1,7 @@
 // The schema of a scenario's `examples` section.
 
 import { z } from 'zod';
-import { linkTemplateProblem } from '../../stats/examples/example-links.ts';
+import { linkTemplateProblem } from '../stats/examples/example-links.ts';
 
 /** Links count toward the size limit of each example. */
 const LINKS_MAX = 4;
