@@ -123,6 +123,10 @@ export class ViewerEndpoint implements Endpoint {
       streamPolicy: (stream) => context.streamPolicy?.(stream === 'connection' ? 'data' : stream),
       session: (event) => connection.set(event === 'up'),
       countAttempt: (unit, hasFailed, route) => context.countAttempt?.(unit, hasFailed, route),
+      addHistory: context.addHistory?.bind(context),
+      reportDuration: context.reportDuration?.bind(context),
+      noteValue: context.noteValue?.bind(context),
+      keepsBodies: context.keepsBodies,
       get leaving() {
         return leaving();
       },

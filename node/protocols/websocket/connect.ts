@@ -72,7 +72,12 @@ export function handshakeConnectorFor(kind: WebSocketClientKind, group: WebSocke
   const { clock, trace, subprotocols } = group;
   const client = clientOf(kind, group);
   const connect = trace === undefined ? client : traceHandshake(client, trace, subprotocols);
-  return (init, listener) => connect(withTraceContext(withJarCookies(init, clock), group), listener);
+  return (given, listener) => {
+    const init = withTraceContext(withJarCookies(given, clock), group);
+    const connection = connect(init, listener);
+    init.history?.onHandshake(init, connection, clock.nowMs());
+    return connection;
+  };
 }
 
 function withTraceContext(init: WebSocketConnectionInit, { link: { traceContext } }: WebSocketConnectionGroup): WebSocketConnectionInit {

@@ -23,6 +23,7 @@ import {
 import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
+import { SocketHistory } from './socket-history.ts';
 import { type TransportName, type TransportSelection, transportsOf } from './transports/selection.ts';
 
 export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
@@ -76,6 +77,7 @@ export class ConnectionAttempt implements WebSocketListener {
   retryAfterMs = 0;
   /** True if the target responded but did not accept the endpoint, as it would with an expired token. */
   isRejected = false;
+  history: SocketHistory | undefined;
 
   constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, owner: ConnectionAttemptOwner) {
     this.#group = group;
@@ -86,6 +88,7 @@ export class ConnectionAttempt implements WebSocketListener {
   begin(): void {
     const { clock } = this.#group;
     this.#connection = this.#dial();
+    if (this.history !== undefined) this.history.connection = this.#connection;
     if (this.#connection === null) clock.at(clock.nowMs(), () => this.#end('refused'));
   }
 
@@ -165,6 +168,7 @@ export class ConnectionAttempt implements WebSocketListener {
     const series = this.#connectSeries;
     const { dueMs, listener } = this.#init;
     const connection = this.#connection as WebSocketConnection;
+    this.history?.onOpen(atMs);
     series.connectFailed.add(false);
     series.connecting.record(atMs - dueMs - handshakeLookupMs(this.#group, connection.pending, dueMs));
     listener.account?.enterRoom(this.#url, connection.transport);
@@ -179,6 +183,7 @@ export class ConnectionAttempt implements WebSocketListener {
 
   onMessage(data: Buffer, atMs: number): void {
     if (this.#silence !== null) this.#silence.receivedMs = atMs;
+    this.history?.addMessage('received', data, atMs);
     this.#session?.receive(data, atMs);
     const { disconnectMessage } = this.#group.compiled;
     if (data.length === disconnectMessage?.length && data.toString() === disconnectMessage) {
@@ -261,12 +266,15 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   #count(hasFailed: boolean): void {
-    const labels = transportLabels(this.#transports?.[0]).concat(this.#connection?.server ?? []);
+    const labels = transportLabels(this.#transports?.[0]);
+    const server = this.#connection?.server;
+    // All transports need the same scope, because the one that a connection ends on depends on whether it fails.
+    if (server !== undefined) labels.push({ ...server, scope: this.#connection?.pending.address });
     this.#init.context.countAttempt?.('connection', hasFailed, { labels });
   }
 
   #dial(): WebSocketConnection | null {
-    const { compiled, admitTarget, connect, selection } = this.#group;
+    const { compiled, admitTarget, connect, selection, clock } = this.#group;
     const { context, captured } = this.#init;
     const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
     const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
@@ -283,8 +291,18 @@ export class ConnectionAttempt implements WebSocketListener {
       const transports = this.#transports;
       // The requests of a transport store their cookies themselves, so they need the jar from the start.
       const cookies = selection === null ? this.#init.cookies : this.#owner.cookieJar();
+      const isListener = compiled.send === null && compiled.steps.length === 0;
+      this.history = SocketHistory.start(context, url, clock.nowMs(), isListener ? 'listener' : 'other');
       return connect(
-        { url, headers: fields, cookies, transports, link: settingsFor(this.#group.link, context), tcpLink: context.tcpLink },
+        {
+          url,
+          headers: fields,
+          cookies,
+          transports,
+          link: settingsFor(this.#group.link, context),
+          tcpLink: context.tcpLink,
+          history: this.history,
+        },
         this,
       );
     } catch (error) {
@@ -300,6 +318,7 @@ export class ConnectionAttempt implements WebSocketListener {
     if (!this.#hasFailed && side === 'target') this.#count(true);
     this.#hasFailed = true;
     this.#series.error(cause);
+    if (this.history !== undefined) this.#init.context.addHistory?.(this.history);
     if (side === 'target') this.#init.context.fail(cause, example, fields);
     else this.#init.context.reportGeneratorError(cause, example);
   }

@@ -14,13 +14,14 @@ import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { resolverOf } from '../dns/resolver.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
+import type { HttpExchange } from '../http/exchange.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { lookupWaitMs, pendingLookupError } from '../http/transport/dial.ts';
 import type { SplitUrl } from '../http/types.ts';
 import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
-import type { TransportName } from './transports/selection.ts';
+import type { TransportName, TransportProtocol } from './transports/selection.ts';
 
 /** Settings shared by all connections of a group. */
 export interface WebSocketConnectionGroup {
@@ -34,6 +35,16 @@ export interface WebSocketConnectionGroup {
   readonly trace?: Trace | undefined;
 }
 
+/** Learns what happens below the messages of a connection. */
+export interface ConnectionObserver {
+  onHandshake(init: WebSocketConnectionInit, connection: WebSocketConnection, atMs: number): void;
+  onRejected(response: RejectedHandshake, atMs: number): void;
+  onUpgraded(init: WebSocketConnectionInit, headers: IncomingHttpHeaders): void;
+  /** A request of an HTTP transport has failed. */
+  onRequestFailed(exchange: HttpExchange): void;
+  onSessionId(sessionId: string): void;
+}
+
 export interface WebSocketConnectionInit {
   /** A URL that the caller has checked against the target allowlist. */
   readonly url: string;
@@ -44,6 +55,7 @@ export interface WebSocketConnectionInit {
   /** Replaces the group's settings, for a user with its own certificate. */
   readonly link?: ConnectionSettings;
   readonly tcpLink?: ImpairedLink | undefined;
+  readonly history?: ConnectionObserver | undefined;
   /** Its cookies are added to the headers. */
   readonly cookies?: CookieJar | null;
   /** For a protocol with several transports: those that this user tries. */
@@ -100,9 +112,10 @@ export const isNormalClose = ({ code, isNormal = false }: WebSocketClose): boole
 export const BUFFERED_BYTES_MAX = 1024 * 1024;
 
 export interface WebSocketConnection {
+  readonly protocol?: TransportProtocol;
   /** The transport that is in use or being tried, if the protocol has several. */
   readonly transport?: TransportName | undefined;
-  /** The server that accepted the TCP connection, if it is known. */
+  /** The server that accepted the TCP connection, or the only one that was tried. */
   readonly server?: AttemptLabel | undefined;
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
@@ -126,12 +139,19 @@ export type WebSocketConnector = (init: WebSocketConnectionInit, listener: WebSo
 export interface PendingHandshake {
   readonly stage: 'connect' | 'upgrade';
   readonly address: string;
+  /** Absent until the request has been sent. */
+  readonly traceparent?: string;
 }
 
-export const pendingAt = (address: string, isConnected: boolean): PendingHandshake => ({
+export const pendingAt = (address: string, isConnected: boolean, traceparent?: string): PendingHandshake => ({
   stage: isConnected ? 'upgrade' : 'connect',
   address,
+  ...(isConnected && traceparent && { traceparent }),
 });
+
+/** Adds the trace of a handshake to its failure. */
+export const withTraceOf = ({ traceparent }: PendingHandshake, failure: ConnectFailure): ConnectFailure =>
+  traceparent === undefined ? failure : { ...failure, fields: { ...failure.fields, traceparent } };
 
 const pendingText = ({ stage, address }: PendingHandshake): string =>
   `at ${address}: no ${stage === 'upgrade' ? 'response to the handshake' : 'connection'}`;
@@ -188,7 +208,7 @@ export function statusFailure(
     side: 'target',
     cause: `status-${status}`,
     example: `the WebSocket handshake returned ${status}${bodySuffix(body, headers, secrets)}`,
-    fields: { stage: 'upgrade', address, ...(init.traceparent && { traceparent: init.traceparent }) },
+    fields: { stage: 'upgrade', address },
     retryAfterMs: retryAfterMs(headers),
     // The body is copied because its buffer belongs to the connection.
     response: { status, headers, body: Buffer.from(body.subarray(0, EXCERPT_SOURCE_BYTES)) },

@@ -7,6 +7,7 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { getAtJsonPath, jsonText } from '../../base/json-path.ts';
 import type { SecretKeeper } from '../../base/redactor.ts';
+import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
@@ -22,6 +23,7 @@ import type { WebsocketSeries } from './metrics.ts';
 import type { WebSocketSessionOptions } from './options.ts';
 import { RoundTrips } from './round-trips.ts';
 import type { SocketAccount, SocketAccountContext } from './socket-account.ts';
+import type { SocketHistory } from './socket-history.ts';
 import { SocketSteps } from './steps.ts';
 
 /** State shared by all sessions of a group. */
@@ -56,6 +58,7 @@ export type WebSocketSessionContext = Pick<
   | 'streamPolicy'
 > &
   SecretKeeper &
+  SessionHistory &
   SocketAccountContext;
 
 export interface WebSocketSessionInit {
@@ -79,6 +82,7 @@ export const NO_SLOT = -1;
 const NO_VALUES: TemplateValues = {};
 
 interface SessionOwner {
+  readonly history?: SocketHistory | undefined;
   onStepsEnd(hasFailed: boolean): void;
 }
 
@@ -226,6 +230,7 @@ export class WebSocketSession {
   transmit(text: string, isBinary: boolean, sent = this.series.sent): void {
     const { series } = this;
     const data = isBinary ? Buffer.from(text, 'base64') : text;
+    this.#owner.history?.addMessage('sent', data, this.#group.clock.nowMs());
     this.#connection.send(data);
     sent.add(1);
     series.dataSent.add(Buffer.byteLength(data));
@@ -457,7 +462,18 @@ export class WebSocketSession {
 
   fail(cause: string, example: string, fields?: ErrorFields): void {
     this.series.error(cause);
+    this.#selectInHistory();
     this.#init.context.fail(cause, example, fields);
+  }
+
+  reportDuration(step: string, durationMs: number): void {
+    this.#selectInHistory();
+    this.#init.context.reportDuration?.(step, durationMs);
+  }
+
+  /** The endpoint may have made HTTP requests since the connection opened. */
+  #selectInHistory(): void {
+    if (this.#owner.history !== undefined) this.#init.context.addHistory?.(this.#owner.history);
   }
 }
 

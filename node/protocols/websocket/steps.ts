@@ -32,6 +32,7 @@ interface StepsSession {
   readonly series: WebsocketSeries;
   readonly captured: TemplateValues;
   readonly fail: ReportError;
+  reportDuration(step: string, durationMs: number): void;
   capture(key: string, value: string | undefined): void;
   valuesFor(message: CompiledMessage | null, dueMs: number, items: TemplateValues): TemplateValues;
   render(message: CompiledMessage, values: TemplateValues): string | undefined;
@@ -76,6 +77,7 @@ export class SocketSteps {
       responses,
       redactor: context.redactor,
       fail: session.fail.bind(session),
+      reportDuration: session.reportDuration.bind(session),
     });
     this.#keepsMessages = needsInbox(compiled.steps);
   }

@@ -59,6 +59,7 @@ class LinuxStream implements ByteStream {
   /** Set while connecting to a host name. */
   failover: Failover | null = null;
   address: string | undefined;
+  hasFailedOver = false;
   isConnected = false;
   /** True until the first bytes are received. */
   isOpening = true;
@@ -72,6 +73,9 @@ class LinuxStream implements ByteStream {
   }
   get bufferedBytes(): number {
     return this.waiting?.length ?? 0;
+  }
+  get server(): string | undefined {
+    return this.isConnected || !this.hasFailedOver ? this.address : undefined;
   }
   write(bytes: Buffer): void {
     this.#streams.write(this, bytes);
@@ -150,6 +154,7 @@ export class LinuxStreams implements ByteStreamFactory {
       return;
     }
     stream.socket = socket;
+    stream.hasFailedOver = stream.address !== undefined;
     stream.address = address;
     this.#streams[socket.fd] = stream;
     this.#openCount++;

@@ -38,12 +38,12 @@ export class NodeStreams implements ByteStreamFactory {
     };
     const reading = { onread: { buffer: this.#buffer, callback } };
     if (link === null) {
-      const socket = connectByName(this.#resolver, { host, port }, (to) => connectPlainly({ ...to, ...reading }));
+      const socket = connectByName(this.#resolver, { host, port }, (to) => connectPlainly({ ...to, ...reading }), stream);
       stream.begin(socket, 'connect', first);
       return stream;
     }
     const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: [...alpn] };
-    const socket = connectByName(this.#resolver, { host, port }, (to) => connectSafely({ ...to, ...reading, ...tlsOptions }));
+    const socket = connectByName(this.#resolver, { host, port }, (to) => connectSafely({ ...to, ...reading, ...tlsOptions }), stream);
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {
       // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
@@ -75,6 +75,7 @@ class NodeStream implements ByteStream {
   #error: Error | null = null;
   #isOver = false;
   isConnected = false;
+  server: string | undefined;
 
   constructor(listener: ByteStreamListener) {
     this.#listener = listener;
@@ -113,9 +114,10 @@ class NodeStream implements ByteStream {
     this.#listener.onEnd(this.#error);
   }
 
-  get address(): string | undefined {
-    return this.#socket?.autoSelectFamilyAttemptedAddresses?.at(-1)?.replace(/:\d+$/, '');
+  onServer(address: string | undefined): void {
+    this.server = address;
   }
+
   get isOver(): boolean {
     return this.#isOver;
   }

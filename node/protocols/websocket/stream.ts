@@ -25,8 +25,8 @@ export interface ByteStreamListener {
 
 export interface ByteStream {
   readonly isConnected: boolean;
-  /** The address that was dialed last. It is known at least if the host has several, and also after the end. */
-  readonly address?: string | undefined;
+  /** The address that accepted, or the only one that was tried. It is known at least for a host name, and also after the end. */
+  readonly server?: string | undefined;
   /** Bytes written that the network has not accepted yet. */
   readonly bufferedBytes: number;
   readonly write: (bytes: Buffer) => void;

@@ -36,6 +36,7 @@ import {
   type WebSocketConnectionGroup,
   type WebSocketConnectionInit,
   type WebSocketListener,
+  withTraceOf,
 } from './connection.ts';
 import { parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamListener } from './stream.ts';
@@ -91,11 +92,11 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
   }
 
   get pending(): PendingHandshake {
-    return pendingAt(this.#host, this.#stream.isConnected);
+    return pendingAt(this.#host, this.#stream.isConnected, this.#opening?.init.traceparent);
   }
   get server(): AttemptLabel | undefined {
-    const { address, isConnected } = this.#stream;
-    return isConnected && address !== undefined ? { dimension: 'server', value: address, scope: this.#host } : undefined;
+    const { server } = this.#stream;
+    return server === undefined ? undefined : { dimension: 'server', value: server, scope: this.#host };
   }
   get isConnecting(): boolean {
     return this.#opening !== null;
@@ -162,12 +163,15 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     if (failure !== null || typeof handshakeResponse === 'string') return this.#failConnect(failure ?? CLOSED_EARLY);
     this.#opening = null;
     this.#cancelTimer();
-    this.#listener.onOpen(this.#atMs, handshakeResponse.fields.all());
+    const headers = handshakeResponse.fields.all();
+    opening.init.history?.onUpgraded(opening.init, headers);
+    this.#listener.onOpen(this.#atMs, headers);
     if (received.length > handshakeResponse.length && !this.#isOver) this.#read(received.subarray(handshakeResponse.length));
   }
 
   #readRejection(handshakeResponse: UpgradeResponse, bytes: Buffer, opening: Opening): void {
     const response = parseRejectedHandshake(handshakeResponse, bytes);
+    opening.init.history?.onRejected(response, this.#atMs);
     const failure = statusFailure(opening.init, this.#host, response);
     if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#failConnect(failure);
     opening.head = Buffer.from(bytes);
@@ -230,8 +234,9 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
 
   #failConnect(failure: ConnectFailure): void {
     if (this.#isOver) return;
+    const { pending } = this;
     this.destroy();
-    this.#listener.onRefused(failure);
+    this.#listener.onRefused(withTraceOf(pending, failure));
   }
 
   #reportClose(closed: WebSocketClose): void {

@@ -19,6 +19,7 @@ export interface MessageWaitsInit {
   readonly redactor: Redactor | undefined;
   /** Counts an error of the target. */
   readonly fail: (cause: string, example: string, fields: ErrorFields) => void;
+  readonly reportDuration?: (step: string, durationMs: number) => void;
 }
 
 export interface Wait<Message> {
@@ -184,6 +185,7 @@ export class MessageWaits<Message extends { readonly text: string }> {
     this.#servedSteps = (this.#servedSteps ?? new Set()).add(pending.step);
     pending.step?.longest.record(waitedMs, atMs);
     this.#record(pending, waitedMs, pending.wait.judge?.(message, waitedMs) ?? true);
+    if (pending.wait.name !== undefined) this.#init.reportDuration?.(pending.wait.name, waitedMs);
     pending.resolve({ end: 'matched', message, atMs });
   }
 

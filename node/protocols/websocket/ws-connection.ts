@@ -5,7 +5,9 @@
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { TimerEntry } from '../../base/clock.ts';
+import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { resolverOf } from '../dns/resolver.ts';
+import { ConnectionRoute } from '../http/transport/connection-route.ts';
 import { dial } from '../http/transport/dial.ts';
 import { CLOSE } from './codec/websocket.ts';
 import {
@@ -25,6 +27,7 @@ import {
   type WebSocketConnectionGroup,
   type WebSocketConnectionInit,
   type WebSocketListener,
+  withTraceOf,
 } from './connection.ts';
 
 type NetworkError = Error & { readonly code?: string };
@@ -35,6 +38,8 @@ export class WsConnection implements WebSocketConnection {
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
   readonly #timer: TimerEntry;
+  readonly #traceparent: string | undefined;
+  #route: ConnectionRoute | undefined;
   #abortDial: (() => void) | null = null;
   /** True once the transport is connected, whether or not the target has responded. */
   #isConnected = false;
@@ -47,6 +52,7 @@ export class WsConnection implements WebSocketConnection {
   constructor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     const { url, headers } = init;
     this.#group = group;
+    this.#traceparent = init.traceparent;
     this.#listener = listener;
     const { subprotocols, options, clock } = group;
     const { connectTimeout, messageBytesMax, compression = false } = options;
@@ -70,6 +76,7 @@ export class WsConnection implements WebSocketConnection {
       this.#socket.once('open', () => {
         this.#hasOpened = true;
         clock.cancel(this.#timer);
+        init.history?.onUpgraded(init, response.headers);
         if (!this.#isOver) listener.onOpen(clock.nowMs(), response.headers);
       }),
     );
@@ -82,7 +89,8 @@ export class WsConnection implements WebSocketConnection {
     // The handshake's timer comes first, because it describes a timeout in the same way for both clients.
     const timeoutMs = 2 * options.connectTimeout;
     const target = { link, resolver: resolverOf(clock), origin, protocols: ['http/1.1'], session: undefined, timeoutMs, tcpLink };
-    this.#abortDial = dial(target, (error, socket) => {
+    this.#route = new ConnectionRoute(origin, link);
+    this.#abortDial = dial({ ...target, route: this.#route }, (error, socket) => {
       this.#abortDial = null;
       this.#isConnected = socket !== null;
       onCreated(error, socket ?? undefined);
@@ -95,7 +103,9 @@ export class WsConnection implements WebSocketConnection {
       const failWithStatus = (body: Uint8Array = new Uint8Array()): void => {
         this.#failWithStatus = null;
         clock.cancel(bodyTimer);
-        this.#failConnect(statusFailure(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
+        const rejection = { status: response.statusCode ?? 0, headers: response.headers, body };
+        init.history?.onRejected(rejection, clock.nowMs());
+        this.#failConnect(statusFailure(init, this.#host, rejection));
         request.destroy();
       };
       const bodyTimer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => failWithStatus());
@@ -120,7 +130,7 @@ export class WsConnection implements WebSocketConnection {
     this.#failWithStatus?.();
     if (this.#isOver) return;
     this.destroy();
-    this.#listener.onRefused(failure);
+    this.#listener.onRefused(withTraceOf(this.pending, failure));
   }
 
   #failureOf(error: NetworkError): ConnectFailure {
@@ -140,8 +150,11 @@ export class WsConnection implements WebSocketConnection {
   get #host(): string {
     return new URL(this.#socket.url).host;
   }
+  get server(): AttemptLabel | undefined {
+    return this.#route?.labels[0];
+  }
   get pending(): PendingHandshake {
-    return pendingAt(this.#host, this.#isConnected);
+    return pendingAt(this.#host, this.#isConnected, this.#traceparent);
   }
   get isConnecting(): boolean {
     return this.#socket.readyState === WebSocket.CONNECTING;

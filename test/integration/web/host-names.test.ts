@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { ATTEMPT_ROW } from '../../../node/stats/attempt-rows.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import { freePort } from '../../../tools/lab/ports.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, hasErrors, hasJoined, startWorkerHarness, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -49,6 +50,7 @@ const http = (host: string, timeout = '20s') => ({
   type: 'http',
   behavior: { repeat: 1, timeout, requests: [{ url: `http://${host}/` }] },
 });
+const https = (host: string, http2: boolean) => ({ type: 'http', behavior: { repeat: 1, http2, requests: [{ url: `https://${host}/` }] } });
 const websocket =
   (compression: boolean) =>
   (host: string, connectTimeout = '20s') => ({ type: 'websocket', behavior: { url: `ws://${host}/`, connectTimeout, compression } });
@@ -70,6 +72,12 @@ describe.each([
     expect([[...new Set(served)].sort(), harness.errors()]).toEqual([hosts, []]);
   });
 
+  it('blames no server if all of them refuse', async () => {
+    const harness = await prepare(groupFor(`pool.test:${await freePort()}`));
+    await harness.runUntil(hasErrors(ENDPOINTS));
+    expect(harness.metric(ATTEMPT_ROW.by, { dimension: 'server' })).toBeUndefined();
+  });
+
   it.each([
     ['missing.test', 'no such name'],
     ['hangs.test', 'the name server is not responding'],
@@ -86,6 +94,15 @@ it.each<[string, (host: string) => { type: string }]>([
   ['HLS', (host) => ({ type: 'hls', behavior: { url: `http://${host}/live.m3u8` } })],
   ['WebSocket', websocket(false)],
   ['WebSocket over TLS', (host) => ({ type: 'websocket', behavior: { url: `wss://${host}/`, insecureTls: true } })],
+  ['compressed WebSocket', websocket(true)],
+  ['SockJS', (host) => ({ type: 'websocket', behavior: { url: `http://${host}/`, protocol: 'sockjs' } })],
+  [
+    'Socket.IO polling',
+    (host) => ({ type: 'websocket', behavior: { url: `ws://${host}/`, protocol: 'socket.io', transports: ['polling'] } }),
+  ],
+  ['HTTP/1.1 with failing TLS', (host) => https(host, false)],
+  ['HTTP/2 with failing TLS', (host) => https(host, true)],
+  ['WebSocket with failing TLS', (host) => ({ type: 'websocket', behavior: { url: `wss://${host}/` } })],
 ])('%s counts its failures by server address', async (name, groupFor) => {
   const reject: RequestListener = (_, response) => void response.writeHead(500).end();
   const server = name.endsWith('TLS') ? createTlsServer(selfSigned('pool.test'), reject) : createServer(reject);

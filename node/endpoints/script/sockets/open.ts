@@ -102,7 +102,10 @@ export async function openSocket(session: ScriptSession, address: string | URL, 
   const transports = selection === null ? undefined : transportsOf(selection, context.endpointIndex);
   const socket = new ScriptSocket({ session, series, user, options, timeoutMs, url, route: { link, clock } });
   await socket.open((listener) =>
-    connect({ url, headers, cookies, transports, link: settingsFor(link, context), tcpLink: context.tcpLink }, listener),
+    connect(
+      { url, headers, cookies, transports, link: settingsFor(link, context), tcpLink: context.tcpLink, history: socket.history },
+      listener,
+    ),
   );
   return socket.facade;
 }

@@ -24,6 +24,7 @@ import {
 } from '../../../protocols/websocket/connection.ts';
 import { splitJsonRecords } from '../../../protocols/websocket/incoming.ts';
 import type { WebsocketSeries } from '../../../protocols/websocket/metrics.ts';
+import { SocketHistory } from '../../../protocols/websocket/socket-history.ts';
 import { MessageWaits } from '../../../protocols/websocket/waits.ts';
 import { durationMs, type Resource, type ScriptSession, userLeft } from '../session.ts';
 import { matcherOf, ScriptMessage } from './message.ts';
@@ -51,6 +52,7 @@ const ENGINE_IO = { ping: '2', pong: '3' } as const;
 type Matcher = (message: ScriptMessage) => boolean;
 
 export class ScriptSocket implements WebSocketListener, Resource {
+  readonly history: SocketHistory | undefined;
   readonly #init: ScriptSocketInit;
   readonly #waits: MessageWaits<ScriptMessage>;
   readonly #handlers = new Set<(message: ScriptMessage) => void>();
@@ -78,6 +80,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const namespace = typeof socketIo === 'object' ? (socketIo.namespace ?? '').replace(/^\//, '') : '';
     this.#namespace = socketIo === false ? null : namespace && `/${namespace}`;
     const { clock } = session.group.context;
+    this.history = SocketHistory.start(session.context, init.url, clock.nowMs(), 'other');
     const fail = (cause: string, example: string, fields: ErrorFields): void => this.#count(cause, example, fields);
     const responses = {
       begin: (withinMs: number) => session.expectResponse(withinMs),
@@ -93,7 +96,15 @@ export class ScriptSocket implements WebSocketListener, Resource {
       responses,
       redactor: session.context.redactor,
       fail,
+      reportDuration: (step, durationMs) => {
+        this.#selectInHistory();
+        session.context.reportDuration?.(step, durationMs);
+      },
     });
+  }
+
+  #selectInHistory(): void {
+    if (this.history !== undefined) this.#init.session.context.addHistory?.(this.history);
   }
 
   get #series(): WebsocketSeries {
@@ -123,6 +134,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   open(connect: (listener: WebSocketListener) => WebSocketConnection): Promise<void> {
     const { session, user } = this.#init;
     this.#connection = connect(this);
+    if (this.history !== undefined) this.history.connection = this.#connection;
     this.#connectSeries = this.#series;
     session.hold(this);
     user.count++;
@@ -135,6 +147,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     const { session, options, timeoutMs, url } = this.#init;
     if (response['set-cookie'] !== undefined) session.cookies?.store(cookieUrlOf(url), response, atMs);
     this.#openMs = atMs;
+    this.history?.onOpen(atMs);
     this.#series.sessions.add(1);
     if (this.#namespace === null) return this.#join(atMs);
     const auth = typeof options.socketIo === 'object' ? options.socketIo.auth : undefined;
@@ -181,6 +194,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   onPong(): void {}
 
   onMessage(data: Buffer, atMs: number): void {
+    this.history?.addMessage('received', data, atMs);
     this.#series.received.add(1);
     this.#series.dataReceived.add(data.length);
     if (this.#state === 'closing') return;
@@ -275,6 +289,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   }
 
   #transmit(payload: string | Buffer): void {
+    this.history?.addMessage('sent', payload, this.#nowMs());
     this.#connection.send(payload);
     this.#series.sentBy('script').add(1);
     this.#series.dataSent.add(Buffer.byteLength(payload));
@@ -355,6 +370,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
   #count(cause: string, example: string, fields?: ErrorFields, side: ConnectFailure['side'] = 'target'): void {
     const { session } = this.#init;
     this.#series.error(cause);
+    this.#selectInHistory();
     if (side === 'target') session.countFailure(cause, example, fields);
     else session.context.reportGeneratorError(cause, example);
   }

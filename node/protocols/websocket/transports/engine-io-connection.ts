@@ -3,6 +3,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { TimerEntry } from '../../../base/clock.ts';
+import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { type CookieFields, createCookieJar } from '../../http/cookies.ts';
 import {
   decodePolled,
@@ -57,6 +58,12 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
 
   get transport(): 'polling' | 'websocket' {
     return this.#carrier instanceof HttpChannel ? 'polling' : 'websocket';
+  }
+  get protocol(): 'socket.io' {
+    return 'socket.io';
+  }
+  get server(): AttemptLabel | undefined {
+    return this.#carrier.server;
   }
   get pending(): PendingHandshake {
     return this.#carrier.pending;
@@ -200,6 +207,7 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
     }
     this.#state = 'open';
     this.#handshake = handshake;
+    this.#init.history?.onSessionId(handshake.sid);
     this.#watchHeartbeat(atMs, handshake.silenceMsMax);
     this.#traceState(`the session is open over ${this.transport}`);
     const mayUpgrade = (this.#init.transports?.indexOf('websocket') ?? -1) > 0;

@@ -3,6 +3,7 @@
 // that have queued up. The protocol supplies the addresses and the framing.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { UNANSWERED } from '../../../stats/metrics/builtin-metrics.ts';
 import type { BodyReader, ReadExchange } from '../../http/exchange.ts';
 import { traceResponseHead } from '../../http/trace.ts';
@@ -74,6 +75,10 @@ export class HttpChannel implements BodyReader {
     this.#budget = reassemblyBudgetOf(group.clock);
     this.#receiver = new TransportClient(group, init, 'own');
     this.#receive();
+  }
+
+  get server(): AttemptLabel | undefined {
+    return (this.#sender?.hasFailed ? this.#sender : this.#receiver).server;
   }
 
   get pending(): PendingHandshake {

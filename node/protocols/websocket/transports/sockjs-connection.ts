@@ -2,6 +2,7 @@
 // WebSocket that carries the application's messages. An idle listener is only this object, one timer and its WebSocket.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import type { CookieFields } from '../../http/cookies.ts';
 import { formatMessages, isApplicationCode, isGoAway, SockJsFrameReader } from '../codec/sockjs.ts';
 import {
@@ -15,6 +16,7 @@ import {
   type WebSocketConnection,
   type WebSocketConnectionInit,
   type WebSocketListener,
+  withTraceOf,
 } from '../connection.ts';
 import { closeFor, excerptOf, failureFor, heartbeatTimeout, sessionLost, targetFailure } from './failures.ts';
 import type { TransportGroup } from './group.ts';
@@ -57,6 +59,12 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     );
   }
 
+  get protocol(): 'sockjs' {
+    return 'sockjs';
+  }
+  get server(): AttemptLabel | undefined {
+    return (this.#carrier ?? this.#negotiation)?.server;
+  }
   get pending(): PendingHandshake {
     return (this.#carrier ?? (this.#negotiation as SockJsNegotiation)).pending;
   }
@@ -113,7 +121,7 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
     this.#cancelTimers();
     this.#cancelTransportTimeout = setStallTolerantTimeout(clock, negotiation.timeoutMs, () => {
       const description = `${transport} did not open within ${negotiation.timeoutMs} ms; if your client waits longer, set transportTimeout`;
-      this.#failTransport(targetFailure('transport-timeout', this.pending.address, description));
+      this.#failTransport(withTraceOf(this.pending, targetFailure('transport-timeout', this.pending.address, description)));
     });
   }
 

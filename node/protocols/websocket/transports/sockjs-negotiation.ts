@@ -3,6 +3,7 @@
 
 import { randomInt } from 'node:crypto';
 import { parseJson } from '../../../base/json-path.ts';
+import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { createCookieJar } from '../../http/cookies.ts';
 import { describeResponse } from '../../http/request-error.ts';
 import { splitUrl } from '../../http/url.ts';
@@ -53,7 +54,7 @@ export class SockJsNegotiation {
   sessionUrl = '';
   readonly #group: TransportGroup;
   /** Only its last stage is kept after the response, because thousands of users can be waiting for a slow server. */
-  #info: TransportClient | { readonly pending: PendingHandshake };
+  #info: TransportClient | Pick<TransportClient, 'pending' | 'server'>;
   /** The IDs do not come from the run's seed, because two runs must never share a session. */
   readonly #serverId = createServerId(randomInt);
   #baseUrl: string;
@@ -69,6 +70,10 @@ export class SockJsNegotiation {
     this.#info = new TransportClient(group, this.init, 'pooled');
   }
 
+  get server(): AttemptLabel | undefined {
+    return this.#info.server;
+  }
+
   get pending(): PendingHandshake {
     return this.#info.pending;
   }
@@ -79,7 +84,7 @@ export class SockJsNegotiation {
     const client = this.#info as TransportClient;
     return client.send({ name: '/info', method: 'GET', url }, INFO_TIMEOUT_MS).then((failure) => {
       client.destroy();
-      this.#info = { pending: client.pending };
+      this.#info = { pending: client.pending, server: client.server };
       if (failure === null) return this.#readInfo(client);
       if (NO_SERVICE_STATUSES.includes(failure.response?.status))
         return { ...failure, ...notSockJs(this.pending.address, failure.example) };
@@ -108,7 +113,9 @@ export class SockJsNegotiation {
 
   connect(transport: TransportName, listener: WebSocketListener & ChannelListener): WebSocketConnection | HttpChannel {
     const group = this.#group;
-    this.sessionUrl = withPath(this.#baseUrl, `/${this.#serverId}/${createSessionId(randomInt)}`);
+    const sessionId = createSessionId(randomInt);
+    this.init.history?.onSessionId(sessionId);
+    this.sessionUrl = withPath(this.#baseUrl, `/${this.#serverId}/${sessionId}`);
     if (transport === 'websocket')
       return group.websocket({ ...this.init, url: withPath(this.sessionUrl, '/websocket').replace(/^http/i, 'ws') }, listener);
     const format = xhrFormat(this.sessionUrl, transport === 'xhr-streaming' ? 'xhr_streaming' : 'xhr', group.wallNowMs);

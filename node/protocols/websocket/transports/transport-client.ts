@@ -1,5 +1,6 @@
 // Sends the HTTP requests of one user's transport, one at a time, with the user's headers, cookies, certificate and link.
 
+import type { AttemptLabel } from '../../../stats/attempt-rows.ts';
 import { HttpClient } from '../../http/client.ts';
 import { withCookies } from '../../http/cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES } from '../../http/excerpt.ts';
@@ -19,6 +20,7 @@ export const POOL_USERS_MAX = 256;
 const SUCCESS = [[200, 299]] as const;
 
 export class TransportClient {
+  hasFailed = false;
   readonly #group: TransportGroup;
   readonly #init: WebSocketConnectionInit;
   readonly #client: HttpClient;
@@ -42,9 +44,13 @@ export class TransportClient {
     return this.#client.progress;
   }
 
+  get server(): AttemptLabel | undefined {
+    return this.response.route?.labels[0];
+  }
+
   get pending(): PendingHandshake {
     const { address, stage } = requestFields('', this.response);
-    return pendingAt(address, stage !== 'connect');
+    return pendingAt(address, stage !== 'connect', this.response.traceparent);
   }
 
   /** Resolves with null if the request has succeeded. Throws for an invalid URL. */
@@ -62,6 +68,8 @@ export class TransportClient {
     }
     return pending.then((response) => {
       const failure = this.#failureOf(described, response);
+      this.hasFailed = failure !== null && response.ended !== 'interrupted';
+      if (this.hasFailed) this.#init.history?.onRequestFailed(response as HttpExchange);
       const isTraced = response.ended !== 'interrupted' && (reader === null || failure !== null);
       if (trace !== undefined && isTraced) traceResponse(trace, response as HttpExchange);
       return failure;

@@ -1,0 +1,162 @@
+// Remembers the recent past of one WebSocket, SockJS or Socket.IO connection, in case its session becomes an example. A
+// worker holds tens of thousands of listeners, so only the identifiers remain of a successful handshake, and only the
+// time and the size of a message.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { ExampleWriter, HistorySource, SessionHistory } from '../../base/trace/session-history.ts';
+import type { TraceDirection, TraceProtocol } from '../../base/trace/trace.ts';
+import type { HttpExchange } from '../http/exchange.ts';
+import { copyBodyStart, identifyExchange, REQUEST_ID_HEADERS, RequestRecord } from '../http/request-history.ts';
+import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
+import { TRACEPARENT, traceparentIn } from '../http/trace-context.ts';
+import { sessionAddressOf } from '../http/transport/connection-route.ts';
+import type { ConnectionObserver, RejectedHandshake, WebSocketConnection, WebSocketConnectionInit } from './connection.ts';
+
+/** Each message takes 16 bytes in every connection. */
+const MESSAGES_MAX = { listener: 4, other: 16 } as const;
+/** Enough for all transports of a protocol to fail. */
+const EXCHANGES_MAX = 4;
+
+/** A substring would keep the whole response head alive. */
+const detached = (text: string): string => Buffer.from(text).toString();
+
+/** A handshake that is pending or has failed. */
+class HandshakeRecord {
+  readonly #init: WebSocketConnectionInit;
+  rejection: (Omit<RejectedHandshake, 'body'> & { readonly atMs: number; readonly body: Uint8Array | undefined }) | null = null;
+  readonly #connection: WebSocketConnection;
+  readonly #startMs: number;
+
+  constructor(init: WebSocketConnectionInit, connection: WebSocketConnection, startMs: number) {
+    this.#init = init;
+    this.#connection = connection;
+    this.#startMs = startMs;
+  }
+
+  identify(writer: ExampleWriter): void {
+    const { pending, server } = this.#connection;
+    const headers = [...requestHeaders(this.#init.headers), ...responseHeaders(this.rejection?.headers ?? {})];
+    identifyExchange(writer, pending.stage === 'upgrade' ? headers : []);
+    writer.address(sessionAddressOf(this.#init.url, server));
+  }
+
+  writeEvents(writer: ExampleWriter): void {
+    const message = { kind: 'message', protocol: 'websocket' } as const;
+    const { url, headers: fields } = this.#init;
+    writer.traceAt(this.#startMs)({ ...message, direction: 'sent', summary: `GET ${url}`, headers: requestHeaders(fields) });
+    if (this.rejection === null) return;
+    const { atMs, status, headers, body } = this.rejection;
+    const response = { summary: statusLine('1.1', status), peer: url, headers: responseHeaders(headers), body };
+    writer.traceAt(atMs)({ ...message, direction: 'received', ...response, timingsMs: { total: atMs - this.#startMs } });
+  }
+}
+
+export class SocketHistory implements HistorySource, ConnectionObserver {
+  connection: WebSocketConnection | null = null;
+  readonly #url: string;
+  readonly #startMs: number;
+  #openMs = Number.NaN;
+  /** The handshakes and the requests of HTTP transports that have not succeeded. */
+  #exchanges: (HandshakeRecord | RequestRecord)[] | null = null;
+  #traceparent: string | undefined;
+  #requestId: string | undefined;
+  #sessionId: string | undefined;
+  /** A ring with two numbers for each message: its time, and its size, which for a sent message is stored as -1 - size. */
+  readonly #messages: number[];
+  /** Null unless the scenario asks for bodies. */
+  readonly #bodies: Uint8Array[] | null;
+  #count = 0;
+
+  private constructor(url: string, startMs: number, messagesMax: number, keepsBodies: boolean) {
+    this.#url = url;
+    this.#startMs = startMs;
+    this.#messages = new Array<number>(2 * messagesMax).fill(Number.NaN);
+    this.#bodies = keepsBodies ? [] : null;
+  }
+
+  /** Returns undefined if the session keeps no history. */
+  static start(session: SessionHistory, url: string, startMs: number, role: keyof typeof MESSAGES_MAX): SocketHistory | undefined {
+    if (session.addHistory === undefined) return undefined;
+    const history = new SocketHistory(url, startMs, MESSAGES_MAX[role], session.keepsBodies === true);
+    session.addHistory(history);
+    return history;
+  }
+
+  onHandshake(init: WebSocketConnectionInit, connection: WebSocketConnection, atMs: number): void {
+    this.#addExchange(new HandshakeRecord(init, connection, atMs));
+  }
+
+  onRejected({ status, headers, body }: RejectedHandshake, atMs: number): void {
+    const handshake = this.#exchanges?.findLast((exchange) => exchange instanceof HandshakeRecord);
+    if (handshake !== undefined) handshake.rejection = { status, headers, atMs, body: this.#bodies ? copyBodyStart(body) : undefined };
+  }
+
+  onUpgraded({ headers: sent }: WebSocketConnectionInit, received: IncomingHttpHeaders): void {
+    this.#exchanges = null;
+    this.#traceparent = traceparentIn(sent);
+    const name = REQUEST_ID_HEADERS.find((known) => sent.includes(known) || known in received);
+    this.#requestId = name && detached(String(received[name] ?? sent[sent.indexOf(name) + 1]));
+  }
+
+  onRequestFailed(exchange: HttpExchange): void {
+    // The secrets of a transport's messages cannot be masked inside its framing.
+    this.#addExchange(new RequestRecord().copy(exchange, this.#bodies !== null && exchange.request.body === undefined));
+  }
+
+  onSessionId(sessionId: string): void {
+    this.#sessionId = sessionId;
+  }
+
+  /** Forgets the transports that failed, because a later error is not about them. */
+  onOpen(atMs: number): void {
+    this.#openMs = atMs;
+    this.#exchanges = null;
+  }
+
+  addMessage(direction: TraceDirection, data: string | Buffer, atMs: number): void {
+    const slot = this.#count++ % (this.#messages.length / 2);
+    this.#messages[2 * slot] = atMs;
+    this.#messages[2 * slot + 1] = direction === 'sent' ? -1 - Buffer.byteLength(data) : data.length;
+    if (this.#bodies !== null) this.#bodies[slot] = copyBodyStart(data);
+  }
+
+  #addExchange(exchange: HandshakeRecord | RequestRecord): void {
+    this.#exchanges = [...(this.#exchanges ?? []), exchange].slice(-EXCHANGES_MAX);
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    if (this.connection === null) return;
+    const { transport, protocol = 'websocket' } = this.connection;
+    this.#identify(writer, this.connection);
+    for (const exchange of this.#exchanges ?? []) exchange.writeEvents(writer);
+    if (Number.isNaN(this.#openMs)) return;
+    const summary = transport === undefined ? statusLine('1.1', 101) : `open (now over ${transport})`;
+    const timingsMs = { total: Math.max(0, this.#openMs - this.#startMs) };
+    writer.traceAt(this.#startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${this.#url}` });
+    writer.traceAt(this.#openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: this.#url, timingsMs });
+    this.#writeMessages(writer, protocol);
+  }
+
+  #identify(writer: ExampleWriter, { server, pending }: WebSocketConnection): void {
+    const subject = this.#exchanges?.at(-1);
+    if (subject === undefined) {
+      // Over HTTP, the request that is waiting for messages stands for the connection.
+      const traceparent = pending.traceparent ?? this.#traceparent ?? '';
+      identifyExchange(writer, requestHeaders([TRACEPARENT, traceparent, REQUEST_ID_HEADERS[0], this.#requestId ?? '']));
+      writer.address(sessionAddressOf(this.#url, server));
+    } else subject.identify(writer);
+    if (this.#sessionId !== undefined) writer.identify('sessionId', this.#sessionId);
+  }
+
+  #writeMessages(writer: ExampleWriter, protocol: TraceProtocol): void {
+    const slots = this.#messages.length / 2;
+    const first = Math.max(0, this.#count - slots);
+    writer.omit(first);
+    for (let index = first; index < this.#count; index++) {
+      const slot = index % slots;
+      const [atMs = 0, size = 0] = this.#messages.slice(2 * slot);
+      const [direction, bodyBytes] = size < 0 ? (['sent', -1 - size] as const) : (['received', size] as const);
+      writer.traceAt(atMs)({ kind: 'message', protocol, direction, summary: 'message', body: this.#bodies?.[slot], bodyBytes });
+    }
+  }
+}
