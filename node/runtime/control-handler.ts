@@ -14,6 +14,7 @@ import type { FaultableGroup } from '../plan/client-fault.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
 import type { LocationLatency } from '../results/aggregate/locations.ts';
 import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
+import type { StoredExamples } from '../stats/examples/example-file.ts';
 import { type ControlRequest, type ControlResponse, nodeLeaving } from './control.ts';
 import type { RuntimeClock } from './dependencies.ts';
 import type { EventNote } from './event-notes.ts';
@@ -205,6 +206,7 @@ export interface ControlContext {
   /** Forwards a request to another node. */
   readonly forward: (peer: NodeId, request: ControlRequest) => Promise<Result<ControlResponse>>;
   readonly status: () => StatusView;
+  readonly examples: () => StoredExamples;
   readonly statistics: {
     report(): RunReport | null;
     timeline(fromMs?: number): Promise<TimelineResponse | null>;
@@ -305,6 +307,13 @@ export async function handleControlRequest(request: ControlRequest, context: Con
         const timeline = await context.statistics.timeline(request.fromMs);
         return timeline === null ? errorResponse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
       });
+    case 'examples': {
+      const respondLocally = (): ControlResponse => ({ ok: true, value: context.examples() });
+      // A voter has a copy, which spares the coordinator's connection megabytes.
+      return context.state.chain.voters.has(context.state.config.self)
+        ? respondLocally()
+        : forwardToCoordinator(request, context, respondLocally);
+    }
     case 'follow':
       return finalReport(context);
     case 'members':

@@ -11,7 +11,7 @@ import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { RuntimeMesh } from './dependencies.ts';
 
-export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow'] as const;
+export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log', 'members', 'location', 'follow', 'examples'] as const;
 export interface ControlRequest {
   readonly ask: (typeof CONTROL_REQUEST_TYPES)[number];
   /** For `order`: the encoded signed command, in base64. */
@@ -33,8 +33,8 @@ export interface ControlServer {
   close(): Promise<void>;
 }
 
-/** A signed command is at most about 30 kB, and the status of 1,000 nodes about 300 kB. */
-const LINE_BYTES_MAX = 4 * 1024 * 1024;
+/** A signed command is at most about 30 kB, the status of 1,000 nodes about 300 kB, and the examples of a run 4.8 MB. */
+const LINE_BYTES_MAX = 5_000_000;
 const CONNECTIONS_MAX = 32;
 const RESPONSE_MS_MAX = 10_000;
 /** Kernels limit socket paths to about 104 bytes. */

@@ -36,6 +36,8 @@ const ATTEMPTS_MAX = 3;
 const FETCH_MS_MAX = SERVE_REPORT_MS_MAX - 5000;
 /** The operator waits for the summary meanwhile, so windows that are safe in an artifact store get less time. */
 const STORED_WINDOWS_MS_MAX = 20_000;
+/** The windows wait for the examples, which are usually less than 1 MB when compressed. */
+const EXAMPLES_MS_MAX = 10_000;
 /** An optional file is abandoned if it would not arrive in time even at this multiple of the rate so far. */
 const RATE_TOLERANCE_FACTOR = 3;
 const RATE_SAMPLE_MS_MIN = 3000;
@@ -158,6 +160,10 @@ export async function fetchReportFiles(init: FetchInit): Promise<boolean> {
   ]);
   if (hasAnalysis) takeChartsFromAnalysis(folder);
   else await Promise.all([RUN_FILES.timeline, RUN_FILES.heat].map((file) => fetchFile(init, file, requiredLimit)));
+  await fetchFile(init, RUN_FILES.examples, {
+    ...requiredLimit,
+    untilMs: Math.min(requiredLimit.untilMs, clock.nowMs() + EXAMPLES_MS_MAX),
+  });
   if (hasWindows) return true;
   if (!(await fetchFile(init, RUN_FILES.windows, optionalLimit))) return false;
   rmSync(join(folder, RUN_FILES.fetchedAnalysis), { force: true });

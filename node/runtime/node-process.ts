@@ -21,8 +21,9 @@ import { ActivityRelay, activityBatchMs } from './activity-relay.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest, requestOverMesh } from './control.ts';
 import { buildNodeStatus, handleControlRequest, type StatusView } from './control-handler.ts';
-import type { RuntimeLogFields } from './dependencies.ts';
+import type { MeshProtocol, RuntimeLogFields } from './dependencies.ts';
 import { noteInContext } from './event-notes.ts';
+import { NodeExamples } from './examples/node-examples.ts';
 import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
 import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
 import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
@@ -78,6 +79,7 @@ class RunningNode {
   readonly #statistics: NodeStatistics;
   readonly #delivery: NodeDelivery;
   readonly #faultScheduler: NodeFaultScheduler;
+  readonly #examples: NodeExamples;
   readonly #health;
   readonly #windows;
   readonly #inbound;
@@ -171,8 +173,23 @@ class RunningNode {
       },
       emit: (event) => this.#push(event),
     });
-    this.#statistics = new NodeStatistics({
+    this.#examples = new NodeExamples({ ...init, state: this.#state, count: (name) => this.#count(name) });
+    this.#statistics = this.#createStatistics();
+    this.#reportCopier = new ReportCopier(init, this.#state, this.#statistics);
+    this.#delivery = this.#createDelivery();
+    this.#artifacts = createNodeArtifacts(init, note);
+    this.#faultScheduler = this.#createFaultScheduler();
+    init.runFolder.onFailure((message) => this.#push({ type: 'storage-failed', message }));
+    init.runFolder.appendEntries(init.restored.entries);
+    if (init.restored.entries.length > 0) this.#examples.restore();
+    if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onInternalError(error));
+  }
+
+  #createStatistics(): NodeStatistics {
+    const init = this.#init;
+    return new NodeStatistics({
       ...init,
+      writeExamples: () => this.#examples.writeFinal(),
       state: this.#state,
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
@@ -184,13 +201,6 @@ class RunningNode {
       emit: (event) => this.#push(event),
       onInternalError: (error) => this.#onInternalError(error),
     });
-    this.#reportCopier = new ReportCopier(init, this.#state, this.#statistics);
-    this.#delivery = this.#createDelivery();
-    this.#artifacts = createNodeArtifacts(init, note);
-    this.#faultScheduler = this.#createFaultScheduler();
-    init.runFolder.onFailure((message) => this.#push({ type: 'storage-failed', message }));
-    init.runFolder.appendEntries(init.restored.entries);
-    if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onInternalError(error));
   }
 
   #createFaultScheduler(): NodeFaultScheduler {
@@ -392,6 +402,7 @@ class RunningNode {
         }
       },
       onActivity: (report) => this.#activity?.fromWorker(report),
+      onExamples: (examples) => this.#examples.fromWorker(examples),
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
@@ -417,6 +428,7 @@ class RunningNode {
   #onReport(report: NodeReportEvent): void {
     this.#note(noteInContext(this.#state, report), report);
     for (const listener of this.#reportListeners) listener(report);
+    if (report.event === 'phase' && report.phase === 'draining') void this.#examples.send();
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
     if (report.event === 'phase' && report.phase === 'sealed') this.#reportCopier.onSealed();
   }
@@ -426,7 +438,8 @@ class RunningNode {
     if (exit !== null) this.#end(exit);
   }
 
-  async #onRequest(from: NodeId, protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
+  async #onRequest(from: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Uint8Array> {
+    if (protocol === 'examples') return this.#examples.respond(from, bytes);
     if (protocol === 'blob') return this.#blobs.serve(from, bytes);
     const text = new TextDecoder().decode(bytes);
     const request = parseControlRequest(text);
@@ -449,6 +462,7 @@ class RunningNode {
       isReportStored: this.#init.runFolder.isClosed(),
       forward: (peer, forwardedRequest) => requestOverMesh(this.#init.mesh, peer, forwardedRequest),
       status: () => this.#status(),
+      examples: () => ({ examples: this.#examples.examples, flaw: null }),
       statistics: this.#statistics,
       log: () => this.#init.log.tail(),
       submitCommand: (command) => this.#push({ type: 'order', order: command }),
@@ -536,6 +550,7 @@ class RunningNode {
       () => writeLocalReport(exit, { state: this.#state, statistics: this.#statistics, store, isSignaled: this.#isSignaled }),
       () => this.#statistics.close(),
       () => this.#outputs?.finish(),
+      () => this.#examples.close(),
       () => runFolder.close(),
     ];
     // The mesh stays up meanwhile, because a connection shows that a node is still working.

@@ -11,8 +11,8 @@ import type { RuntimeClock } from './dependencies.ts';
 import { RUN_FILES } from './run-folder.ts';
 import { wait } from './runtime-clock.ts';
 
-const { facts, servedAnalysis, timeline, heat, windows, checkpoint } = RUN_FILES;
-const SERVED_FILES: ReadonlySet<unknown> = new Set([facts, servedAnalysis, timeline, heat, windows, checkpoint]);
+const { facts, servedAnalysis, timeline, heat, windows, checkpoint, examples } = RUN_FILES;
+const SERVED_FILES: ReadonlySet<unknown> = new Set([facts, servedAnalysis, timeline, heat, windows, checkpoint, examples]);
 
 /** Before compression. A compressed part then usually fits the first flow-control window of a stream. */
 export const PART_BYTES = 512 * 1024;

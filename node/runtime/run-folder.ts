@@ -38,6 +38,9 @@ export const RUN_FILES = {
   timeline: 'timeline.json',
   /** Latency bands over time, one row per timeline point, for the console's heat maps. */
   heat: 'heat.json',
+  examples: 'examples.json',
+  /** A voter's examples until the report is written. Like the local checkpoint, they stay out of the artifact store. */
+  localExamples: 'examples.local',
   entries: 'entries.jsonl',
   /** The command that started the run. */
   started: 'started.json',
@@ -152,8 +155,9 @@ export function writeSummaryTo(path: string, summary: unknown, text: string): vo
 
 /** Deletes what was computed from the folder's windows, before more complete results replace it. */
 export function removeResults(path: string): void {
-  const { summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint } = RUN_FILES;
-  for (const name of [summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint]) rmSync(join(path, name), { force: true });
+  const { summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint, examples } = RUN_FILES;
+  for (const name of [summary, summaryText, facts, timeline, heat, checkpoint, localCheckpoint, examples])
+    rmSync(join(path, name), { force: true });
 }
 
 export function openRunFolder(path: string): RunFolder {

@@ -17,8 +17,9 @@ import { err } from '../../adapters/terminal.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
-import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
+import { RUN_FILES, replaceFile, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { COMMITTEE_LOST } from '../../runtime/surviving-report.ts';
+import { formatExamples } from '../../stats/examples/example-file.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import type { ManagedNodes } from '../run/drive-run.ts';
@@ -180,10 +181,11 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       const stored = await openRun(flags.artifacts, { ...flags, run: record.runId });
       if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${reportCommand}`);
       err(`${reason}; the report is from the artifact store: ${reportCommand}`);
-      const { summary } = stored.value;
+      const { summary, examples } = stored.value;
       // This node wrote them without any measurements, so a report made from them would contradict the stored one.
       for (const name of [RUN_FILES.facts, RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat])
         rmSync(join(runFolder, name), { force: true });
+      if (examples.examples.length > 0) replaceFile(join(runFolder, RUN_FILES.examples), formatExamples(examples.examples), 0o600);
       writeSummaryTo(runFolder, summary, summaryText(summary));
       return { exit: summary.verdict.exit, message: reason, summary };
     },

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { redactStrings } from '../../base/redactor.ts';
 import type { Manifest } from '../../core/messages.ts';
-import { analyzeRun } from '../../results/analysis/analyze.ts';
+import { analyzeRun, exampleFieldsOf } from '../../results/analysis/analyze.ts';
 import type { Analysis, Marker, MetricSourceData } from '../../results/schemas/analysis-types.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { createRunRedactor } from '../../results/summary/secrets.ts';
@@ -14,6 +14,7 @@ import type { AggregatedRun } from '../../runtime/statistics/collector.ts';
 import { timesOf } from './rebuild-report.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { readJson } from './run-metadata.ts';
+import { examplesOf } from './stored-run.ts';
 import { windowReadings } from './window-readings.ts';
 
 export async function analyzeAggregatedRun({ fold, facts, summary, secrets, folder }: AggregatedRun): Promise<Analysis> {
@@ -52,6 +53,7 @@ export function readFetchedReport(folder: string, runFolder = folder): FetchedRe
     summary,
     analysis: (sources = [], annotations = []) => ({
       ...fetched,
+      ...exampleFieldsOf(examplesOf(runFolder)),
       summary: redactStrings(summary, redact),
       changes: fetched.changes.map((change) => ({ ...change, what: redact(change.what) })),
       markers: [...fetched.markers, ...annotations, ...sources.flatMap(({ markers }) => markers)].sort(

@@ -22,15 +22,18 @@ import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
 import { targetAddresses } from '../../results/summary/target-addresses.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import { operatorFolderOf, reportLocationLines } from '../control/report-location.ts';
 import { type AggregateRunOptions, aggregateRun } from './aggregate-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
 import { readStartRecord } from './start-record.ts';
+import { examplesOf } from './stored-run.ts';
 import { withStoredVerdict } from './stored-verdict.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
   readonly unreadableWindows: number;
+  readonly examples: StoredExamples;
 }
 
 /** Upper limit on the time that an endpoint takes to leave, beyond the plan's graceful stop. */
@@ -218,6 +221,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
     unreadableWindows: flaws.unreadable,
     ...timesOf(facts, summary, aggregated),
     types: facts.types,
+    examples: examplesOf(folder),
     secrets,
     // Without the record of the command, the secrets that a hostname may contain are unknown.
     ...(manifest === null || readStartRecord(folder) === null ? {} : { targets: targetAddresses(manifest.targets, secrets) }),

@@ -14,7 +14,7 @@ import { readFetchedReport } from './coordinator-analysis.ts';
 import { rebuildReport } from './rebuild-report.ts';
 import { secretsOf } from './reproduction.ts';
 import { openSources } from './sources.ts';
-import { lostRunFolder, storedReportFolder } from './stored-run.ts';
+import { examplesOf, lostRunFolder, storedReportFolder } from './stored-run.ts';
 
 export interface ReportHtml {
   readonly runId: string;
@@ -37,6 +37,6 @@ export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> 
   const readings = await sources.value.pull({ folder: location, summary, t0SwarmMs, watched });
   const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
   // Only the run folder records the variables, even if the report comes from a node's folder inside it.
-  const analysis = analyzeRun({ ...rebuilt.value, requests, secrets: secretsOf(folder) }, details, readings);
+  const analysis = analyzeRun({ ...rebuilt.value, requests, secrets: secretsOf(folder), examples: examplesOf(folder) }, details, readings);
   return ok({ runId: summary.run.runId, html: reportPage(analysis) });
 }

@@ -18,6 +18,7 @@ import { artifactsSummary } from '../../results/artifacts/manifest.ts';
 import { auditRunArtifacts } from '../../results/artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';
 import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import { readExampleFiles } from '../../runtime/examples/read-examples.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { readWindowFile } from '../../runtime/statistics/window-file.ts';
@@ -41,6 +42,9 @@ const COMMON_FILES = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
 const isCommon = isSource(...COMMON_FILES);
 const isSummary = isSource(RUN_FILES.summary);
 const isInjections = isSource(RUN_FILES.injections);
+const isExamples = isSource(RUN_FILES.examples);
+/** If a run loses its committee, every node uploads up to 5 MB of examples. */
+const EXAMPLE_NODES_MAX = 16;
 
 /** An undefined `runId` selects the only run in the store. */
 export async function reportFromStore(
@@ -104,11 +108,23 @@ async function rebuild(
   const names = new Map(summary.nodes.filter(({ isScout }) => isScout !== true).map(({ node, name }) => [node, name]));
   const audit = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
   if (!audit.ok) return audit;
+  const exampleNodes = exampleNodesOf(summary);
+  const exampleFiles = await fetchAll((source, node) => isExamples(source) && exampleNodes.includes(node));
+  const examples = exampleFiles.ok
+    ? readExampleFiles(exampleFiles.value.files.map(({ path }) => path))
+    : { examples: [], flaw: `the examples could not be fetched: ${exampleFiles.problems[0]?.message}` };
   const storeFiles = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
   return ok({
     ...rebuilt.value,
+    examples,
     summary: { ...withArtifacts(summary, artifactsSummary(store.address, audit.value, names)), files: storeFiles },
   });
+}
+
+/** Returns the nodes whose examples are read. The committee is first, because it has those of the whole swarm. */
+function exampleNodesOf({ nodes }: RebuiltReport['summary']): string[] {
+  const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
+  return [...new Set([...committee, ...nodes])].slice(0, EXAMPLE_NODES_MAX).map(({ node }) => node);
 }
 
 function chooseRun(address: string, runs: readonly string[], requestedRunId: string | undefined): Result<string> {

@@ -10,8 +10,10 @@ import { isProcessAlive } from '../../base/programs/process-status.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { socketPathOf } from '../../runtime/control.ts';
+import { exampleFilesIn, readExampleFiles } from '../../runtime/examples/read-examples.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
+import type { StoredExamples } from '../../stats/examples/example-file.ts';
 
 const REPORT_FOLDER = 'report';
 
@@ -128,4 +130,15 @@ export function storedTimeline(folder: string, name = folder): Result<LiveTimeli
   } catch (error) {
     return fail({ code: 'QUILT_NO_TIMELINE', message: `cannot read the timeline of ${name}: ${(error as Error).message}`, hint });
   }
+}
+
+/** Returns the examples of the swarm's report. During a run, or if it has no such report, it merges those of its nodes. */
+export function examplesOf(folder: string): StoredExamples {
+  const final = storedReportFolder(folder, RUN_FILES.examples);
+  const isFinal = final !== null && coversWholeSwarm(folder, final);
+  const files = (isFinal ? [final] : [folder, join(folder, REPORT_FOLDER), ...nodeReportFolders(folder)]).flatMap(exampleFilesIn);
+  const isMissing = files.length === 0 && storedReport(folder)?.summary.errors?.causes?.some(({ exampleId }) => exampleId !== undefined);
+  return isMissing
+    ? { examples: [], flaw: `this copy of the run lacks ${RUN_FILES.examples}, so no examples are shown` }
+    : readExampleFiles(files);
 }

@@ -81,6 +81,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   }
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows were loaded from a checkpoint; use --raw to read them again`);
   for (const { text } of describeDataProblems(rebuilt.value)) err(text);
+  if (rebuilt.value.examples.flaw !== null) err(rebuilt.value.examples.flaw);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
   else printSummary(summary, flags);
   const runFolder = isStoreAddress(location) ? null : location;

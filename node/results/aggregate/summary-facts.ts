@@ -6,6 +6,7 @@ import type { Injection, StopBreach } from '../../core/fault-injection.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
 import type { StreamPolicies } from '../../stats/delivery-account.ts';
+import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
@@ -107,6 +108,7 @@ export interface SummaryFacts {
   readonly meetingsLeft?: string;
   /** Why the teardown of the scenario or of a group failed or did not finish. */
   readonly teardownProblem?: string;
+  readonly causeExamples?: readonly CauseExample[];
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
   readonly injections?: readonly Injection[];

@@ -3,6 +3,7 @@
 // clock.
 
 import { redactStrings } from '../../base/redactor.ts';
+import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
@@ -28,6 +29,7 @@ export interface AnalyzedRun extends RunForAnalysis {
   readonly types: readonly TypeMetrics[];
   readonly requests?: RequestMedians | undefined;
   readonly reproduction: Reproduction;
+  readonly examples?: StoredExamples;
   /** Values that the analysis must not show. */
   readonly secrets: readonly string[];
   /** Used if the summary has no targets, as in runs of older versions. */
@@ -77,6 +79,11 @@ function distributionsOf({ summary, aggregate }: RunForAnalysis): PercentileDist
 const withTargets = ({ summary, targets }: AnalyzedRun): Summary =>
   targets === undefined ? summary : { ...summary, run: { targets, ...summary.run } };
 
+export const exampleFieldsOf = ({ examples, flaw }: StoredExamples): Pick<Analysis, 'examples' | 'examplesFlaw'> => ({
+  ...(examples.length > 0 && { examples }),
+  ...(flaw !== null && { examplesFlaw: flaw }),
+});
+
 export function analyzeRun(
   run: AnalyzedRun,
   details: WindowDetails,
@@ -108,5 +115,6 @@ export function analyzeRun(
     tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),
     generator: generatorSeriesOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
     reproduction: run.reproduction,
+    ...(run.examples && exampleFieldsOf(run.examples)),
   };
 }

@@ -2,6 +2,7 @@
 // analysis is not part of the console API, so the schemas here have no names in the OpenAPI document.
 
 import { z } from 'zod';
+import type { Example } from '../../stats/examples/example-types.ts';
 import { POOR_SCORE_BELOW } from '../../stats/session-rows.ts';
 import { count, flag, labels, ms, nullable, numbers, numeric, rows, text, texts } from './builders.ts';
 import { allowAdditionalProperties, compactNullables, type Json, removeSafeIntegerLimits } from './json-schema.ts';
@@ -61,6 +62,9 @@ const meetingsSchema = z.strictObject({
   }),
 });
 
+/** Names only the ID, because stats/examples/example-file.ts validates examples. */
+const exampleSchema = z.looseObject({ id: text('ID of the example, unique in the run.') }) as z.ZodType as z.ZodType<Example>;
+
 export const analysisSchema = z.strictObject({
   analysisVersion: z.literal(1),
   summary: summarySchema,
@@ -102,6 +106,8 @@ export const analysisSchema = z.strictObject({
     })
     .describe('Error counts in descending order. Rows without errors are omitted.'),
   meetings: meetingsSchema,
+  examples: z.array(exampleSchema).describe('Example sessions, as in examples.json. Absent if the run has none.').optional(),
+  examplesFlaw: text('Why example sessions are missing. Absent if none are.').optional(),
   tainted: rows('Periods in which at least one node was too busy to measure accurately.', {
     ...spanFields,
     windows: count('Tainted windows, summed over nodes.'),

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { ERROR_STAGES } from '../../base/error-fields.ts';
+import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 import { ATTEMPT_UNITS, DIMENSIONS } from '../../stats/attempt-rows.ts';
 import { count, flag, labels, ms, named, nullable, numeric, rows, text, texts } from './builders.ts';
 import { metricUnitSchema, metricValuesSchema } from './metrics.ts';
@@ -28,6 +29,11 @@ export const errorsSummarySchema = named(
       cause: text('Error cause.'),
       count: count('Number of occurrences.'),
       example: text('Message of one occurrence.'),
+      exampleId: text('ID of an example session with this cause, for `quilt-swarm examples`.').optional(),
+      identifier: z
+        .strictObject({ kind: z.enum(IDENTIFIER_KINDS).describe('Kind of the identifier.'), value: text('The identifier.') })
+        .describe("An identifier of that session to search for in the target's logs.")
+        .optional(),
       fields: z
         .strictObject({
           stage: z.enum(ERROR_STAGES).describe('The step that the client was waiting for.').optional(),

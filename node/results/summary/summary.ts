@@ -187,14 +187,17 @@ const sortedErrors = (aggregate: Aggregate): Summary['errors']['causes'] =>
       right.count - left.count || (`${left.side} ${left.group} ${left.cause}` < `${right.side} ${right.group} ${right.cause}` ? -1 : 1),
   );
 
-function errorsSummary(aggregate: Aggregate, { nodes }: SummaryFacts): Summary['errors'] {
+function errorsSummary(aggregate: Aggregate, { nodes, causeExamples = [] }: SummaryFacts): Summary['errors'] {
   const causes = sortedErrors(aggregate);
   const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
   const commonFactors = commonFactorsOf(aggregate.attempts, nodes);
   return {
     targetTotal: total('target'),
     generatorTotal: total('generator'),
-    causes: causes.slice(0, CAUSES_SHOWN),
+    causes: causes.slice(0, CAUSES_SHOWN).map((error) => ({
+      ...error,
+      ...causeExamples.find(({ side, group, cause }) => side === error.side && group === error.group && cause === error.cause),
+    })),
     ...(commonFactors.length > 0 && { commonFactors }),
   };
 }

@@ -138,6 +138,7 @@ export interface EvaluationRequest extends EvaluationInput, Pick<RunFactsInit, '
   /** Description of the meetings that were not torn down. */
   readonly meetingsLeft?: string | undefined;
   readonly teardownProblem?: string | null;
+  readonly causeExamples?: SummaryFacts['causeExamples'];
 }
 
 export interface RunEvaluation {
@@ -409,6 +410,7 @@ export class Collector {
     const facts = {
       ...summaryFacts({ state, run, aggregate, ...endFacts, missing: gaps, notes, lostAtMs, silentVoters }),
       ...(soleReporter !== undefined && { soleReporter }),
+      ...(request.causeExamples?.[0] && { causeExamples: request.causeExamples }),
       ...(meetingsLeft && { meetingsLeft }),
       ...(teardownProblem && { teardownProblem }),
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),

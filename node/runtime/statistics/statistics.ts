@@ -19,6 +19,7 @@ import type { RunOutputTypes } from '../../results/outputs/output.ts';
 import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { ArtifactsSummary, Summary } from '../../results/schemas/summary-types.ts';
 import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import type { CauseExample } from '../../stats/examples/cause-examples.ts';
 import type { Leftovers } from '../leftovers.ts';
 import type { LoadedRun } from '../load-run.ts';
 import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
@@ -46,6 +47,8 @@ export interface StatisticsInit
   /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly uploadMsMax: number;
+  /** Stores the examples of a report that is about to be written. */
+  readonly writeExamples?: () => Promise<readonly CauseExample[]>;
   /** What the run has left on the target. */
   readonly leftovers?: Leftovers;
   /** The `--out` files. `close` closes them. */
@@ -295,7 +298,8 @@ export class NodeStatistics {
       silentVoters: silentVotersOf(this.#init.state),
       ...this.#init.leftovers?.describe(),
     };
-    const pendingReport = link.call('evaluateRun', request).then(({ report, saved }) => {
+    const evaluate = (causeExamples: readonly CauseExample[] = []) => link.call('evaluateRun', { ...request, causeExamples });
+    const pendingReport = (this.#init.writeExamples?.().then(evaluate) ?? evaluate()).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
       return report;
     });

@@ -11,6 +11,7 @@ import type { Claim } from '../../core/messages.ts';
 import { UNKNOWN_PROGRESS } from '../../plan/checkpoint.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Hook, MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
+import type { Example } from '../../stats/examples/example-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
@@ -36,6 +37,7 @@ export interface WorkerPoolInit {
   readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
   readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
   readonly onActivity?: (report: Uint8Array) => void;
+  readonly onExamples?: (examples: readonly Example[]) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
 }
@@ -388,6 +390,8 @@ class Pool implements WorkerPool {
       }
       case 'activity':
         return this.#init.onActivity?.(message.report);
+      case 'examples':
+        return this.#init.onExamples?.(message.examples);
       case 'abort-wanted':
         return this.#init.onAbortWanted(message.message);
       case 'note':

@@ -14,8 +14,24 @@ export const EXAMPLES_MAX = PLAIN_EXAMPLES_MAX + MEDIA_EXAMPLES_MAX;
 export const EXAMPLES_PER_SUBJECT = { error: 3, quality: 3, healthy: 1, slow: 2 } as const;
 const KINDS = Object.keys(EXAMPLES_PER_SUBJECT);
 
+/** What decides whether an example is kept. Of its media, only their presence matters. */
+export interface ExampleHead extends Pick<Example, 'id' | 'reason' | 'group' | 'startedAtUnixMs' | 'atMs'> {
+  readonly audio?: unknown;
+  readonly picture?: unknown;
+}
+
+export const headOf = ({ id, reason, group, startedAtUnixMs, atMs, audio, picture }: Example): ExampleHead => ({
+  id,
+  reason: reason.kind === 'error' ? { ...reason, text: '' } : reason,
+  group,
+  startedAtUnixMs,
+  atMs,
+  audio: audio && true,
+  picture: picture && true,
+});
+
 export const jsonBytes = (data: unknown): number => Buffer.byteLength(JSON.stringify(data));
-const hasMedia = ({ audio, picture }: Example): boolean => audio !== undefined || picture !== undefined;
+const hasMedia = ({ audio, picture }: ExampleHead): boolean => audio !== undefined || picture !== undefined;
 const isWithinLimit = (example: Example): boolean =>
   jsonBytes(example) <= (hasMedia(example) ? MEDIA_EXAMPLE_BYTES_MAX : EXAMPLE_BYTES_MAX);
 
@@ -27,13 +43,13 @@ export function subjectOf(reason: ExampleReason): string {
 }
 
 /** Lower is better. Of errors, the earliest are kept, so a run in which everything fails soon stops sending any. */
-function sortKeyOf({ reason, startedAtUnixMs, atMs }: Example): number {
+function sortKeyOf({ reason, startedAtUnixMs, atMs }: ExampleHead): number {
   if (reason.kind === 'slow') return -reason.durationMs;
   return reason.kind === 'quality' ? reason.score : startedAtUnixMs + atMs;
 }
 
 const compareText = (left: string, right: string): number => Number(left > right) - Number(left < right);
-const compareExamples = (left: Example, right: Example): number =>
+const compareExamples = (left: ExampleHead, right: ExampleHead): number =>
   compareText(left.group, right.group) ||
   KINDS.indexOf(left.reason.kind) - KINDS.indexOf(right.reason.kind) ||
   Number('isTraced' in right.reason) - Number('isTraced' in left.reason) ||
@@ -48,7 +64,7 @@ const interleave = <T>(lists: Iterable<readonly T[]>): T[] =>
     .map(({ item }) => item);
 
 /** More examples can only move an example back in this order, so one that was dropped is never needed again. */
-function byPriority(examples: readonly Example[]): Example[] {
+function byPriority<T extends ExampleHead>(examples: readonly T[]): T[] {
   const subjects = [...Map.groupBy(examples.toSorted(compareExamples), ({ group, reason }) => `${subjectOf(reason)}\n${group}`)];
   const best = subjects.map(([, same]) => same[0]!);
   const others = subjects
@@ -56,6 +72,13 @@ function byPriority(examples: readonly Example[]): Example[] {
     .map(([, same]) => same.slice(1, EXAMPLES_PER_SUBJECT[same[0]!.reason.kind]));
   return [...interleave(Map.groupBy(best, ({ group }) => group).values()), ...interleave(others)];
 }
+
+/** Returns those that a sample keeps. */
+export const selectExamples = <T extends ExampleHead>(all: readonly T[]): T[] =>
+  [
+    ...byPriority(all.filter((example) => !hasMedia(example))).slice(0, PLAIN_EXAMPLES_MAX),
+    ...byPriority(all.filter(hasMedia)).slice(0, MEDIA_EXAMPLES_MAX),
+  ].sort(compareExamples);
 
 export class ExampleSet {
   #examples: readonly Example[] = [];
@@ -75,10 +98,7 @@ export class ExampleSet {
     for (const { id } of this.#examples) offered.delete(id);
     if (offered.size === 0) return [];
     const all = [...this.#examples, ...offered.values().filter(isWithinLimit)];
-    this.#examples = [
-      ...byPriority(all.filter((example) => !hasMedia(example))).slice(0, PLAIN_EXAMPLES_MAX),
-      ...byPriority(all.filter(hasMedia)).slice(0, MEDIA_EXAMPLES_MAX),
-    ].sort(compareExamples);
+    this.#examples = selectExamples(all);
     return this.#examples.filter(({ id }) => offered.has(id));
   }
 }

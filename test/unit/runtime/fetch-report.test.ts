@@ -60,7 +60,7 @@ describe('a witness', () => {
       return part;
     };
     expect(await fetchWith({ request })).toBe(true);
-    expect([...files].slice(2)).toEqual([RUN_FILES.windows, RUN_FILES.checkpoint]);
+    expect([...files].slice(2)).toEqual([RUN_FILES.examples, RUN_FILES.windows, RUN_FILES.checkpoint]);
     expect(inFlightPeak).toBeGreaterThanOrEqual(4);
     expect(readFileSync(witnessPath(RUN_FILES.windows)).equals(WINDOWS)).toBe(true);
     expect(readdirSync(witnessPath()).sort()).toEqual([RUN_FILES.facts, RUN_FILES.heat, RUN_FILES.timeline, RUN_FILES.windows]);
@@ -86,7 +86,7 @@ describe('a witness', () => {
     const clock = { nowMs: () => 0, after: (_ms: number, callback: () => void) => clearImmediate.bind(null, setImmediate(callback)) };
     const request = vi.fn(serve).mockResolvedValueOnce(null);
     expect(await fetchWith({ clock, request })).toBe(true);
-    expect(request.mock.calls.filter(([{ offset }]) => offset === 0)).toHaveLength(5);
+    expect(request.mock.calls.filter(([{ offset }]) => offset === 0)).toHaveLength(6);
     expect(textOf(RUN_FILES.facts)).toBe('"facts"');
   });
 

@@ -1,0 +1,113 @@
+// Exports the HTTP requests of examples as an HTTP Archive (HAR 1.2), with one page for each example.
+
+import type { Example, ExampleEvent, ExampleMessage } from './example-types.ts';
+
+type Message = ExampleMessage & { readonly atMs: number };
+
+interface Exchange {
+  readonly method: string;
+  readonly url: string;
+  readonly request: Message;
+  response?: Message;
+  failure?: { readonly atMs: number; readonly text: string };
+}
+
+const REQUEST_LINE = /^([A-Z-]+) ((?:http|ws)s?:\/\/\S+)/;
+const STATUS_LINE = /^(?:(HTTP\/[\d.]+) )?(\d{3})\b ?(.*)/;
+/** What HAR writes for a size or a phase that is unknown or does not apply. */
+const UNKNOWN = -1;
+
+const isHttp = (event: ExampleEvent): boolean => 'protocol' in event && (event.protocol === 'http' || event.protocol === 'websocket');
+
+/** Pairs each response with the open request for its URL whose start fits the response's duration best. */
+function exchangesOf({ events }: Example): Exchange[] {
+  const exchanges: Exchange[] = [];
+  for (const event of events.filter(isHttp)) {
+    const open = exchanges.filter(
+      ({ request, response, failure }) => !response && !failure && 'protocol' in event && request.protocol === event.protocol,
+    );
+    if (event.kind === 'state') {
+      const named = open.filter(({ url }) => event.text.includes(url)).sort((left, right) => right.url.length - left.url.length);
+      if (named[0] !== undefined) named[0].failure = event;
+    } else if (event.kind === 'message' && event.direction === 'sent') {
+      const [, method, url] = REQUEST_LINE.exec(event.summary) ?? [];
+      if (method !== undefined && url !== undefined) exchanges.push({ method, url, request: event });
+    } else if (event.kind === 'message' && STATUS_LINE.test(event.summary)) {
+      const startMs = event.atMs - (event.timingsMs?.total ?? 0);
+      const distanceMs = ({ request }: Exchange): number => Math.abs(request.atMs - startMs);
+      const candidates = open.filter(({ url }) => event.peer === undefined || url === event.peer);
+      const [answered] = candidates.sort((left, right) => distanceMs(left) - distanceMs(right));
+      if (answered !== undefined) answered.response = event;
+    }
+  }
+  return exchanges;
+}
+
+const pairsOf = (pairs: Iterable<readonly [string, string]> = []) => [...pairs].map(([name, value]) => ({ name, value }));
+const headerOf = (message: Message | undefined, wanted: string): string =>
+  message?.headers?.find(([name]) => name.toLowerCase() === wanted)?.[1] ?? '';
+
+const commonFieldsOf = (message: Message | undefined, httpVersion: string) => ({
+  httpVersion,
+  cookies: [],
+  headers: pairsOf(message?.headers),
+  headersSize: UNKNOWN,
+  bodySize: message?.bodyBytes ?? UNKNOWN,
+});
+
+const contentOf = (message: Message | undefined) => ({
+  mimeType: headerOf(message, 'content-type'),
+  ...(message?.body !== undefined && { text: message.body }),
+  ...(message?.bodyTruncated && { comment: 'The body is truncated.' }),
+});
+
+/** In HAR, `connect` includes `ssl`, and `time` is the sum of the other phases. */
+function timesOf({ request, response, failure }: Exchange) {
+  const elapsedMs = (response ?? failure ?? request).atMs - request.atMs;
+  const { queued, lookup, connecting, tls, waiting = elapsedMs, receiving = 0 } = response?.timingsMs ?? {};
+  const connect = connecting === undefined ? (tls ?? UNKNOWN) : connecting + (tls ?? 0);
+  const phases = { blocked: queued ?? UNKNOWN, dns: lookup ?? UNKNOWN, connect, send: 0, wait: waiting, receive: receiving };
+  return { time: Object.values(phases).reduce((sum, ms) => sum + Math.max(0, ms), 0), timings: { ...phases, ssl: tls ?? UNKNOWN } };
+}
+
+/** As in a browser's export, a request without a response has the status 0. */
+function entryOf({ id, startedAtUnixMs }: Example, exchange: Exchange) {
+  const { method, url, request, response, failure } = exchange;
+  const [, httpVersion = '', status = '0', statusText = ''] = STATUS_LINE.exec(response?.summary ?? '') ?? [];
+  return {
+    pageref: id,
+    startedDateTime: new Date(startedAtUnixMs + request.atMs).toISOString(),
+    request: {
+      method,
+      url,
+      ...commonFieldsOf(request, httpVersion),
+      queryString: pairsOf(new URLSearchParams(/\?[^#]*/.exec(url)?.[0])),
+      ...(request.body !== undefined && { postData: contentOf(request) }),
+    },
+    response: {
+      status: Number(status),
+      statusText,
+      ...commonFieldsOf(response, httpVersion),
+      content: { size: response?.bodyBytes ?? 0, ...contentOf(response) },
+      redirectURL: headerOf(response, 'location'),
+      ...(failure && { comment: failure.text }),
+    },
+    cache: {},
+    ...timesOf(exchange),
+  };
+}
+
+export const hasRequests = (example: Example): boolean => exchangesOf(example).length > 0;
+
+/** `version` is the version of quilt-swarm. */
+export function harOf(examples: readonly Example[], version: string) {
+  const pages = examples.filter(hasRequests).map(({ id, group, reason, startedAtUnixMs }) => ({
+    id,
+    title: `${group}: ${reason.kind === 'error' ? reason.cause : reason.kind} (${id})`,
+    startedDateTime: new Date(startedAtUnixMs).toISOString(),
+    pageTimings: {},
+  }));
+  const entries = examples.flatMap((example) => exchangesOf(example).map((exchange) => entryOf(example, exchange)));
+  entries.sort((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime));
+  return { log: { version: '1.2', creator: { name: 'quilt-swarm', version }, pages, entries } };
+}
