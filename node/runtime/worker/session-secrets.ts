@@ -13,13 +13,13 @@ export class SessionSecrets {
   knownFromMs = Number.NEGATIVE_INFINITY;
   holder: SecretHolder | undefined;
   readonly #redactor: Redactor;
-  readonly #clock: Clock | undefined;
+  readonly #clock: Pick<Clock, 'nowMs'> | undefined;
   readonly #held = new Map<string, string>();
   #replaced: Map<string, { readonly value: string; readonly atMs: number }[]> | undefined;
   #isReleased = false;
 
   /** Without a clock, it remembers no earlier values. */
-  constructor(redactor: Redactor, clock?: Clock) {
+  constructor(redactor: Redactor, clock?: Pick<Clock, 'nowMs'>) {
     this.#redactor = redactor;
     this.#clock = clock;
   }

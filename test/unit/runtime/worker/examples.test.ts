@@ -1,0 +1,158 @@
+// Tests on fake timers which sessions a worker keeps as examples, and how it masks and shortens them.
+
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { EndpointContext } from '../../../../node/api/endpoint.ts';
+import { createRedactor } from '../../../../node/base/redactor.ts';
+import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
+import { Draft } from '../../../../node/runtime/worker/examples/draft.ts';
+import { SessionSecrets } from '../../../../node/runtime/worker/session-secrets.ts';
+import { ExampleSet } from '../../../../node/stats/examples/example-set.ts';
+import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Runs ten sessions that stay until the run is stopped, and returns the examples that arrived before its confirmation. */
+async function run(act: (context: EndpointContext) => void, examples?: unknown) {
+  const people = { type: 'fake', load: { endpoints: 10, shape: [{ step: 10, for: '1h' }] } };
+  const worker = await startFakeWorker({ name: 'fake', examples, shards: { endpoints: 100 }, groups: { people } }, (context, session) => {
+    const left = leaveOnAbort(context, session);
+    act(context);
+    return left;
+  });
+  worker.send({ type: 'grant', untilMs: 1e9 });
+  for (const shard of worker.shards) worker.load(shard);
+  await worker.advance(2000);
+  const early = worker.of('examples').flatMap((message) => message.examples);
+  worker.send({ type: 'stop', ids: worker.shards.map(({ id }) => `${id}.1`), graceMs: 1000, reason: 'drain' });
+  await worker.advance(100);
+  expect(worker.sent.at(-1)?.type).toBe('stopped');
+  const all = new ExampleSet(worker.of('examples').flatMap((message) => message.examples)).examples;
+  return { worker, early, all, chosen: all.map(({ reason, endpointIndex }) => `${reason.kind} ${endpointIndex}`) };
+}
+
+const failingAfter = (messages: readonly Partial<TraceMessage>[]) => (context: EndpointContext) => {
+  if (context.endpointIndex > 0) return;
+  const ring = [...messages];
+  context.addHistory?.({
+    writeHistory(writer) {
+      for (const value of ['id-1', 'id-1', 'cookie-value-123']) writer.identify('requestId', value);
+      for (const message of ring)
+        writer.traceAt(context.dueMs)({ kind: 'message', protocol: 'http', direction: 'sent', summary: 'GET /', ...message });
+    },
+  });
+  context.fail('refused', 'refused cookie-value-123');
+  ring.length = 0;
+};
+
+it('keeps errors, the slowest, the worst and a healthy one of sessions that run until the end', async () => {
+  const { chosen, early, all } = await run((context) => {
+    const index = context.endpointIndex;
+    if (index < 6) for (let count = 0; count < 5; count++) context.fail('common', 'no');
+    if (index === 5) context.reportGeneratorError('rare', 'why');
+    context.reportDuration?.('home', 100 - Math.abs(index - 4.2));
+    context.reportScore?.('audio', index === 9 ? 4.4 : 3 - index / 10);
+  });
+  expect(chosen.slice(0, 4).sort()).toEqual(['error 0', 'error 1', 'error 2', 'error 5']);
+  expect(chosen.slice(4)).toEqual(['quality 8', 'quality 7', 'quality 6', 'healthy 9', 'slow 4', 'slow 5']);
+  expect(early.map(({ endpointIndex }) => endpointIndex)).toEqual([0, 5, 1, 2]);
+  expect(all).toContainEqual(early[1]);
+  expect(early[1]).toMatchObject({ startedAtUnixMs: 1000, events: [{ kind: 'error', side: 'generator', cause: 'rare', text: 'why' }] });
+});
+
+it('prefers a late failure whose trace was sampled', async () => {
+  const { chosen } = await run(({ fail, endpointIndex }) => fail('common', 'no', { traceparent: endpointIndex === 9 ? '-01' : '-00' }));
+  expect(chosen).toEqual(['error 9', expect.any(String), expect.any(String)]);
+});
+
+it('does not call a journey healthy whose latest request is about to fail', async () => {
+  const { chosen } = await run((context) => {
+    for (let count = 0; count < 8; count++) context.reportDuration?.('home', 1);
+    if (context.endpointIndex < 9) context.fail('late', 'no');
+  });
+  expect(chosen.filter((name) => name.startsWith('healthy'))).toEqual(['healthy 9']);
+});
+
+it('reads few histories when every request fails and is the slowest so far', async () => {
+  const writeHistory = vi.fn();
+  let durationMs = 0;
+  const { all } = await run((context) => {
+    context.addHistory?.({ writeHistory });
+    for (let count = 0; count < 5000; count++) {
+      context.reportDuration?.('home', ++durationMs);
+      context.fail('common', 'no');
+    }
+  });
+  expect(writeHistory.mock.calls.length).toBeLessThan(300);
+  expect(all[3]?.reason).toMatchObject({ durationMs: expect.toSatisfy((ms: number) => ms >= 0.95 * durationMs) });
+});
+
+it.each([false, true])('masks what the session had when it failed (bodies: %s)', async (bodies) => {
+  const messages: Partial<TraceMessage>[] = [
+    { body: 'hello cookie-value-123' },
+    { body: Buffer.from('\0cookie-value-123') },
+    { headers: [['cookie', 'a=cookie-value-123']], body: 'v=0\r\no=-\r\nk=clear:one\r\na=crypto:1 X inline:two\r\n' },
+  ];
+  const { all } = await run(failingAfter(messages), { bodies, links: { Logs: 'https://logs.test/{id}' } });
+  const message = { kind: 'message', protocol: 'http', direction: 'sent', summary: 'GET /', atMs: 0 };
+  expect(all[0]?.events).toEqual([
+    { ...message, bodyBytes: 22, ...(bodies && { body: 'hello ***' }) },
+    { ...message, bodyBytes: 17 },
+    { ...message, bodyBytes: 48, headers: [['cookie', 'a=***']], body: 'v=0\no=-\nk=clear:***\na=crypto:1 X inline:***' },
+    expect.objectContaining({ text: 'refused ***' }),
+  ]);
+  expect(all[0]).toMatchObject({ identifiers: [{ value: 'id-1' }], links: [{ name: 'Logs', url: 'https://logs.test/id-1' }] });
+});
+
+it('keeps the message that failed, however large the history is', async () => {
+  const headers = Array(30).fill(['x', '\u20ac'.repeat(1000)]);
+  const { all } = await run(failingAfter(Array.from({ length: 100 }, (_, index) => ({ summary: `GET /${index}`, headers }))));
+  const { events, omittedEvents } = all[0]!;
+  expect(events.slice(-2)).toMatchObject([{ summary: 'GET /99' }, { kind: 'error' }]);
+  expect(events.length + omittedEvents).toBe(101);
+});
+
+it('masks a secret that the worker has forgotten before the example is built', async () => {
+  const { all } = await run((context) => {
+    const holder = { secrets: ['earlier-value'] };
+    context.shareSecrets?.(holder);
+    failingAfter([{ summary: 'GET /earlier-value/later-value' }])(context);
+    holder.secrets = ['later-value'];
+  });
+  expect(all[0]?.events[0]).toMatchObject({ summary: 'GET /***/***' });
+});
+
+it('omits the messages that are older than the captures that a session remembers', () => {
+  let nowMs = 0;
+  const secrets = new SessionSecrets(createRedactor(), { nowMs: () => nowMs });
+  for (; nowMs < 20; nowMs++) secrets.set('captured.token', `value-${nowMs}`);
+  const draft = new Draft({ secrets: [secrets], historySources: [] } as never, () => {});
+  for (let index = 0; index < 20; index++) draft.traceAt(index + 0.5)({ kind: 'state', protocol: 'http', text: `value-${index}` });
+  expect(draft.events).toMatchObject([...draft.secrets].sort().map((text) => ({ event: { text } })));
+  expect(draft.omittedEvents).toBe(11);
+});
+
+it('only warns, once, if a history throws', async () => {
+  const { worker, chosen } = await run((context) => {
+    context.addHistory?.({ writeHistory: () => JSON.parse('') });
+    context.fail('common', 'no');
+  });
+  expect(chosen).toHaveLength(3);
+  expect(worker.of('note')).toMatchObject([{ level: 'warn' }]);
+  expect(worker.of('delta').flatMap(({ errors }) => errors)).toMatchObject([{ cause: 'common', count: 10 }]);
+});
+
+it('keeps nothing with examples: false', async () => {
+  const { all, worker } = await run((context) => context.fail(typeof context.addHistory, 'no'), false);
+  expect(all).toEqual([]);
+  expect(worker.of('delta').flatMap(({ errors }) => errors)).toMatchObject([{ cause: 'undefined' }]);
+});
+
+it.each([
+  [{ links: { a: 'javascript:alert(1)' } }, 'must be an http or https URL'],
+  [{ links: { a: 'https://logs.test{id}' } }, 'has a placeholder in its host'],
+  [{ links: { a: 'https://ann:pw@logs.test/' } }, 'has a user name or password'],
+  [{ links: { a: 'https://logs.test/{traceid}' } }, 'unknown placeholder {traceid}: use one of {id}, {traceId}'],
+  [{ links: { a: 'https://logs.test/${traceId}' } }, 'traceId'],
+  [{ bodys: true }, 'bodies'],
+])('rejects %j before the run', (examples, message) => expect(run(() => {}, examples)).rejects.toThrow(message));
