@@ -55,8 +55,10 @@ export interface WorkerHost {
 
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
-/** How long examples may delay the confirmation of a stop. The pool kills a worker that exceeds its STOP_SLACK_MS. */
-const EXAMPLES_DRAIN_MS = 500;
+/** How long the last examples may delay the report that a claim has ended. */
+const EXAMPLES_DRAIN_MS_MAX = 2000;
+/** The same after a grace period, or in a handover. The pool kills a worker that exceeds its STOP_SLACK_MS. */
+const EXAMPLES_OVERTIME_MS = 500;
 
 /** The state after a successful setup. */
 interface ReadyState extends WorkerSetup {
@@ -350,7 +352,9 @@ class WorkerHostImpl implements WorkerHost {
     this.#checkpoints.end(id, finished);
     if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
     const nowMs = this.#timers.nowMs();
-    this.#endedIds.set(id, { isFinished: finished, dueMs: Math.min(nowMs, claim?.graceEndMs ?? nowMs) + EXAMPLES_DRAIN_MS });
+    const graceEndMs = claim?.graceEndMs ?? nowMs;
+    const drainMs = this.#checkpoints.isHandingOver ? EXAMPLES_OVERTIME_MS : EXAMPLES_DRAIN_MS_MAX;
+    this.#endedIds.set(id, { isFinished: finished, dueMs: Math.min(nowMs + drainMs, graceEndMs + EXAMPLES_OVERTIME_MS) });
     if (this.#claims.size === 0) this.#grant.disarm();
   }
 

@@ -40,6 +40,17 @@ const isSdp = (body: string | Uint8Array): boolean => /^v=0\r?\no=/.test(Buffer.
 const truncatedBody = ({ body = '' }: ExampleMessage, lengthMax: number): Partial<ExampleMessage> =>
   body.length > lengthMax ? { body: body.slice(0, lengthMax).toWellFormed(), bodyTruncated: true } : {};
 
+/** The messages of a session repeat most of their headers. */
+function memoized<Texts extends string[]>(mask: (...texts: Texts) => string): (...texts: Texts) => string {
+  const results = new Map<string, string>();
+  return (...texts) => {
+    const key = JSON.stringify(texts);
+    const result = results.get(key) ?? mask(...texts);
+    results.set(key, result);
+    return result;
+  };
+}
+
 function maskEvent(event: TraceEvent, redactor: Redactor, { bodies }: ExampleOptions): ReturnType<typeof sanitizeTrace> {
   if (event.kind !== 'message') return sanitizeTrace(event, redactor);
   const { body = '', bodyBytes = Buffer.byteLength(body), local, retransmission } = event;
@@ -49,6 +60,7 @@ function maskEvent(event: TraceEvent, redactor: Redactor, { bodies }: ExampleOpt
     ...message,
     ...(message.body !== undefined && Buffer.byteLength(body) < bodyBytes && { bodyTruncated: true }),
     ...(!isSdp(body) && truncatedBody(message, BODY_LENGTH_MAX)),
+    timingsMs: message.timingsMs && Object.fromEntries(Object.entries(message.timingsMs).filter(([, ms]) => Number.isFinite(ms))),
     ...(local && { local }),
     ...(retransmission && { retransmission }),
     ...(wire && { wireBase64: Buffer.from(wire).toString('base64') }),
@@ -85,19 +97,29 @@ function withinSizeLimit(example: Example): Example {
   return { ...example, events, omittedEvents: example.omittedEvents + example.events.length - events.length };
 }
 
-/** `reasonAtMs` is in clock time. */
-export function buildExample(draft: Draft, rawReason: ExampleReason, reasonAtMs: number, context: ExampleContext): Example {
+/** `reasonAtMs` is in clock time. It yields after each message, so that the caller can serve its sockets. */
+export function* buildExample(
+  draft: Draft,
+  rawReason: ExampleReason,
+  reasonAtMs: number,
+  context: ExampleContext,
+): Generator<void, Example> {
   const { group, type, options } = context;
   const { planned, dueMs } = draft.session;
   draft.learnSecrets();
-  const redactor = extendRedactor(context.redactor, draft.secrets);
-  for (const { event } of draft.events) if (event.kind === 'message') learnCredentials(event, redactor);
+  const learning = extendRedactor(context.redactor, draft.secrets);
+  for (const { event } of draft.events) if (event.kind === 'message') yield learnCredentials(event, learning);
+  const redactor = { ...learning, text: memoized(learning.text), field: memoized(learning.field) };
   const maskName = (name: string): string => sanitizeLine(shorten(redactor.name(name), NAME_LENGTH_MAX));
   const reason = maskReason(rawReason, redactor, context.redactTag);
   const startedAtUnixMs = Math.round(context.toUnixMs(dueMs));
   const atMs = roundMs(reasonAtMs - dueMs);
   const recent = draft.events.toSorted((left, right) => left.atMs - right.atMs).slice(-EVENTS_MAX);
-  const events: ExampleEvent[] = recent.map((item) => ({ ...maskEvent(item.event, redactor, options), atMs: roundMs(item.atMs - dueMs) }));
+  const events: ExampleEvent[] = [];
+  for (const item of recent) {
+    events.push({ ...maskEvent(item.event, redactor, options), atMs: roundMs(item.atMs - dueMs) });
+    yield;
+  }
   if (reason.kind === 'error') events.push({ kind: 'error', side: reason.side, cause: reason.cause, text: reason.text, atMs });
   const identity = JSON.stringify([group, planned, startedAtUnixMs, reasonAtMs, reason]);
   const example: Example = {

@@ -1,9 +1,9 @@
-// Turns the sessions that a worker has chosen into examples, and sends them to its node. Masking one takes milliseconds,
-// so they are built one at a time, with pauses that leave the event loop to the load.
+// Turns the sessions that a worker has chosen into examples, and sends them to its node. Masking one takes 5 to 100 ms,
+// which would show as latency and jitter, so they are built in short slices with pauses between them.
 
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { ExampleSet } from '../../../stats/examples/example-set.ts';
-import type { ExampleReason } from '../../../stats/examples/example-types.ts';
+import type { Example, ExampleReason } from '../../../stats/examples/example-types.ts';
 import type { FromWorker } from '../protocol.ts';
 import { buildExample, type ExampleContext } from './build-example.ts';
 import { Draft, type SampledSession } from './draft.ts';
@@ -28,10 +28,12 @@ const WAIT_MS = { error: 500, healthy: 500, slow: 5000, quality: 300_000 } as co
 /** What the other members of a meeting heard is known only a few seconds later. */
 const MEETING_WAIT_MS = 4000;
 const POLL_MS = 250;
-/** The pause after an example, as a multiple of the time that it took. Errors come to an end, whereas records may not. */
+const SLICE_MS = 1;
+/** The pause after a slice, as a multiple of the time that it took. Errors come to an end, whereas records may not. */
 const ERROR_PAUSE_FACTOR = 10;
 const OTHER_PAUSE_FACTOR = 100;
-const PAUSE_MS_MAX = 2000;
+/** A slice also takes long if the process has to wait for a core. */
+const PAUSE_MS_MAX = 200;
 
 const urgencyOf = ({ rank, reason }: Candidate): number => -2 * rank - (reason.kind === 'error' ? 0 : 1);
 
@@ -40,6 +42,7 @@ export class ExampleQueue {
   readonly #send: (message: FromWorker) => void;
   readonly #waiting = new Map<number, Waiting>();
   readonly #sent = new ExampleSet();
+  #building: { readonly isError: boolean; readonly steps: Generator<void, Example> } | null = null;
   #serial = 0;
   #timer: TimerEntry | null = null;
   #hasWarned = false;
@@ -73,35 +76,51 @@ export class ExampleQueue {
 
   /** Sends the waiting examples without pauses, once the load has ended. Those that it has no time for follow later. */
   drain(onDone: () => void, untilMs: number): void {
-    if (this.#waiting.size === 0 || this.#clock.nowMs() >= untilMs) return onDone();
+    if (this.#isIdle || this.#clock.nowMs() >= untilMs) return onDone();
     setImmediate(() => {
-      this.#sendNext(Number.POSITIVE_INFINITY);
+      this.#building ??= this.#takeNext(Number.POSITIVE_INFINITY);
+      this.#buildSlice();
       this.drain(onDone, untilMs);
     });
   }
 
-  #onTimer(): void {
-    const startMs = this.#clock.nowMs();
-    const kind = this.#sendNext(startMs);
-    const endMs = this.#clock.nowMs();
-    const pauseMs = kind === null ? POLL_MS : (endMs - startMs) * (kind === 'error' ? ERROR_PAUSE_FACTOR : OTHER_PAUSE_FACTOR);
-    this.#timer = this.#waiting.size === 0 ? null : this.#clock.at(endMs + Math.min(pauseMs, PAUSE_MS_MAX), () => this.#onTimer());
+  get #isIdle(): boolean {
+    return this.#waiting.size === 0 && this.#building === null;
   }
 
-  /** Returns the kind of the example, or null if none is due. */
-  #sendNext(dueByMs: number): ExampleReason['kind'] | null {
+  #onTimer(): void {
+    const startMs = this.#clock.nowMs();
+    this.#building ??= this.#takeNext(startMs);
+    const isAnyDue = this.#building !== null;
+    const isUrgent = this.#building?.isError || this.#waiting.values().some(({ reason }) => reason.kind === 'error');
+    this.#buildSlice();
+    const endMs = this.#clock.nowMs();
+    const pauseMs = Math.min(PAUSE_MS_MAX, (endMs - startMs) * (isUrgent ? ERROR_PAUSE_FACTOR : OTHER_PAUSE_FACTOR));
+    this.#timer = this.#isIdle ? null : this.#clock.at(endMs + (isAnyDue ? pauseMs : POLL_MS), () => this.#onTimer());
+  }
+
+  #takeNext(dueByMs: number) {
     const due = [...this.#waiting].filter(([, { dueMs }]) => dueMs <= dueByMs);
     const [next] = due.sort(([, left], [, right]) => urgencyOf(right) - urgencyOf(left));
     if (next === undefined) return null;
     const [serial, { context, session, reason, atMs, draft }] = next;
     this.remove(serial);
+    return { isError: reason.kind === 'error', steps: buildExample(draft ?? this.#draftOf(session), reason, atMs, context) };
+  }
+
+  #buildSlice(): void {
+    if (this.#building === null) return;
+    const untilMs = this.#clock.nowMs() + SLICE_MS;
     try {
-      const examples = this.#sent.add([buildExample(draft ?? this.#draftOf(session), reason, atMs, context)]);
+      let step = this.#building.steps.next();
+      while (!step.done && this.#clock.nowMs() < untilMs) step = this.#building.steps.next();
+      if (!step.done) return;
+      const examples = this.#sent.add([step.value]);
       if (examples.length > 0) this.#send({ type: 'examples', examples });
     } catch (error) {
       this.#warn(error);
     }
-    return reason.kind;
+    this.#building = null;
   }
 
   #draftOf(session: SampledSession): Draft {

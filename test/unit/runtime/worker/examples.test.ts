@@ -7,13 +7,13 @@ import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
 import { Draft } from '../../../../node/runtime/worker/examples/draft.ts';
 import { SessionSecrets } from '../../../../node/runtime/worker/session-secrets.ts';
 import { ExampleSet } from '../../../../node/stats/examples/example-set.ts';
-import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
+import { type FakeWorker, leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Runs ten sessions that stay until the run is stopped, and returns the examples that arrived before its confirmation. */
-async function run(act: (context: EndpointContext) => void, examples?: unknown) {
+/** Starts ten sessions that stay until the run is stopped. */
+async function start(act: (context: EndpointContext) => void, examples?: unknown) {
   const people = { type: 'fake', load: { endpoints: 10, shape: [{ step: 10, for: '1h' }] } };
   const worker = await startFakeWorker({ name: 'fake', examples, shards: { endpoints: 100 }, groups: { people } }, (context, session) => {
     const left = leaveOnAbort(context, session);
@@ -22,9 +22,18 @@ async function run(act: (context: EndpointContext) => void, examples?: unknown) 
   });
   worker.send({ type: 'grant', untilMs: 1e9 });
   for (const shard of worker.shards) worker.load(shard);
+  return worker;
+}
+
+const stop = ({ send, shards }: FakeWorker, graceMs: number): void =>
+  send({ type: 'stop', ids: shards.map(({ id }) => `${id}.1`), graceMs, reason: 'drain' });
+
+/** Returns the examples that arrived before the stop was confirmed. */
+async function run(act: (context: EndpointContext) => void, examples?: unknown) {
+  const worker = await start(act, examples);
   await worker.advance(2000);
   const early = worker.of('examples').flatMap((message) => message.examples);
-  worker.send({ type: 'stop', ids: worker.shards.map(({ id }) => `${id}.1`), graceMs: 1000, reason: 'drain' });
+  stop(worker, 1000);
   await worker.advance(100);
   expect(worker.sent.at(-1)?.type).toBe('stopped');
   const all = new ExampleSet(worker.of('examples').flatMap((message) => message.examples)).examples;
@@ -130,6 +139,20 @@ it('omits the messages that are older than the captures that a session remembers
   for (let index = 0; index < 20; index++) draft.traceAt(index + 0.5)({ kind: 'state', protocol: 'http', text: `value-${index}` });
   expect(draft.events).toMatchObject([...draft.secrets].sort().map((text) => ({ event: { text } })));
   expect(draft.omittedEvents).toBe(11);
+});
+
+it.each([
+  { graceMs: 10_000, count: 1, delayMsMax: 2000 },
+  { graceMs: 0, count: 0, delayMsMax: 600 },
+])('confirms a stop in time when masking is slow (grace period: $graceMs ms)', async ({ graceMs, count, delayMsMax }) => {
+  const maskedWire = () => void vi.setSystemTime(Number(vi.getMockedSystemTime()) + 20);
+  const worker = await start(failingAfter(Array(50).fill({ maskedWire })));
+  await worker.advance(100);
+  const stoppedAtMs = worker.nowMs();
+  stop(worker, graceMs);
+  while (worker.of('stopped').length === 0) await worker.advance(1);
+  expect(worker.nowMs() - stoppedAtMs).toBeLessThan(delayMsMax);
+  expect(worker.of('examples').filter(({ examples }) => examples[0]?.reason.kind === 'error')).toHaveLength(count);
 });
 
 it('only warns, once, if a history throws', async () => {
