@@ -53,3 +53,18 @@ export interface SessionHistory {
   /** Offers a request or call setup that has just ended as one of the slowest. An ordinary duration costs one comparison. */
   reportDuration?(name: string, durationMs: number): void;
 }
+
+/** Gives identifiers to the example of the error that `report` counts, and to no later one. It is for external programs. */
+export function withIdentifiers(
+  session: SessionHistory,
+  identifiers: Readonly<Partial<Record<IdentifierKind, string>>>,
+  report: () => void,
+): void {
+  let kinds = IDENTIFIER_KINDS.filter((kind) => identifiers[kind] !== undefined);
+  const writeHistory = (writer: ExampleWriter): void => {
+    for (const kind of kinds) writer.identify(kind, identifiers[kind] as string);
+  };
+  if (kinds.length > 0) session.addHistory?.({ writeHistory });
+  report();
+  kinds = [];
+}

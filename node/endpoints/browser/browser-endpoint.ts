@@ -93,7 +93,9 @@ export class BrowserEndpoint implements Endpoint {
     try {
       await perform({ page, values, signal, joined: this.#markJoined });
       if (name === null || this.#isFinished) return;
-      recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
+      const durationMs = clock.nowMs() - startMs;
+      recorder.trend('browser_step_duration', { name }).record(durationMs);
+      this.#context.reportDuration?.(name, durationMs);
       recorder.rate('browser_step_failed', { name }).add(false);
       this.#observer.stepSucceeded();
     } catch (error) {

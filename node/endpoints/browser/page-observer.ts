@@ -13,6 +13,7 @@ import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import type { AllowlistProxyInit } from './allowlist-proxy.ts';
 import { pageMessageSchema } from './messages.ts';
+import { PageHistory, redactUrl } from './page-history.ts';
 import { PeerMeter } from './peer-meter.ts';
 import { InvalidStepError, PageLoadError } from './steps.ts';
 import { TrackDelivery } from './track-delivery.ts';
@@ -29,14 +30,12 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/INVALID|PROTOCOL/, 'garbage'],
 ];
 
-/** Removes the credentials and the query, which may contain secrets. */
-const redactUrl = (url: string): string => url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//');
-
 export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
 
 export class PageObserver implements AllowlistProxyInit {
-  readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget'>;
+  readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget' | 'clock'>;
   readonly #context: EndpointContext;
+  readonly #history = new PageHistory();
   readonly #meter: PeerMeter;
   readonly #tracks: TrackDelivery;
   #responses: Expectation | undefined;
@@ -51,6 +50,7 @@ export class PageObserver implements AllowlistProxyInit {
   constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
     this.#group = group;
     this.#context = context;
+    context.addHistory?.(this.#history);
     this.#tracks = new TrackDelivery(context);
     const subscriber = context.values['endpoint.id'] ?? group.group;
     this.#meter = new PeerMeter(group.recorder, (quality) => {
@@ -128,7 +128,11 @@ export class PageObserver implements AllowlistProxyInit {
   }
 
   handleResponse(response: Response): void {
-    if (response.status() >= 400) this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));
+    this.#history.add(response, this.#group.clock.nowMs());
+    if (response.status() < 400) return;
+    this.#history.subject = response;
+    this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));
+    this.#history.subject = null;
   }
 
   requestFailed(request: Request): void {

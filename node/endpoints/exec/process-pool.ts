@@ -3,6 +3,7 @@
 // processes.
 
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import { withIdentifiers } from '../../base/trace/session-history.ts';
 import { ExecEndpointAccount } from './endpoint-account.ts';
 import type { ExecOptions } from './options.ts';
 import { type ExecProcess, execLogPath, startExecProcess } from './program.ts';
@@ -185,9 +186,11 @@ function handleMessage(pooled: PooledProcess, message: FromProgram, nowMs: numbe
     case 'error': {
       // An error without an endpoint concerns all of them and is counted once.
       const endpoint = message.endpoint === undefined ? slots.values().next().value : slots.get(message.endpoint);
-      if (message.side === 'target') endpoint?.context.fail(message.cause, message.example);
-      else endpoint?.context.reportGeneratorError(message.cause, message.example);
-      if (message.side === 'target' && message.endpoint !== undefined) endpoint?.account.targetFailed(nowMs);
+      if (endpoint === undefined) break;
+      const { context } = endpoint;
+      const report = message.side === 'target' ? context.fail : context.reportGeneratorError;
+      withIdentifiers(context, message.identifiers ?? {}, () => report(message.cause, message.example));
+      if (message.side === 'target' && message.endpoint !== undefined) endpoint.account.targetFailed(nowMs);
       break;
     }
   }

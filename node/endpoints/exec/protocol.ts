@@ -2,6 +2,7 @@
 // missing field is a bug that the program's author needs to see. It never throws.
 
 import { z } from 'zod';
+import { IDENTIFIER_KINDS } from '../../base/trace/session-history.ts';
 
 /**
  * Messages from the worker to the program. Fields ending in AtMs are CLOCK_MONOTONIC in milliseconds (Python:
@@ -61,6 +62,7 @@ const fromProgramSchema = z.discriminatedUnion('type', [
     side: z.enum(['target', 'generator']),
     cause,
     example: z.string().default(''),
+    identifiers: z.partialRecord(z.enum(IDENTIFIER_KINDS), z.string()).optional(),
     endpoint: endpoint.optional(),
   }),
   z.strictObject({ type: z.literal('expect'), endpoint, stream, withinMs: durationMs, intervalMs: durationMs }),

@@ -5,6 +5,7 @@
 import { createSocket } from 'node:dgram';
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { withIdentifiers } from '../../base/trace/session-history.ts';
 import type { Expectation } from '../../stats/delivery-account.ts';
 import { CallOutcomes } from './call-outcomes.ts';
 import type { SippDestination } from './command.ts';
@@ -79,11 +80,11 @@ export function createSippProcessPool(group: GroupContext<SippOptions>): SippPro
   const spawnProcess = (destination: SippDestination, key: string, rowPartition: Omit<InjectionPartition, 'used'>): PooledProcess => {
     const slots = new Set<Slot>();
     const leaving = new Set<Slot>();
-    const onFailedCall = (cause: string, response: string | null): void =>
-      nextSlot(slots, leaving)?.context.fail(
-        cause,
-        `${response === null ? '' : `${response}, in response to `}a SIPp call to ${destination.server}`,
-      );
+    const onFailedCall = (cause: string, response: string | null, callId: string | undefined): void => {
+      const context = nextSlot(slots, leaving)?.context;
+      const example = `${response === null ? '' : `${response}, in response to `}a SIPp call to ${destination.server}`;
+      if (context !== undefined) withIdentifiers(context, { callId }, () => context.fail(cause, example));
+    };
     const process = startSipp({
       group,
       destination,

@@ -61,21 +61,42 @@ export interface SippProcessInit {
   readonly control: Socket;
   /** Returns the current limit of concurrent calls. */
   readonly slots: () => number;
-  /** `response` is the target's last unexpected response, such as `503 Service Unavailable`. */
-  readonly onFailedCall: (cause: string, response: string | null) => void;
+  /** `response` is the target's last unexpected response, such as `503 Service Unavailable`. `callId` is that of the last call that SIPp logged with this cause. */
+  readonly onFailedCall: (cause: string, response: string | null, callId: string | undefined) => void;
 }
 
 const UNEXPECTED_RESPONSE = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
+const ABORTED_CALLS = {
+  'unexpected-message': /Aborting call on unexpected message for Call-Id '([^']+)'/,
+  timeout: /UDP retransmission timeout for Call-ID '([^']+)'/,
+  'receive-timeout': /Call-Id: (\S+), receive timeout on message \S.* without label/,
+} as const;
 const ERRORS_FILE = 'errors.log';
 const STDERR_BYTES_MAX = 1_000_000;
+
+/** What the error log says about the latest failed calls. */
+class FailedCalls {
+  #response: string | null = null;
+  readonly #callIds = new Map<string, string | undefined>();
+
+  read(line: string): void {
+    this.#response = UNEXPECTED_RESPONSE.exec(line)?.[1] ?? this.#response;
+    for (const [cause, pattern] of Object.entries(ABORTED_CALLS))
+      this.#callIds.set(cause, pattern.exec(line)?.[1] ?? this.#callIds.get(cause));
+  }
+
+  lastOf(cause: string): [response: string | null, callId: string | undefined] {
+    return [cause === 'unexpected-message' ? this.#response : null, this.#callIds.get(cause)];
+  }
+}
 
 const startFailure = (error: Error): SippExitError =>
   classifySippExit(notStarted(error), { isQuitRequested: false, failedCalls: 0, error: '' }) as SippExitError;
 
 export function startSipp(init: SippProcessInit): SippProcess {
   const { options, recorder, redactor, trace } = init.group;
-  let response: string | null = null;
-  const statistics = createSippStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? response : null));
+  const failures = new FailedCalls();
+  const statistics = createSippStatistics(recorder, (cause) => init.onFailedCall(cause, ...failures.lastOf(cause)));
   let files: SippOutputFiles | null = null;
   let messages: MessageLog | null = null;
   let controlPort = 0;
@@ -95,7 +116,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     let hasNewRow = false;
     messages?.read();
     files?.errors.read((line) => {
-      response = UNEXPECTED_RESPONSE.exec(line)?.[1] ?? response;
+      failures.read(line);
       files?.errorsCopy.write(`${Buffer.from(line, 'latin1')}\n`);
     });
     files?.statistics.read((line) => {

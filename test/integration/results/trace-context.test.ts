@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import type { Example } from '../../../node/stats/examples/example-types.ts';
 import type { Observations } from '../../support/peers/opentelemetry-server.ts';
 import { readSummaryText } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
@@ -113,7 +114,8 @@ test('the server records exactly the sampled requests, and the report names one 
     users: groupOf('http', { think: '10ms', requests: [{ url: `${url}/fail` }] }, { load }),
     sockets: groupOf('websocket', { url: `${wsUrl}/fail/socket` }, { load }),
   };
-  const run = await harness.run('run', writeScenario(harness, { traceContext: { sampling: '25%' }, groups }));
+  const links = { Trace: 'https://jaeger.example.com/trace/{traceId}' };
+  const run = await harness.run('run', writeScenario(harness, { traceContext: { sampling: '25%' }, examples: { links }, groups }));
   const { requests, recorded } = await takeObservations();
   expect(new Set(requests.map(({ traceparent }) => traceIdIn(traceparent))).size).toBe(requests.length);
   const sent = requests.filter(({ path }) => path === '/fail').map(({ traceparent }) => traceparent);
@@ -128,6 +130,17 @@ test('the server records exactly the sampled requests, and the report names one 
   expect(run.out()).toContain(`trace ID ${traceId}\n`);
   await harness.run('report', harness.runFolder());
   expect(readFileSync(join(harness.runFolder(), 'report.html'), 'utf8')).toContain(`>${traceId}<`);
+
+  const { examples } = JSON.parse(readFileSync(join(harness.runFolder(), 'examples.json'), 'utf8')) as { examples: Example[] };
+  const failed = examples.filter(({ reason }) => reason.kind === 'error' && reason.cause === 'status-500');
+  expect(failed).not.toEqual([]);
+  for (const example of failed) {
+    const request = example.events.filter((event) => event.kind === 'message').findLast(({ direction }) => direction === 'sent');
+    const traceparent = new Map(request?.headers).get('traceparent');
+    expect(recorded).toContain(traceparent);
+    expect(example.identifiers).toEqual([{ kind: 'traceId', value: traceIdIn(traceparent) }]);
+    expect(example.links).toEqual([{ name: 'Trace', url: `https://jaeger.example.com/trace/${traceIdIn(traceparent)}` }]);
+  }
 });
 
 test('sends no header without the option', LIMIT, async () => {

@@ -262,6 +262,8 @@ describe.skipIf(sipp.isMissing)(sipp.title('calls'), () => {
     expect(examplesOf(harness)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
     const logs = globSync(`${harness.workFolder}/*/*`).map((path) => readFileSync(path, 'utf8'));
     expect(logs.join('')).toContain('Warning: 399 pbx "..."');
+    const { examples } = await harness.waitForMessage('examples', (message) => message.examples[0]?.reason.kind === 'error');
+    expect(logs.join('')).toContain(`Call-ID: ${examples[0]?.identifiers[0]?.value}`);
     expect(logs.join('')).not.toContain('MARKER');
   });
 

@@ -24,6 +24,8 @@ const WEBCAST: AudienceService = { url: `ws://${HOST}:${PORT}/`, start: (harness
 
 export interface AudienceInit {
   readonly service?: AudienceService;
+  /** Additional top-level keys. */
+  readonly scenario?: object;
   readonly viewers: number;
   /** Interval between the messages that each viewer receives. */
   readonly everyMs: number;
@@ -79,14 +81,14 @@ export const viewerOf = (url: string): object => ({
 
 export async function holdByWorker(
   harness: BenchHarness,
-  { viewers, everyMs, joinPerS, settleS = 0, service = WEBCAST }: AudienceInit,
+  { viewers, everyMs, joinPerS, settleS = 0, service = WEBCAST, scenario }: AudienceInit,
   seconds: number,
 ): Promise<Audience> {
   const server = await service.start(harness, everyMs);
   const rampS = Math.max(1, viewers / joinPerS);
   const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };
   const viewersGroup = { type: 'websocket', load, behavior: { ...viewerOf(service.url), ...service.options } };
-  const scenarioText = JSON.stringify({ name: 'audience', groups: { viewers: viewersGroup } });
+  const scenarioText = JSON.stringify({ name: 'audience', ...scenario, groups: { viewers: viewersGroup } });
   const worker = await startLoadedWorker(harness, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
   await untilOpen(server, viewers);
   await sleep(settleS * 1000);

@@ -1,0 +1,184 @@
+// Tests the examples of the web endpoint types. The log of nginx is the reference for identifiers and addresses.
+
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocketServer } from 'ws';
+import type { Example, ExampleMessage } from '../../../node/stats/examples/example-types.ts';
+import { type RequestIdServer, startRequestIdServer } from '../../../tools/bench/shared/request-id-nginx.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { hasErrors, startWorkerHarness, type WorkerCondition } from '../../support/swarm/worker-harness.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'quilt-examples-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+async function run(type: string, behavior: object, settings: object = {}, isDone: WorkerCondition = hasErrors(1)) {
+  const groups = { users: { type, behavior, load: { endpoints: 1, shape: [{ step: '100%', for: '50s' }] } } };
+  const scenario = JSON.stringify({
+    name: 'web',
+    targets: { any: '127.0.0.1:*' },
+    traceContext: { sampling: '100%' },
+    ...settings,
+    groups,
+  });
+  const harness = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'], scenarioFolder: folder });
+  onTestFinished(harness.close);
+  await harness.runUntil(isDone);
+  const exampleOf = async (kind: Example['reason']['kind']): Promise<Example> => {
+    const isWanted = ({ reason }: Example): boolean => reason.kind === kind;
+    return (await harness.waitForMessage('examples', ({ examples }) => examples.some(isWanted))).examples.find(isWanted)!;
+  };
+  return { harness, exampleOf, failed: await exampleOf('error') };
+}
+
+const idOf = ({ identifiers }: Example, wanted: string) => identifiers.find(({ kind }) => kind === wanted)?.value;
+const messagesOf = ({ events }: Example): ExampleMessage[] => events.filter((event) => event.kind === 'message');
+
+function scriptOf(name: string, body: string): object {
+  writeFileSync(join(folder, name), `export default async (user) => { ${body} };`);
+  return { file: name };
+}
+
+const need = needs('nginx');
+
+describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
+  let nginx: RequestIdServer;
+  let url: string;
+  beforeAll(async () => {
+    nginx = await startRequestIdServer(folder);
+    url = `http://${nginx.plain}`;
+  });
+  afterAll(() => nginx?.stop());
+
+  /** nginx logs a request after its response, but before it serves the next one. */
+  const readLog = () => fetch(url, { method: 'HEAD' }).then(nginx.requests);
+  const loggedFor = async (example: Example) => (await readLog()).find(({ id }) => id === idOf(example, 'requestId'));
+  const socket = (options: object = {}) => ({ url: `ws://${nginx.plain}/fail`, before: [{ url }], ...options });
+
+  it.each([
+    ['1.1', 'http'],
+    ['1.1', 'https'],
+    ['2', 'https'],
+  ])('shows a journey over HTTP/%s and %s', async (version, transport) => {
+    const remote = transport === 'http' ? nginx.plain : nginx.secure;
+    const baseUrl = `${transport}://${remote}`;
+    const requests = [{ url: '/first' }, { url: '/fail', method: 'POST', text: 'order' }];
+    const { failed, exampleOf } = await run('http', { baseUrl, insecureTls: true, http2: version === '2', repeat: 1, requests });
+    const logged = await loggedFor(failed);
+    expect(logged?.path).toBe('/fail');
+    expect(failed.addresses).toEqual([{ role: 'request', transport, local: logged?.client, remote }]);
+    expect(messagesOf(failed).map(({ summary, bodyBytes, body }) => [summary, bodyBytes, body])).toEqual([
+      [`GET ${baseUrl}/first`, undefined, undefined],
+      [`HTTP/${version} 200 OK`, 37, undefined],
+      [`POST ${baseUrl}/fail`, 5, undefined],
+      [`HTTP/${version} 503 Service Unavailable`, 37, undefined],
+    ]);
+    const { total = 0, ...phases } = messagesOf(failed)[1]?.timingsMs ?? {};
+    expect(Object.keys(phases)).toEqual(['connecting', ...(transport === 'https' ? ['tls'] : []), 'waiting', 'receiving']);
+    expect(Object.values(phases).reduce((sum, ms) => sum + ms)).toBeCloseTo(total, 0);
+    const slow = await exampleOf('slow');
+    expect(slow.reason).toMatchObject({ request: expect.stringContaining((await loggedFor(slow))!.path) });
+  });
+
+  it.each<[string, string, () => object]>([
+    ['parallel requests', 'http', () => ({ requests: [{ parallel: [{ url: `${url}/fail` }, { url }, { url }] }] })],
+    ['a playlist', 'hls', () => ({ url: `${url}/fail`, before: [{ url }] })],
+    ['a handshake', 'websocket', socket],
+    ['a compressed handshake', 'websocket', () => socket({ compression: true })],
+    ['SockJS', 'websocket', () => socket({ url: `${url}/fail`, protocol: 'sockjs' })],
+    ['Socket.IO polling', 'websocket', () => socket({ protocol: 'socket.io', transports: ['polling'] })],
+    ['a viewer', 'viewer', () => ({ stream: { url: `${url}/fail` }, socket: { url: socket().url } })],
+    ["a script's request", 'script', () => scriptOf('fetch.js', `await user.fetch('${url}/fail');`)],
+    ["a script's socket", 'script', () => scriptOf('socket.js', `await user.fetch('${url}'); await user.websocket('${url}/fail');`)],
+  ])('identifies only the request that failed, for %s', async (_, type, behaviorOf) => {
+    const { failed } = await run(type, behaviorOf());
+    const logged = await loggedFor(failed);
+    expect(logged?.path).toMatch(/^\/fail/);
+    expect(failed.identifiers.map(({ value }) => value)).toEqual([logged?.traceparent.slice(3, 35), logged?.id]);
+    expect(failed.reason).toMatchObject({ text: expect.stringContaining(`busy ${logged?.id}`) });
+    expect(failed.addresses[0]?.remote).toBe(nginx.plain);
+  });
+
+  const browser = needs('chromium');
+
+  it.skipIf(browser.isMissing)(browser.title("identifies a browser's failed request"), { timeout: 60_000 }, async () => {
+    const { failed } = await run('browser', { url: `${url}/fail?code=1` });
+    expect((await loggedFor(failed))?.path).toBe('/fail');
+    expect(messagesOf(failed).map(({ summary }) => summary)).toEqual([`GET ${url}/fail`, 'HTTP 503']);
+  });
+
+  const checkOfEarlierResponse = () =>
+    `const first = await user.fetch('${url}/a'); await user.fetch('${url}/b'); user.check(first, { no: false });`;
+
+  it.each<[string, string, () => object]>([
+    ['a status', 'http', () => ({ requests: [{ url: `${url}/fail` }] })],
+    ["a script's status", 'script', () => scriptOf('status.js', `await user.fetch('${url}/fail');`)],
+    ["a script's check", 'script', () => scriptOf('check.js', checkOfEarlierResponse())],
+  ])('quotes the response of the trace ID when %s fails at a high rate', async (_, type, behaviorOf) => {
+    const { harness, failed } = await run(type, behaviorOf(), { traceContext: { sampling: '5%' } }, hasErrors(200));
+    const log = await readLog();
+    for (const { example, fields } of harness.sent.flatMap((message) => (message.type === 'delta' ? message.errors : [])))
+      expect(example).toContain(log.find(({ traceparent }) => traceparent === fields?.traceparent)!.id);
+    expect(failed.reason).toMatchObject({ text: expect.stringContaining(idOf(failed, 'requestId')!) });
+  });
+
+  it('keeps the latest requests, with their own IDs and on request their bodies', async () => {
+    const requests = [
+      { url, repeat: 10 },
+      { url: `${url}/fail`, method: 'POST', text: 'order', headers: { 'X-Correlation-ID': 'order-17' } },
+    ];
+    const { failed } = await run('http', { repeat: 1, requests }, { examples: { bodies: true } });
+    expect([messagesOf(failed).length, failed.omittedEvents]).toEqual([16, 6]);
+    expect(
+      messagesOf(failed)
+        .slice(-3)
+        .map(({ body }) => body?.slice(0, 5)),
+    ).toEqual(['fine ', 'order', 'busy ']);
+    expect(failed.identifiers).toContainEqual({ kind: 'requestId', value: 'order-17' });
+  });
+});
+
+describe.each([false, true])('a WebSocket (compression: %s)', (compression) => {
+  async function listen(server: Server): Promise<string> {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    return `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  }
+
+  it('has the trace ID of a handshake that times out', async () => {
+    const server = createServer();
+    const upgrade = once(server, 'upgrade');
+    const { harness, failed } = await run('websocket', { url: await listen(server), compression, connectTimeout: '1s' });
+    const [{ headers }, socket] = await upgrade;
+    socket.destroy();
+    expect(harness.errors()).toMatchObject([{ cause: 'connect-timeout', fields: { traceparent: headers.traceparent } }]);
+    expect(idOf(failed, 'traceId')).toBe(headers.traceparent.slice(3, 35));
+  });
+
+  it('shows the handshake and the last messages of a connection that is lost', async () => {
+    const server = createServer();
+    const sockets = new WebSocketServer({ server }).on('headers', (headers) => headers.push('X-Request-ID: upgrade-1'));
+    sockets.on('connection', (socket) => socket.on('message', () => socket.send('goodbye', () => socket.close(1011))));
+    const url = await listen(server);
+    const { failed } = await run('websocket', { url, compression, onOpen: [{ text: 'hello' }] });
+    expect(failed.identifiers).toMatchObject([{ kind: 'traceId' }, { kind: 'requestId', value: 'upgrade-1' }]);
+    expect(messagesOf(failed)).toMatchObject([
+      { summary: `GET ${url}` },
+      { summary: 'HTTP/1.1 101 Switching Protocols' },
+      { direction: 'sent', bodyBytes: 5 },
+      { direction: 'received', bodyBytes: 7 },
+    ]);
+  });
+});
+
+it('takes the identifiers that a program gives with its error', async () => {
+  const error = { type: 'error', side: 'target', cause: 'reset', endpoint: 0, identifiers: { sessionId: 'room-17' } };
+  const lines = [{ type: 'ready' }, error, { type: 'done', endpoint: 0 }].map((message) => JSON.stringify(message));
+  writeFileSync(join(folder, 'program.sh'), `echo '${lines.join('\n')}'; while read line; do case $line in *'"exit"'*) exit;; esac; done`);
+  const { failed } = await run('exec', { command: ['sh', './program.sh'], targets: ['127.0.0.1:1'] });
+  expect(failed.identifiers).toEqual([{ kind: 'sessionId', value: 'room-17' }]);
+});

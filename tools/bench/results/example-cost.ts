@@ -1,0 +1,139 @@
+// example-cost: measures what examples cost with default settings, against `examples: false`. Both variants run at the same
+// time on one core, so that noise affects them alike, and each round has new workers, because V8 never compiles twice in
+// the same way. HTTP goes to nginx with request IDs, and SIP calls of 100 ms to SIPp. The warm-up, in which a worker
+// builds its first examples, is not counted. Memory is measured as in `ws-memory`.
+
+import { globSync, readFileSync } from 'node:fs';
+import { out } from '../../../node/adapters/terminal.ts';
+import { type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
+import { freePort } from '../../lab/ports.ts';
+import { type DeltaTotals, measureDeltas } from '../media/harness/deltas.ts';
+import { type BenchHarness, describeCores, HOST, pinProcess, sleep, withBenchHarness } from '../media/harness/harness.ts';
+import { startLoadedWorker } from '../media/harness/loaded-worker.ts';
+import { requireSipp, startUas } from '../media/harness/sipp.ts';
+import { startRequestIdServer } from '../shared/request-id-nginx.ts';
+import { growthKb, holdByWorker } from '../web/websocket/audience.ts';
+
+export const about = 'CPU time for HTTP and SIP, and memory per listener, with examples and without them';
+
+const CPU_PERCENT_MAX = 3;
+const MEMORY_PERCENT_MAX = 10;
+const SHAPE = [{ step: '100%', for: '5m' }];
+const VARIANTS = [{}, { examples: false }] as const;
+
+interface Workload {
+  readonly name: string;
+  readonly group: object;
+  readonly rounds: number;
+  readonly warmUpS: number;
+  readonly measuredS: number;
+  readonly countOf: (totals: DeltaTotals) => number;
+  readonly expectedCause?: string;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+const mean = (values: readonly number[]): number => sum(values) / values.length;
+const signed = (percent: number): string => `${percent < 0 ? '' : '+'}${percent.toFixed(1)} %`;
+
+/** The scheduler counts nanoseconds, whereas /proc/PID/stat has steps of 10 ms. */
+const exactCpuSecondsOf = (pid: number): number =>
+  sum(globSync(`/proc/${pid}/task/*/schedstat`).map((path) => Number.parseInt(readFileSync(path, 'utf8'), 10))) / 1e9;
+
+/** Returns the microseconds of CPU time per request or call, for each variant. */
+async function runRound(harness: BenchHarness, workload: Workload, variants: readonly object[]): Promise<number[]> {
+  const { name, group, warmUpS, measuredS, countOf, expectedCause } = workload;
+  const scenarioTexts = variants.map((variant) => JSON.stringify({ name: 'example-cost', ...variant, groups: { users: group } }));
+  const workers = await Promise.all(
+    scenarioTexts.map((scenarioText) => startLoadedWorker(harness, { scenarioText, targets: [`${HOST}:*`] })),
+  );
+  await sleep(warmUpS * 1000);
+  const spans = await Promise.all(
+    workers.map((worker) => measureDeltas({ ...worker, cpuSeconds: () => exactCpuSecondsOf(worker.pid) }, measuredS)),
+  );
+  await Promise.all(workers.map((worker) => worker.stop('SIGKILL')));
+  return spans.map(({ cpuSeconds, tally }) => {
+    const unexpected = tally.errors.find(({ cause }) => cause !== expectedCause);
+    if (unexpected !== undefined || countOf(tally) === 0) throw new Error(`${name}: ${unexpected?.example ?? 'there was no load'}`);
+    return (cpuSeconds * 1e6) / countOf(tally);
+  });
+}
+
+/** Returns whether the goal was missed. */
+async function compareCpu(harness: BenchHarness, workload: Workload): Promise<boolean> {
+  const percents: number[] = [];
+  const baselinesUs: number[] = [];
+  for (let round = 0; round < workload.rounds; round++) {
+    const ordered = <T>(pair: readonly T[]): readonly T[] => (round % 2 === 0 ? pair : pair.toReversed());
+    const [costUs, baselineUs] = ordered(await runRound(harness, workload, ordered(VARIANTS))) as [number, number];
+    out(`  ${costUs.toFixed(2)} µs with examples, ${baselineUs.toFixed(2)} µs without`);
+    percents.push(100 * (costUs / baselineUs - 1));
+    baselinesUs.push(baselineUs);
+  }
+  const percent = mean(percents);
+  const standardError = Math.sqrt(mean(percents.map((each) => (each - percent) ** 2)) / (percents.length - 1));
+  publish(
+    `CPU per ${workload.name}`,
+    `${signed(percent)} of ${mean(baselinesUs).toFixed(1)} µs (standard error ${standardError.toFixed(1)} %)`,
+  );
+  return percent > CPU_PERCENT_MAX;
+}
+
+/** Returns whether the goal was missed. */
+async function compareMemory(harness: BenchHarness): Promise<boolean> {
+  const [few, many] = [1_000, 16_000];
+  const sizesKb: number[] = [];
+  for (const scenario of VARIANTS) {
+    const hold = (viewers: number) => holdByWorker(harness, { viewers, scenario, everyMs: 2_000, joinPerS: 3_000 }, 1);
+    sizesKb.push(growthKb(await hold(few), await hold(many), many - few));
+  }
+  const [sizeKb, baselineKb] = sizesKb as [number, number];
+  const percent = 100 * (sizeKb / baselineKb - 1);
+  publish('Memory per WebSocket listener', `${signed(percent)} of ${baselineKb.toFixed(2)} kB`);
+  return percent > MEMORY_PERCENT_MAX;
+}
+
+const requestsTo = (url: string, rounds: number): Omit<Workload, 'name'> => ({
+  group: { type: 'http', load: { endpoints: 100, shape: SHAPE }, behavior: { requests: [{ url }] } },
+  rounds,
+  warmUpS: 6.5,
+  measuredS: 6,
+  countOf: (totals) => totals.sum('http_reqs'),
+});
+
+const callsTo = (address: string, rounds: number): Workload => ({
+  name: 'SIP call',
+  group: {
+    type: 'sip',
+    load: { rate: 400, shape: SHAPE },
+    stay: '2s',
+    behavior: { server: `sip:${address}`, call: `sip:service@${address}`, do: [{ talk: '100ms' }] },
+  },
+  rounds,
+  warmUpS: 11.5,
+  measuredS: 10,
+  countOf: (totals) => totals.count('ep_join_duration'),
+});
+
+export function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  requireSipp();
+  out(describeCores());
+  const [httpRounds, sipRounds] = quick ? [2, 2] : [4, 3];
+  return withBenchHarness(async (harness) => {
+    const misses: boolean[] = [];
+    const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
+    try {
+      pinProcess('peer', nginx.pid);
+      const [healthy, failing] = [requestsTo(`http://${nginx.plain}/`, httpRounds), requestsTo(`http://${nginx.plain}/fail`, httpRounds)];
+      misses.push(await compareCpu(harness, { ...healthy, name: 'HTTP request' }));
+      misses.push(await compareCpu(harness, { ...failing, name: 'HTTP request, if all fail', expectedCause: 'status-503' }));
+    } finally {
+      await nginx.stop();
+    }
+    const port = await freePort();
+    const uas = await startUas(harness, port);
+    misses.push(await compareCpu(harness, callsTo(`${HOST}:${port}`, sipRounds)));
+    await uas.stop('SIGKILL');
+    misses.push(await compareMemory(harness));
+    return { figure: misses.filter(Boolean).length, unit: 'goals missed', baseline: null, reach: 0, better: 'lower' };
+  });
+}
