@@ -16,6 +16,7 @@ import { buildBreakCommand, buildHealCommand, makeCommandId } from '../app/fault
 import { programVersion } from '../app/program-version.ts';
 import { reportOf, timelineOf } from '../app/report/run-results.ts';
 import { readStartRecord } from '../app/report/start-record.ts';
+import { examplesOf } from '../app/report/stored-run.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { shellJoin } from '../base/shell-quote.ts';
 import type { OperatorCommand } from '../core/messages.ts';
@@ -24,6 +25,7 @@ import type { NodeLogTail, StatusView } from '../runtime/control-handler.ts';
 import { loadFaultTypes } from '../runtime/registry/fault-registry.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import type { RunReport, TimelineResponse } from '../runtime/statistics/collector.ts';
+import type { StoredExamples } from '../stats/examples/example-file.ts';
 import type { ActionResponse, CommandRequest, StartedProcessView } from './protocol.ts';
 import { createConsole } from './server/app.ts';
 import type { CatapultService } from './server/catapult.ts';
@@ -104,6 +106,12 @@ const sourceOf = (target: ControlTarget): FeedSource => ({
     const response = await queryNode<RunReport>(target, { ask: 'report' });
     const stored = response.ok || target.folder === null ? null : await reportOf(target.folder);
     return stored === null ? response : ok(stored);
+  },
+  examples: async () => {
+    const response = await queryNode<StoredExamples>(target, { ask: 'examples' });
+    if (response.ok) return response;
+    const flaw = 'the swarm does not respond; its examples are in the run folder and the artifact store';
+    return ok(target.folder === null ? { examples: [], flaw } : examplesOf(target.folder));
   },
   log: (node) => queryNode<NodeLogTail>(target, { ask: 'log', node }),
 });

@@ -53,7 +53,7 @@ export interface PlanInput {
   readonly total?: TotalLoadRequest | undefined;
 }
 
-export interface CatapultService extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
+export interface CatapultService extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline' | 'examples'> {
   plan(input: PlanInput, isOperator: boolean): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<ActionResponse>>;

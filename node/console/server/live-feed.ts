@@ -7,6 +7,7 @@
 import type { Result } from '../../base/errors.ts';
 import type { NodeLogTail, StatusView } from '../../runtime/control-handler.ts';
 import type { LiveTimeline, RunReport, TimelineResponse } from '../../runtime/statistics/collector.ts';
+import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import type { LiveMessage, StartedProcessView } from '../protocol.ts';
 import { type Broadcaster, createBroadcaster } from './broadcaster.ts';
 import type { EventFeedClient } from './event-feed.ts';
@@ -33,6 +34,8 @@ export interface FeedSource {
   timeline(fromMs: number | undefined): Promise<Result<FeedTimeline>>;
   /** Returns the report, from storage if the nodes have exited. */
   report(): Promise<Result<RunReport>>;
+  /** Returns the example sessions, from storage if the nodes have exited. */
+  examples(): Promise<Result<StoredExamples>>;
   log(node: string): Promise<Result<NodeLogTail>>;
 }
 
@@ -218,6 +221,7 @@ function whileCurrent(feedSource: FeedSource, isCurrent: () => boolean): FeedSou
     status: () => guard(feedSource.status()),
     timeline: (fromMs) => guard(feedSource.timeline(fromMs)),
     report: () => guard(feedSource.report()),
+    examples: feedSource.examples,
     log: feedSource.log,
   };
 }

@@ -20,6 +20,7 @@ import {
   sessionViewSchema,
   shareViewSchema,
 } from '../schemas/session.ts';
+import { exampleRoutes } from './example-routes.ts';
 import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { launchRoutes } from './launch-routes.ts';
@@ -191,4 +192,11 @@ const swarmRoutes: readonly ApiRoute[] = [
   }),
 ];
 
-export const API: readonly ApiRoute[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...launchRoutes, ...reportRoutes];
+export const API: readonly ApiRoute[] = [
+  ...sessionRoutes,
+  ...swarmRoutes,
+  ...folderRoutes,
+  ...launchRoutes,
+  ...reportRoutes,
+  ...exampleRoutes,
+];

@@ -7,11 +7,12 @@ import { RUNS_FOLDER } from '../../app/control/control-client.ts';
 import { NOT_EVALUATED_MESSAGE } from '../../app/report/rebuild-report.ts';
 import { reportOf, timelineOf } from '../../app/report/run-results.ts';
 import { readStartRecord, type StartRecord } from '../../app/report/start-record.ts';
-import { isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
+import { examplesOf, isRunInProgress, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
 import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
 import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
 import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
+import type { StoredExamples } from '../../stats/examples/example-file.ts';
 import type { RunRow } from '../protocol.ts';
 
 const RUNS_MAX = 200;
@@ -26,6 +27,7 @@ export interface RunList {
   summary(id: string): Promise<Result<Summary>>;
   /** Returns the per-second timeline of a run. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
+  examples(id: string): Result<StoredExamples>;
   /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
   startRecord(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
 }
@@ -60,6 +62,10 @@ export function createRunList(root: string): RunList {
       if (folder === null) return fail(NO_RUN);
       await waitForCharts(folder);
       return timelineOf(folder, id);
+    },
+    examples(id) {
+      const folder = folderOf(id);
+      return folder === null ? fail(NO_RUN) : ok(examplesOf(folder));
     },
     startRecord(id) {
       const folder = folderOf(id);

@@ -136,7 +136,7 @@ function errorProblems(aggregate: Aggregate, side: 'target' | 'generator'): Dash
   const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
   const shown = truncatedList(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
   const noun = side === 'target' ? 'error' : 'load generator error';
-  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}` }];
+  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}`, cause: sorted[0]![0] }];
 }
 
 /** Returns the alarms that endpoint types declare on their own metrics. */

@@ -63,7 +63,7 @@ const meetingsSchema = z.strictObject({
 });
 
 /** Names only the ID, because stats/examples/example-file.ts validates examples. */
-const exampleSchema = z.looseObject({ id: text('ID of the example, unique in the run.') }) as z.ZodType as z.ZodType<Example>;
+export const exampleSchema = z.looseObject({ id: text('ID of the example, unique in the run.') }) as z.ZodType as z.ZodType<Example>;
 
 export const analysisSchema = z.strictObject({
   analysisVersion: z.literal(1),

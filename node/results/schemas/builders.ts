@@ -5,11 +5,13 @@
 import { z } from 'zod';
 import { assert } from '../../base/assert.ts';
 
-type DeepReadonly<T> = T extends readonly (infer E)[]
-  ? readonly DeepReadonly<E>[]
-  : T extends object
-    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
-    : T;
+type DeepReadonly<T> = T extends readonly [string, string]
+  ? Readonly<T>
+  : T extends readonly (infer E)[]
+    ? readonly DeepReadonly<E>[]
+    : T extends object
+      ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
+      : T;
 
 /** The read-only type that a schema describes. */
 export type Infer<S extends z.ZodType> = DeepReadonly<z.output<S>>;

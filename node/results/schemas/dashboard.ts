@@ -50,6 +50,7 @@ export const dashboardViewSchema = named(
     troubles: rows('Current warnings and errors.', {
       level: z.enum(['warning', 'error']).describe('Severity.'),
       text: text('The message.'),
+      cause: text('The most frequent cause, if the message counts errors.').optional(),
       kind: z
         .enum(['threshold', 'node'])
         .optional()

@@ -4,7 +4,7 @@ import type { Example, ExampleEvent, ExampleMessage } from './example-types.ts';
 
 type Message = ExampleMessage & { readonly atMs: number };
 
-interface Exchange {
+export interface Exchange {
   readonly method: string;
   readonly url: string;
   readonly request: Message;
@@ -20,7 +20,7 @@ const UNKNOWN = -1;
 const isHttp = (event: ExampleEvent): boolean => 'protocol' in event && (event.protocol === 'http' || event.protocol === 'websocket');
 
 /** Pairs each response with the open request for its URL whose start fits the response's duration best. */
-function exchangesOf({ events }: Example): Exchange[] {
+export function exchangesOf({ events }: Example): Exchange[] {
   const exchanges: Exchange[] = [];
   for (const event of events.filter(isHttp)) {
     const open = exchanges.filter(

@@ -233,7 +233,7 @@ describe('a run', () => {
     expect(fullTimeline.isWhole).toBe(true);
     for (const { rows } of fullTimeline.heat) expect(rows.length).toBe(fullTimeline.timeline.atMs.length);
 
-    for (const path of ['status', 'timeline', 'timeline?fromMs=1000', 'runs'])
+    for (const path of ['status', 'timeline', 'timeline?fromMs=1000', 'runs', 'examples'])
       expect((await fetchApi(`/api/v1/${path}`, { cookie: readerCookie })).status, path).toBe(200);
     expect(await json('/api/v1/report.html')).toMatchObject({ code: 'QUILT_NO_SUMMARY' });
     expect(await json('/api/v1/run')).toMatchObject({ isRunning: true, run: { verdict: 'running', exitCode: null } });
@@ -271,6 +271,12 @@ describe('a run', () => {
       expect(report.headers.get('content-disposition'), path).toBe(`attachment; filename="report-${state?.runId}.html"`);
       expect(await report.text(), path).toContain(`Target: <b>${state?.board.targets?.[0]}</b>`);
     }
+    for (const path of ['examples', `runs/${row?.id}/examples`])
+      expect(await json(`/api/v1/${path}`), path).toEqual({
+        examples: expect.arrayContaining([expect.objectContaining({ type: 'http' })]),
+        flaw: null,
+      });
+    expect((await fetchApi('/api/v1/runs/..%2f../examples', { cookie: readerCookie })).status).toBe(404);
     const compared = await harness.run('compare', `runs/${row?.id}`, 'runs/latest', '--json');
     const { differences } = await json<{ differences: object[] }>(`/api/v1/runs/${row?.id}/comparison/latest`);
     expect(differences).toEqual(JSON.parse(compared.out()).comparison.differences);

@@ -18,6 +18,7 @@ import type {
   ScenarioRow,
 } from '../../../node/console/protocol.ts';
 import type { CatapultService, PlanInput } from '../../../node/console/server/catapult.ts';
+import { demoExamples } from './examples.ts';
 import { createDemoFeed } from './feed.ts';
 
 const DAY_MS = 86_400_000;
@@ -219,6 +220,7 @@ export function createDemoCatapult(nodes: number, hostile: string): CatapultServ
     watch: () => ok({ ok: true }),
     source: noFolder,
     folder: noFolder,
+    examples: () => ok({ examples: demoExamples(hostile), flaw: null }),
     resolveInside: () => null,
     started: () => null,
     startedHere: () => null,

@@ -17,6 +17,7 @@ import type { FeedSource } from '../../../node/console/server/live-feed.ts';
 import { createSessions } from '../../../node/console/server/sessions.ts';
 import { breakArgv } from '../../../node/plan/fault-format.ts';
 import { createDemoCatapult, demoStarted } from './catapult.ts';
+import { demoExamples } from './examples.ts';
 import { createDemoFeed } from './feed.ts';
 
 export interface DemoServerInit {
@@ -72,7 +73,7 @@ const LOG_LINES = [
   '{"level":"warn","msg":"late by 30 ms","shard":4}',
 ];
 const socketOnly = async () => fail({ code: 'QUILT_NO_RUN', message: 'the demo sends its state only on the live socket' });
-const source: FeedSource = {
+const source: Omit<FeedSource, 'examples'> = {
   id: 'demo',
   isRemote: false,
   isOneMachine: false,
@@ -164,7 +165,7 @@ export async function startDemo(init: DemoServerInit = {}): Promise<DemoServer> 
     mode: () => mode,
     swarmId: () => 'b41c9e',
     feed: run,
-    source: () => source,
+    source: () => ({ ...source, examples: async () => ok({ examples: demoExamples(hostile), flaw: null }) }),
     catapult: createDemoCatapult(nodes, hostile),
     async sendCommand(order) {
       orders.push(order);

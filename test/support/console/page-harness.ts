@@ -110,6 +110,12 @@ export const views: readonly PageView[] = [
   },
   { name: 'Runs', hash: '#/runs', readySelector: 'tbody tr' },
   { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', readySelector: '#run-files' },
+  {
+    name: 'Report, examples of an error',
+    hash: '#/runs/2026-11-27T08-00-00-rush-hour',
+    readySelector: '.ex-ladder',
+    navigate: (page) => page.locator('#errors .ex-link').click(),
+  },
   { name: 'Comparison', hash: '#/runs/a/b', readySelector: '.compared' },
   {
     name: 'Scoreboard, a second run in progress',

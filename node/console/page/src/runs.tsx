@@ -9,6 +9,7 @@ import type { Summary } from '../../../results/schemas/summary-types.ts';
 import { formatElapsed } from '../../../stats/units.ts';
 import type { RunRow } from '../../protocol.ts';
 import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
+import { ExampleProvider } from './components/examples.tsx';
 import { EndedRun } from './report/ended-run.tsx';
 import { outcomeTone } from './report/report.tsx';
 import { ReportDownload } from './report/report-download.tsx';
@@ -198,7 +199,11 @@ function StoredRun({ id }: { id: string }) {
       <Back />
       {error !== null && <ErrorNotice error={error} />}
       {value === null && error === null && <Loading what="the report" />}
-      {value !== null && <EndedRun {...value} download={<ReportDownload id={id} runId={value.summary.run.runId} />} />}
+      {value !== null && (
+        <ExampleProvider key={id} id={id} isLive={false}>
+          <EndedRun {...value} download={<ReportDownload id={id} runId={value.summary.run.runId} />} />
+        </ExampleProvider>
+      )}
       <CommandLine command={shellJoin('quilt-swarm', 'report', `runs/${id}`)} />
     </>
   );

@@ -2,6 +2,7 @@
 // sections disappear. A component that truncates its content states how much it omitted.
 
 import { formatCount } from '../../../stats/units.ts';
+import { type ExampleTopic, findTopic } from '../examples/topics.ts';
 import { foldLabel } from '../view/folding.ts';
 import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
 import { type Html, type HtmlContent, html, renderHtml } from './html.ts';
@@ -73,7 +74,15 @@ export function longTable(headers: readonly string[], rows: Rows, openCount = 12
 /** Gives a sentence in a table a minimum width, so that a narrow screen does not wrap it after every word. */
 export const prose = (text: HtmlContent): Html => html`<span class="prose">${text}</span>`;
 
-function modelCell({ text, note, tone }: WebCell, column: TableColumn | undefined): HtmlContent {
+/** Makes the text open the examples of the topic, if there is one. */
+export const exampleLink = (text: string, topic: ExampleTopic | undefined): HtmlContent =>
+  topic === undefined
+    ? text
+    : html`<button type="button" class="ex-link" title="Show examples" popovertarget="${topic.id}">${text}</button>`;
+
+function modelCell(cell: WebCell, column: TableColumn | undefined, topics: readonly ExampleTopic[]): HtmlContent {
+  const { note, tone } = cell;
+  const text = exampleLink(cell.text, findTopic(topics, cell.examples));
   const color = tone === 'good' || tone === 'warn' || tone === 'bad' ? tone : null;
   if (column?.kind === 'status') return badge(color ?? 'calm', text);
   const content = [color === null ? text : html`<span class="${color}">${text}</span>`, note !== '' && html` <small>${note}</small>`];
@@ -81,16 +90,16 @@ function modelCell({ text, note, tone }: WebCell, column: TableColumn | undefine
 }
 
 /** Draws a table of ../view. With `openCount`, the rows after that many are collapsed, as in `longTable`. */
-export function modelTable(model: Table, openCount = Number.POSITIVE_INFINITY): HtmlContent {
+export function modelTable(model: Table, openCount = Number.POSITIVE_INFINITY, topics: readonly ExampleTopic[] = []): HtmlContent {
   const { columns, rows } = webTable(model);
   const headers = columns.map((column) => `${isNumeric(column) ? '>' : ''}${column.title}`);
-  const cells = rows.map((row) => row.map((cell, index) => modelCell(cell, columns[index])));
+  const cells = rows.map((row) => row.map((cell, index) => modelCell(cell, columns[index], topics)));
   return longTable(headers, cells, openCount);
 }
 
 /** Like `modelTable`, but folds a table in which everything is fine. Printing unfolds it, and so does a link to its section. */
-export function foldedIfFine(model: Table, openCount?: number): HtmlContent {
+export function foldedIfFine(model: Table, openCount?: number, topics?: readonly ExampleTopic[]): HtmlContent {
   const label = foldLabel(model);
-  const content = modelTable(model, openCount);
+  const content = modelTable(model, openCount, topics);
   return label === null || model.rows.length === 0 ? content : html`<details class="fine"><summary>${label}</summary>${content}</details>`;
 }

@@ -7,6 +7,7 @@ import { formatOffset } from '../../../stats/units.ts';
 import { bandsOf } from '../../aggregate/notes.ts';
 import type { Analysis, MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
+import { type ExampleTopic, topicsOf } from '../examples/topics.ts';
 import { type PointKind, pointOffsetMs } from '../view/point-time.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, type ChartLine, type ChartValues, chart } from './chart.ts';
@@ -16,6 +17,7 @@ import type { Html, HtmlContent } from './html.ts';
 
 export interface ReportContext extends Analysis {
   readonly endMs: number;
+  readonly topics: readonly ExampleTopic[];
   readonly time: ChartBackground & { readonly x: Axis };
   /** The overall series of each metric, without those by tag. */
   readonly metrics: readonly MetricSummary[];
@@ -70,6 +72,7 @@ export function reportContextOf(analysis: Analysis): ReportContext {
   return {
     ...analysis,
     endMs,
+    topics: topicsOf(analysis.examples ?? []),
     time: { x: timeAxis(endMs), ...backgroundOf(analysis, endMs) },
     metrics: analysis.summary.categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0),
     line: (name, column, kind = 'samples') => ({

@@ -12,7 +12,8 @@ import { eventTable } from '../view/run.ts';
 import { code, collapsible, foldedIfFine, labeledValues, modelTable, note } from './components.ts';
 import { htmlDocument } from './document.ts';
 import { type HtmlContent, html } from './html.ts';
-import { reportContextOf } from './report-context.ts';
+import { type ReportContext, reportContextOf } from './report-context.ts';
+import { examplesSection } from './run-examples.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
 import { loadSection } from './run-load.ts';
@@ -20,15 +21,18 @@ import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { conversationSection, mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, thresholdsSection, verdictSection } from './run-outcome.ts';
 
-function requestsSection({ summary }: Analysis): HtmlContent {
+function requestsSection({ summary, topics }: ReportContext): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
-  return [modelTable(requestTable(overallRequests(summary)), 12), collapsible('Requests by group', modelTable(requestTable(byGroup)))];
+  return [
+    modelTable(requestTable(overallRequests(summary)), 12, topics),
+    collapsible('Requests by group', modelTable(requestTable(byGroup), undefined, topics)),
+  ];
 }
 
-function deliverySection({ summary }: Analysis): HtmlContent {
+function deliverySection({ summary, topics }: ReportContext): HtmlContent {
   const explanation =
     'Delivered is the fraction of the expected time in which a stream was usable. A stream has stopped if it was lost and did not recover.';
-  return summary.delivery !== undefined && [foldedIfFine(deliveryTable(summary.delivery), 20), note(explanation)];
+  return summary.delivery !== undefined && [foldedIfFine(deliveryTable(summary.delivery), 20, topics), note(explanation)];
 }
 
 function locationsSection({ summary }: Analysis): HtmlContent {
@@ -90,6 +94,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Impact of faults', body: faultsSection(view) },
       { title: 'Latency', body: latencySection(view) },
       { title: 'Failures', body: failuresSection(view) },
+      { title: 'Examples', body: examplesSection(view) },
       { title: 'Locations', body: locationsSection(view) },
       { title: 'Media quality', body: mediaSection(view) },
       { title: 'Meetings', body: meetingsSection(view) },

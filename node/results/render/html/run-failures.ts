@@ -5,13 +5,29 @@ import { POOR_SCORE_BELOW } from '../../../stats/session-rows.ts';
 import { formatCount, formatElapsed, formatOffset, plural } from '../../../stats/units.ts';
 import { formatNameList } from '../../impact/format.ts';
 import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
+import { type ExampleTopic, findTopic } from '../examples/topics.ts';
 import { errorTable } from '../view/run.ts';
-import { collapsible, grid, type LabeledValue, labeledValues, longTable, modelTable, note, table, titled } from './components.ts';
+import {
+  collapsible,
+  exampleLink,
+  grid,
+  type LabeledValue,
+  labeledValues,
+  longTable,
+  modelTable,
+  note,
+  table,
+  titled,
+} from './components.ts';
 import { type HtmlContent, html } from './html.ts';
 import { formatPeriod, type ReportContext, sumColumns, timeChart } from './report-context.ts';
 
-function breakdown(dimension: string, failureRows: readonly FailureRow[]): HtmlContent {
-  const rows = failureRows.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
+function breakdown(dimension: string, failureRows: readonly FailureRow[], topics: readonly ExampleTopic[] = []): HtmlContent {
+  const rows = failureRows.map(({ name, target, generator }) => [
+    exampleLink(name, findTopic(topics, { kind: 'error', cause: name })),
+    formatCount(target),
+    formatCount(generator),
+  ]);
   return (
     rows.length > 0 && html`<div>${titled(`By ${dimension}`, longTable([dimension, '>target errors', '>generator errors'], rows, 8))}</div>`
   );
@@ -32,8 +48,13 @@ export function failuresSection(view: ReportContext): HtmlContent {
     return run.durationMs > 0 && note('No errors from the target or the load generator.');
   const { byCause, byType, byRegion, byNode } = view.failures;
   return [
-    grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
-    titled('Examples', modelTable(errorTable(errors), 8)),
+    grid([
+      breakdown('cause', byCause, view.topics),
+      breakdown('endpoint type', byType),
+      breakdown('region', byRegion),
+      breakdown('node', byNode),
+    ]),
+    titled('By cause and group', modelTable(errorTable(errors), 8, view.topics)),
   ];
 }
 

@@ -84,9 +84,9 @@ export function latencySection(view: ReportContext): HtmlContent {
   const main = mainLatencies(view);
   const latencyMetrics = view.metrics.filter((entry) => entry.kind === 'trend' && entry.unit === 'ms' && !isMediaMetric(entry));
   const byGroup = gallery([...new Set([...main, ...latencyMetrics])], (entry) => groupsChart(view, entry), latencyMetrics.length);
-  const allMetrics = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
+  const allMetrics = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(view, metrics)));
   return [
-    metricsContent(main),
+    metricsContent(view, main),
     main
       .slice(0, DETAILED_MAX)
       .map((entry, index) => (index < EXPANDED_MAX ? titled : collapsible)(`${entry.metric} in detail`, detailCharts(view, entry))),

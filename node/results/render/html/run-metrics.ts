@@ -9,9 +9,9 @@ import { collapsible, foldedIfFine, modelTable, note, titled } from './component
 import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 
-export function metricsContent(metrics: readonly MetricSummary[]): HtmlContent {
+export function metricsContent({ topics }: ReportContext, metrics: readonly MetricSummary[]): HtmlContent {
   const { scores, trends, scalars } = metricTables(metrics);
-  return [scores, trends, scalars].map((table) => modelTable(table));
+  return [scores, trends, scalars].map((table) => modelTable(table, undefined, topics));
 }
 
 /** Draws one line for each group. */
@@ -28,7 +28,7 @@ export function conversationSection(view: ReportContext): HtmlContent {
     groups.rows.length > 0 && [
       foldedIfFine(groups, 20),
       note(explanation),
-      titled(problems.title, modelTable(problems, 12)),
+      titled(problems.title, modelTable(problems, 12, view.topics)),
       gallery(view.metrics.filter(isConversationMetric), (metricSummary) => qualityChart(view, metricSummary)),
     ]
   );
@@ -59,8 +59,8 @@ export function mediaSection(view: ReportContext): HtmlContent {
     titled(`${pictures.title} ${pictures.note}`, foldedIfFine(pictures)),
     titled(transports.title, modelTable(transports)),
     gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
-    metricsContent(media),
-    collapsible(`${streams.title}: ${streams.note}`, modelTable(streams)),
+    metricsContent(view, media),
+    collapsible(`${streams.title}: ${streams.note}`, modelTable(streams, undefined, view.topics)),
     titled(`${browsers.title}: ${browsers.note}`, foldedIfFine(browsers)),
   ];
 }

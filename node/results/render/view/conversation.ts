@@ -49,7 +49,12 @@ export function conversationProblemTable({ errors }: Pick<Summary, 'errors'>): T
   return {
     title: 'Conversation problems',
     ...buildTable(problems, [
-      { title: 'problem', kind: 'text', tone: 'bad', cell: (error) => diagnoseError(error).text },
+      {
+        title: 'problem',
+        kind: 'text',
+        tone: 'bad',
+        cell: (error) => ({ text: diagnoseError(error).text, examples: { kind: 'error', cause: error.cause, group: error.group } }),
+      },
       { title: 'listeners', kind: 'text', tone: 'name', cell: ({ group }) => group },
       { title: 'times', cell: ({ count }) => formatCount(count) },
       { title: 'example', kind: 'prose', cell: ({ example }) => example },

@@ -10,6 +10,7 @@ function deliveredCell(row: StreamDelivery): TableCell {
   return {
     text: ratio === null ? EMPTY_CELL : formatPercent(ratio),
     tone: isStreamLost(row) ? 'bad' : isStreamDegraded(row) ? 'warn' : undefined,
+    examples: { kind: 'quality', group: row.group, media: row.stream },
   };
 }
 

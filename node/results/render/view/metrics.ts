@@ -64,6 +64,11 @@ const TREND_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { ...statisticColumn('max'), tone: 'dim' },
 ];
 
+function lowestCell({ metric, unit, values }: MetricRow): TableCell {
+  const text = values?.kind === 'trend' ? formatValue(values.min, unit) : '';
+  return unit === 'mos' ? { text, examples: { kind: 'quality', media: metric.endsWith('_mos') ? 'audio' : 'video' } } : { text };
+}
+
 /** For scores and bit rates, the low percentiles describe the worst experience. */
 const SCORE_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { ...NAME_COLUMN, title: 'metric (higher is better)' },
@@ -72,18 +77,22 @@ const SCORE_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { ...lowPercentileColumn('p10'), optional: 6, tone: 'dim' },
   { ...lowPercentileColumn('p5'), isBold: true },
   lowPercentileColumn('p1'),
-  { ...statisticColumn('min'), tone: 'dim' },
+  { title: 'min', tone: 'dim', cell: lowestCell },
   ...(['p90', 'p95', 'p99', 'max'] as const).map((key) => ({ ...statisticColumn(key), only: 'document' as const })),
 ];
 
-function valueAndDetail({ metric, unit, values }: MetricRow): readonly [TableCell | string, TableCell | string] {
+function valueAndDetail({ metric, tags, unit, values }: MetricRow): readonly [TableCell | string, TableCell | string] {
   switch (values?.kind) {
     case 'counter':
       return [formatValue(values.sum, unit), `${formatPerSecond(values.ratePerS, unit)}/s`];
     case 'rate': {
       const { pass, total } = values;
-      const tone = metric === 'checks' && pass < total ? 'bad' : undefined;
-      return [{ text: total === 0 ? EMPTY_CELL : formatPercent(pass / total), tone }, `${formatCount(pass)} of ${formatCount(total)}`];
+      const cause = tags.check === undefined ? 'check-failed' : `check-failed:${tags.check}`;
+      const failure = metric === 'checks' && pass < total && ({ tone: 'bad', examples: { kind: 'error', cause } } as const);
+      return [
+        { text: total === 0 ? EMPTY_CELL : formatPercent(pass / total), ...failure },
+        `${formatCount(pass)} of ${formatCount(total)}`,
+      ];
     }
     case 'gauge': {
       const peak = `${formatValue(values.max, unit)} in one group on one node`;
@@ -160,6 +169,6 @@ export const worstStreamTable = ({ webrtc }: Summary): TableSection => ({
     { title: 'publisher', kind: 'text', isFlexible: true, cell: ({ publisher }) => publisher },
     { title: 'subscriber', kind: 'text', widthMax: 28, tone: 'name', cell: ({ subscriber }) => subscriber },
     { title: 'media', kind: 'text', tone: 'dim', cell: ({ media }) => media },
-    { title: 'score', cell: ({ score }) => formatValue(score, 'mos') },
+    { title: 'score', cell: ({ score, media }) => ({ text: formatValue(score, 'mos'), examples: { kind: 'quality', media } }) },
   ]),
 });

@@ -14,9 +14,12 @@ export const overallRequests = ({ requests }: Pick<Summary, 'requests'>): Reques
 
 export const latencyText = (ms: number | null): string => (ms === null ? EMPTY_CELL : formatMs(ms));
 
+const scopeOf = ({ name, group }: RequestSummary) => ({ request: name, group: group ?? undefined });
+
 function failureCell(request: RequestSummary, format: (rate: number) => string, unknown: string): TableCell {
   const rate = failureRate(request);
-  return { text: rate === null ? unknown : format(rate), tone: request.failed > 0 ? 'bad' : 'dim' };
+  const text = rate === null ? unknown : format(rate);
+  return request.failed > 0 ? { text, tone: 'bad', examples: { kind: 'error', ...scopeOf(request) } } : { text, tone: 'dim' };
 }
 
 /** In the terminal, the row of a group is indented below its request. A row without a type sums up several requests. */
@@ -35,7 +38,7 @@ const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
   { title: 'p50', cell: ({ p50 }) => latencyText(p50) },
   { title: 'p95', isBold: true, cell: ({ p95 }) => latencyText(p95) },
   { title: 'p99', optional: 1, cell: ({ p99 }) => latencyText(p99) },
-  { title: 'max', optional: 2, tone: 'dim', cell: ({ max }) => latencyText(max) },
+  { title: 'max', optional: 2, tone: 'dim', cell: (row) => ({ text: latencyText(row.max), examples: { kind: 'slow', ...scopeOf(row) } }) },
 ];
 
 export const requestTable = (requests: readonly RequestSummary[]): TableSection => ({

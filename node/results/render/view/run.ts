@@ -115,7 +115,13 @@ export function errorTable({ targetTotal, generatorTotal, causes }: ErrorsSummar
     note: totals.join(', '),
     ...buildTable(causes, [
       { title: 'count', short: '', isBold: true, cell: ({ count }) => formatCount(count) },
-      { title: 'cause', short: '', kind: 'text', tone: 'bad', cell: ({ cause }) => cause },
+      {
+        title: 'cause',
+        short: '',
+        kind: 'text',
+        tone: 'bad',
+        cell: ({ cause, side, group }) => ({ text: cause, examples: { kind: 'error', cause, side, group } }),
+      },
       { title: 'side', short: '', kind: 'text', cell: ({ side }) => sideCell(side) },
       { title: 'group', short: '', kind: 'text', tone: 'name', cell: ({ group }) => group },
       { title: 'example', short: '', kind: 'prose', isFlexible: true, tone: 'dim', cell: ({ example }) => example },

@@ -8,8 +8,15 @@ export const EMPTY_CELL = '-';
 /** `name` marks the name of a group, node or request; `dim` marks secondary information. */
 export type CellTone = 'good' | 'warn' | 'bad' | 'dim' | 'name';
 
+/** Selects example sessions by why they were kept. An absent property matches every value. */
+export type ExampleQuery = { readonly kind: 'error' | 'slow' | 'quality' | 'healthy' } & {
+  readonly [Key in 'group' | 'side' | 'cause' | 'request' | 'media']?: string | undefined;
+};
+
 export interface TableCell {
   readonly text: string;
+  /** The examples that the cell opens in a web page. */
+  readonly examples?: ExampleQuery | undefined;
   /** Replaces `text` in the terminal, where space is limited. */
   readonly short?: string | undefined;
   readonly tone?: CellTone | undefined;

@@ -32,6 +32,7 @@ function createHarness(overrides: Partial<Swarm> = {}, started: () => StartedPro
     status: async () => unreachable,
     timeline: async () => unreachable,
     report: async () => unreachable,
+    examples: async () => unreachable,
     log: async () => unreachable,
     ...overrides,
   };

@@ -7,6 +7,7 @@ import { foldLabel } from '../../../../results/render/view/folding.ts';
 import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/render/view/table.ts';
 import { displayText, nameLengthOf } from '../state/text.ts';
 import { Card, Folded, UntrustedText } from './components.tsx';
+import { ExampleLink } from './examples.tsx';
 
 const INITIAL_ROWS = 24;
 const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
@@ -51,12 +52,16 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
           {shownRows.map((cells, row) => (
             // The rows never reorder independently of their content, so the index is a safe key.
             <tr key={row}>
-              {cells.map(({ text, note, tone = 'name' }, column) => {
+              {cells.map(({ text, note, examples, tone = 'name' }, column) => {
                 const Cell = column === nameColumn ? 'th' : 'td';
                 const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
+                const lengthMax = numeric[column] ? numberLengthMax : nameLength;
+                const content = <UntrustedText text={text} max={lengthMax} />;
+                // A truncated text has a button of its own, and buttons cannot be nested.
+                const isLink = examples !== undefined && text.length <= lengthMax;
                 return (
                   <Cell key={columns[column]?.title} class={classes} {...(column === nameColumn ? { scope: 'row' } : {})}>
-                    <UntrustedText text={text} max={numeric[column] ? numberLengthMax : nameLength} />
+                    {isLink ? <ExampleLink query={examples}>{content}</ExampleLink> : content}
                     {note !== '' && <span class="dim"> {displayText(note, 48)}</span>}
                     {(toneLabels[tone] ?? text) !== text && <span class="hidden"> {toneLabels[tone]}</span>}
                   </Cell>

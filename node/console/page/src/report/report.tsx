@@ -18,6 +18,7 @@ import { formatElapsed } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';
 import { Card, Chip, Folded, type Tone, UntrustedText } from '../components/components.tsx';
+import { ExamplesCard } from '../components/examples.tsx';
 import { TableCard, TableView } from '../components/grid.tsx';
 import { SmallCurve } from '../components/load-curve.tsx';
 import { displayText } from '../state/text.ts';
@@ -145,6 +146,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
       <TableCard section={browserTable(summary)} id="run-browsers" foldsIfFine />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
+      <ExamplesCard />
       {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}
       <TableCard section={nodeTable(nodes.toSorted(byImportance))} id="run-nodes" title="Nodes of the run" />
       <TableCard section={locationTable(summary)} id="run-places" title="Locations of the run" />

@@ -15,12 +15,13 @@ export function LiveRequests({ requests = [] }: Pick<DashboardView, 'requests'>)
     { title: 'per second', cell: ({ ratePerS }) => formatRate(ratePerS) },
     {
       title: 'failed',
-      cell: ({ ratePerS, failedPerS }) => ({
+      cell: ({ name, ratePerS, failedPerS }) => ({
         text: ratePerS === 0 ? EMPTY_CELL : formatPercent(Math.min(1, failedPerS / ratePerS)),
         tone: failedPerS > 0 ? 'bad' : undefined,
+        examples: failedPerS > 0 ? { kind: 'error', request: name } : undefined,
       }),
     },
-    { title: 'p95', cell: ({ p95Ms }) => latencyText(p95Ms) },
+    { title: 'p95', cell: ({ name, p95Ms }) => ({ text: latencyText(p95Ms), examples: { kind: 'slow', request: name } }) },
   ]);
   return <TableCard section={{ title: 'Requests', note: `last ${RECENT_S} s`, ...table }} id="requests" initialRows={INITIAL_ROWS} />;
 }

@@ -4,6 +4,7 @@ import type { DashboardView } from '../../../../results/schemas/summary-types.ts
 import { liveKeyMetrics } from '../../../../results/summary/key-metrics.ts';
 import type { LiveState } from '../../../protocol.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { ExampleLink } from '../components/examples.tsx';
 import { KeyMetrics, TargetAddressList } from '../report/key-metrics.tsx';
 import { loadKey } from '../state/history.ts';
 import { history } from '../state/model.ts';
@@ -131,9 +132,16 @@ export function Alerts({ board }: { board: DashboardView }) {
   if (board.troubles.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Current problems">
-      {board.troubles.map(({ level, text }) => (
-        <li key={text} class={level === 'error' ? 'bad' : 'warn'}>
+      {board.troubles.map(({ level, text, cause }) => (
+        // The count in the text changes every second, which must not take the focus from the link.
+        <li key={cause ?? text} class={level === 'error' ? 'bad' : 'warn'}>
           <UntrustedText text={text} max={240} />
+          {cause !== undefined && (
+            <>
+              {' · '}
+              <ExampleLink query={{ kind: 'error', cause }}>Show an example</ExampleLink>
+            </>
+          )}
         </li>
       ))}
     </ul>

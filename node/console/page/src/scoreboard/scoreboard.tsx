@@ -4,6 +4,7 @@
 import { useState } from 'preact/hooks';
 import type { NodeRow } from '../../../protocol.ts';
 import { Charts } from '../charts/charts.tsx';
+import { ExampleProvider, ExamplesCard } from '../components/examples.tsx';
 import { EndedRun } from '../report/ended-run.tsx';
 import { ReportDownload } from '../report/report-download.tsx';
 import { LiveRequests } from '../report/requests.tsx';
@@ -41,6 +42,14 @@ function Empty(model: PageModel) {
 
 export function Scoreboard() {
   const model = useModel();
+  return (
+    <ExampleProvider id={null} runId={model.report?.run.runId ?? model.live?.runId} isLive={model.report === null}>
+      <WatchedRun {...model} />
+    </ExampleProvider>
+  );
+}
+
+function WatchedRun(model: PageModel) {
   const { live, events, report, session, started, replacedRun } = model;
   const [logNode, setLogNode] = useState<NodeRow | null>(null);
   const [isStopDialogOpen, setStopDialogOpen] = useState(false);
@@ -107,6 +116,7 @@ export function Scoreboard() {
         )}
         <LoadSection live={live} />
       </Charts>
+      {live.runId !== null && <ExamplesCard />}
       <NodesSection live={live} onLog={setLogNode} />
       {log}
       <LocationsSection live={live} events={events} />

@@ -3,6 +3,7 @@
 
 import type { RunComparisonResult } from '../../../../results/compare/runs.ts';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
+import type { StoredExamples } from '../../../../stats/examples/example-file.ts';
 import type {
   ActionResponse,
   AddedFilesView,
@@ -99,6 +100,7 @@ export const api = {
   /** Null means the watched run. */
   reportHtml: async (id: string | null) =>
     (await send('GET', id === null ? 'report.html' : `runs/${encodeURIComponent(id)}/report.html`)).blob(),
+  examples: (id: string | null) => json<StoredExamples>(send('GET', id === null ? 'examples' : `runs/${encodeURIComponent(id)}/examples`)),
   comparison: (first: string, second: string) =>
     json<RunComparisonResult>(send('GET', `runs/${encodeURIComponent(first)}/comparison/${encodeURIComponent(second)}`)),
   runTimeline: (id: string) => json<RunTimeline>(send('GET', `runs/${encodeURIComponent(id)}/timeline`)),

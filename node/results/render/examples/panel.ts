@@ -1,0 +1,148 @@
+// Draws the list of topics, and the side panel with the examples of one topic. Panels are popovers, which need no script
+// and leave the page where it is. The healthy example opens on the other side, so that the two can be compared.
+
+import type { IdentifierKind } from '../../../base/trace/session-history.ts';
+import type { Example } from '../../../stats/examples/example-types.ts';
+import { harOf, hasRequests } from '../../../stats/examples/har.ts';
+import { hasSignaling, pcapOf } from '../../../stats/examples/pcap.ts';
+import { formatCount, plural } from '../../../stats/units.ts';
+import { displayText } from '../view/display-text.ts';
+import { element, remark, type ViewContent, type ViewElement } from './element.ts';
+import { ladder } from './ladder.ts';
+import { hearingGrid, qualityCharts, recordings } from './media.ts';
+import { describeReason, type ExampleTopic, findTopic } from './topics.ts';
+import { waterfall } from './waterfall.ts';
+
+export interface PanelContext {
+  readonly topics: readonly ExampleTopic[];
+  /** The version of quilt-swarm, which a HAR file names. */
+  readonly version: string;
+}
+
+const IDENTIFIER_LABELS: Readonly<Record<IdentifierKind, string>> = {
+  traceId: 'Trace ID',
+  requestId: 'Request ID',
+  callId: 'Call-ID',
+  h323CallId: 'H.323 call ID',
+  sessionId: 'Session ID',
+  iceUsername: 'ICE username',
+  ssrc: 'SSRC',
+};
+const ADDRESS_LABELS = { signaling: 'Signaling', media: 'Media', request: 'Connection' } as const;
+const KINDS = {
+  error: { label: 'error', tone: 'ex-bad' },
+  quality: { label: 'lowest', tone: 'ex-dim' },
+  slow: { label: 'slowest', tone: 'ex-dim' },
+  healthy: { label: 'healthy', tone: 'ex-good' },
+} as const;
+
+const kindBadge = ({ kind }: ExampleTopic): ViewElement => element('span', `ex-badge ${KINDS[kind].tone}`, KINDS[kind].label);
+const utcTime = (unixMs: number): string => new Date(unixMs).toISOString();
+const copyable = (text: string): ViewElement => element('code', { class: 'ex-copy', title: 'One click selects the whole value' }, text);
+
+function facts(example: Example): ViewElement {
+  const { id, startedAtUnixMs, atMs, node, region, group, type, endpointIndex, meeting, addresses, identifiers } = example;
+  const fact = (label: string, ...value: ViewContent[]): ViewContent => [element('dt', '', label), element('dd', '', value)];
+  const identifierFacts = [...Map.groupBy(identifiers, ({ kind }) => kind)].map(([kind, all]) => {
+    const [first, ...others] = all.map(({ value }) => element('div', '', copyable(value)));
+    const folded = others.length > 0 && element('details', '', element('summary', 'ex-dim', `${others.length} more`), others);
+    return fact(IDENTIFIER_LABELS[kind], first, folded);
+  });
+  return element(
+    'dl',
+    '',
+    identifierFacts,
+    fact('Time (UTC)', copyable(utcTime(startedAtUnixMs + atMs)), ` ${(atMs / 1000).toFixed(3)} s into the session`),
+    fact('Endpoint', `${group} #${endpointIndex} (${type}) on ${node}`, region && ` in ${region}`),
+    meeting && fact('Meeting', meeting.name),
+    addresses.map(({ role, transport, local, remote }) =>
+      fact(ADDRESS_LABELS[role], local && [copyable(local), ' → '], copyable(remote), ` ${transport}`),
+    ),
+    fact('Example ID', copyable(id)),
+  );
+}
+
+function download(label: string, fileName: string, bytes: Uint8Array): ViewElement {
+  const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+  return element('a', { download: fileName, href: `data:application/octet-stream;base64,${base64}` }, `Download ${label}`);
+}
+
+function actions(example: Example, { topics, version }: PanelContext): ViewElement {
+  const { id, group, reason, links = [] } = example;
+  const healthy = reason.kind !== 'healthy' && findTopic(topics, { kind: 'healthy', group });
+  // Examples come from other nodes and from files, so the scheme is checked again.
+  const webLinks = links.filter(({ url }) => /^https?:\/\//i.test(url));
+  return element(
+    'p',
+    'ex-actions',
+    webLinks.map(({ name, url }) => element('a', { href: url, target: '_blank', rel: 'noreferrer' }, `${name} ↗`)),
+    healthy && element('button', { type: 'button', popovertarget: healthy.id }, 'Compare with a healthy session'),
+    hasRequests(example) && download('HAR', `example-${id}.har`, new TextEncoder().encode(JSON.stringify(harOf([example], version)))),
+    hasSignaling(example) && download('pcap', `example-${id}.pcap`, pcapOf([example])),
+  );
+}
+
+function exampleBody(example: Example, context: PanelContext): ViewContent {
+  const { events, omittedEvents, quality = [], hearing, addresses } = example;
+  const messages = events.filter((event) => event.kind === 'message');
+  const hasOnlyRequests = hasRequests(example) && messages.every(({ protocol }) => protocol === 'http');
+  const isJourney = hasOnlyRequests && addresses.every(({ role }) => role !== 'media');
+  return [
+    facts(example),
+    actions(example, context),
+    quality.length > 0 && [element('h4', '', 'Quality over time'), qualityCharts(quality)],
+    hearing && [element('h4', '', 'Who heard whom'), hearingGrid(hearing)],
+    recordings(example),
+    events.length > 0 && [element('h4', '', isJourney ? 'Requests' : 'Messages'), isJourney ? waterfall(example) : ladder(example)],
+    omittedEvents > 0 && remark(`Events of this session that were not kept: ${formatCount(omittedEvents)}.`),
+  ];
+}
+
+/** An example from a damaged file must not take the whole report with it. */
+function bodyOrRemark(example: Example, context: PanelContext): ViewContent {
+  try {
+    return exampleBody(example, context);
+  } catch (error) {
+    return remark(`This example cannot be shown (${String(error)}).`);
+  }
+}
+
+/** Draws at most `shownMax` examples, of which the first is expanded. */
+export function topicPanel(topic: ExampleTopic, context: PanelContext, shownMax = topic.examples.length): ViewElement {
+  const { id, kind, title, group, examples } = topic;
+  const shown = examples.slice(0, shownMax).map((example, index) => {
+    const clock = element('span', 'ex-dim', `${utcTime(example.startedAtUnixMs + example.atMs).slice(11, 19)} UTC `);
+    const summary = element('summary', '', clock, describeReason(example.reason).detail);
+    return element('details', { class: 'ex-example', open: index === 0 || undefined }, summary, bodyOrRemark(example, context));
+  });
+  const close = element('button', { type: 'button', popovertarget: id, popovertargetaction: 'hide', autofocus: true }, 'Close');
+  const heading = element('h3', '', title, element('span', 'ex-dim', ` · ${group}`));
+  const omitted = examples.length - shown.length;
+  return element(
+    'div',
+    { id, class: `ex-panel ex-of-${kind}`, popover: 'auto', role: 'dialog', 'aria-label': displayText(`Examples: ${title}, ${group}`) },
+    element('div', 'ex-title', kindBadge(topic), heading, close),
+    shown,
+    omitted > 0 && remark(`The command quilt-swarm examples shows ${plural(omitted, 'further example')}.`),
+  );
+}
+
+/** With more topics, the list folds the rest. */
+const LISTED_MAX = 12;
+
+export function topicList(topics: readonly ExampleTopic[]): ViewElement {
+  const rows = topics.map((topic) =>
+    element(
+      'button',
+      { type: 'button', popovertarget: topic.id },
+      kindBadge(topic),
+      element('span', 'ex-clip ex-request', displayText(topic.title)),
+      element('span', 'ex-clip', displayText(topic.group)),
+      element('span', 'ex-clip ex-dim ex-wide', displayText(describeReason(topic.examples[0]!.reason).detail)),
+      element('span', 'ex-time ex-wide', plural(topic.examples.length, 'example')),
+    ),
+  );
+  const rest = rows.slice(LISTED_MAX);
+  const folded = rest.length > 0 && element('details', '', element('summary', '', `${rest.length} more`), rest);
+  return element('div', 'ex-list', rows.slice(0, LISTED_MAX), folded);
+}

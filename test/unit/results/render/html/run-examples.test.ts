@@ -1,0 +1,47 @@
+// Tests which examples the numbers of a report lead to, and the limits of what the report draws.
+
+import { expect, it } from 'vitest';
+import { findTopic, topicsOf } from '../../../../../node/results/render/examples/topics.ts';
+import { reportPage } from '../../../../../node/results/render/html/report-page.ts';
+import { metricTables } from '../../../../../node/results/render/view/metrics.ts';
+import type { MetricSummary } from '../../../../../node/results/schemas/summary-types.ts';
+import type { Example } from '../../../../../node/stats/examples/example-types.ts';
+import { analysisOf } from '../../../../support/console/page-analysis.ts';
+import { demoExamples } from '../../../../support/console-demo/examples.ts';
+
+const journey = demoExamples().find(({ id }) => id === 'slow1')!;
+const pageOf = (...examples: Example[]): string => reportPage({ ...analysisOf({ points: 1 }), examples });
+const failing = { kind: 'rate', pass: 1, total: 2 };
+const scores = { kind: 'trend', count: 1, ratePerS: 1, min: 1.8, low: {} };
+
+it.each([
+  ['checks', {}, failing, ['check1']],
+  ['checks', { check: 'has rooms' }, failing, ['check1']],
+  ['checks', { check: 'has' }, failing, []],
+  ['checks', {}, { ...failing, pass: 2 }, []],
+  ['sip_mos', {}, scores, ['poor1']],
+  ['webrtc_video_score', {}, scores, []],
+])('leads from %s %j %j to the examples %j', (metric, tags, values, expected) => {
+  const summary = { metric, tags, values, unit: 'mos', help: '', groups: [] } as unknown as MetricSummary;
+  const cells = Object.values(metricTables([summary])).flatMap(({ rows }) => rows.flat());
+  const topics = topicsOf(demoExamples());
+  expect(cells.flatMap(({ examples }) => findTopic(topics, examples)?.examples[0]?.id ?? [])).toEqual(expected);
+});
+
+it('shortens think times, so that the bars stay visible', () => {
+  const first = journey.events.slice(0, 2);
+  const page = pageOf({ ...journey, events: [...first, ...first.map((event) => ({ ...event, atMs: event.atMs + 60_000 }))] });
+  expect(page).toContain('pauses shortened');
+  expect(page).toContain('margin-left:55.56%;width:44.44%');
+});
+
+it('links only to web addresses', () => {
+  expect(pageOf({ ...journey, links: [{ name: 'Logs', url: 'javascript:void(0)' }] })).not.toContain('javascript:');
+});
+
+it('shows one example of each topic if all would make the page too large', () => {
+  const large: Example = { ...journey, audio: { atMs: 0, mediaType: 'audio/wav', base64: 'A'.repeat(100_000) } };
+  const page = pageOf(...Array.from({ length: 45 }, () => large));
+  expect(page.match(/<audio/g)).toHaveLength(1);
+  expect(page).toContain('44 further examples');
+});
