@@ -162,7 +162,7 @@ export class MeetingSimulation {
     const runStartMs = this.#runStartMs;
     this.histories[index] = new MediaHistory({ audio: false, pictures: false, nowMs: clock.nowMs });
     const session: MemberSession = {
-      mediaHistory: this.histories[index],
+      openMediaHistory: () => this.histories[index],
       runStartMs,
       leftAtMs: Number.POSITIVE_INFINITY,
       get impairment() {

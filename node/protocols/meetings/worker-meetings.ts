@@ -8,6 +8,7 @@ import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
+import { mediaHistoryOf } from '../media/history/media-history.ts';
 import { Voice } from '../media/marks/voice.ts';
 import {
   ACTIVITY,
@@ -137,8 +138,9 @@ export class WorkerMeetings {
 
   readonly #nameOf = (member: MemberId): string => `${this.#init.scenario.groups[groupIndexOf(member)]?.name}-${endpointIndexOf(member)}`;
 
-  #startHearing(id: MemberId, meeting: MeetingLog, { mediaHistory }: MemberSession): Hearing | undefined {
-    if (mediaHistory === undefined || this.#init.scenario.meetings?.verify === undefined) return undefined;
+  #startHearing(id: MemberId, meeting: MeetingLog, session: MemberSession): Hearing | undefined {
+    const mediaHistory = this.#init.scenario.meetings?.verify && mediaHistoryOf(session);
+    if (mediaHistory === undefined) return undefined;
     meeting.hearing ??= new HearingTable();
     const hearing = new Hearing(id, meeting.hearing, this.#nameOf, this.#unreportedHearing);
     mediaHistory.hearing = hearing;

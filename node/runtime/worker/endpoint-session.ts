@@ -15,6 +15,7 @@ import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import { type TemplateValues, VALUE_SOURCE } from '../../plan/template.ts';
 import type { ClientHost, ClientSession, ClientStart } from '../../protocols/clients/types.ts';
+import type { MediaHistory, MediaHistoryHost } from '../../protocols/media/history/media-history.ts';
 import type { MeetingHost, MeetingMember } from '../../protocols/meetings/member.ts';
 import type { MeetingCall } from '../../protocols/meetings/types.ts';
 import type { WorkerMeetings } from '../../protocols/meetings/worker-meetings.ts';
@@ -94,6 +95,7 @@ const EARLIER_SOURCES_MAX = 3;
 const HEALTHY_REQUESTS = 8;
 /** A call with a lower score in any interval is no healthy example. */
 const HEALTHY_SCORE_MIN = 3.5;
+const OUTAGE_SCORE = 1;
 
 /** The stream that every type with `session` events expects. */
 const CONNECTION_STREAM = 'connection';
@@ -102,11 +104,12 @@ const CONNECTION_STREAM = 'connection';
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class EndpointSession implements RunningSession, ClientHost, MeetingHost, ExpectationOwner, SampledSession {
+class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaHistoryHost, ExpectationOwner, SampledSession {
   readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
   leftAtMs = Number.POSITIVE_INFINITY;
+  mediaHistory: MediaHistory | undefined;
   readonly #scope: SessionScope;
   readonly #onEnd: OnSessionEnd;
   #endpoint: Endpoint | null = null;
@@ -338,6 +341,23 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
 
   reportScore(media: ScoredMedia, score: number): void {
     this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
+    this.#offerScore(media, score);
+  }
+
+  openMediaHistory(History: typeof MediaHistory): MediaHistory | undefined {
+    const { group, timers } = this.#scope;
+    if (group.sampler === undefined || this.#hasEnded) return undefined;
+    const { audio, pictures } = group.sampler.context.options;
+    this.mediaHistory ??= new History({
+      audio,
+      pictures,
+      nowMs: timers.nowMs,
+      onUnusable: (media) => this.#offerScore(media, OUTAGE_SCORE),
+    });
+    return this.mediaHistory;
+  }
+
+  #offerScore(media: ScoredMedia, score: number): void {
     this.#hasPoorScore ||= score < HEALTHY_SCORE_MIN;
     this.#scope.group.sampler?.offerScore(this, media, score);
   }
@@ -480,6 +500,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, Expect
     group.sampler?.onEnd(this);
     // Lingering SIP transactions keep the session in memory.
     this.#latestSource = this.#earlierSources = null;
+    this.mediaHistory = undefined;
     group.load.active--;
     group.workerLevels.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error

@@ -32,8 +32,9 @@ export const headOf = ({ id, reason, group, startedAtUnixMs, atMs, audio, pictur
 
 export const jsonBytes = (data: unknown): number => Buffer.byteLength(JSON.stringify(data));
 const hasMedia = ({ audio, picture }: ExampleHead): boolean => audio !== undefined || picture !== undefined;
+const withoutMedia = ({ audio: _audio, picture: _picture, ...example }: Example): Example => example;
 const isWithinLimit = (example: Example): boolean =>
-  jsonBytes(example) <= (hasMedia(example) ? MEDIA_EXAMPLE_BYTES_MAX : EXAMPLE_BYTES_MAX);
+  jsonBytes(withoutMedia(example)) <= EXAMPLE_BYTES_MAX && (!hasMedia(example) || jsonBytes(example) <= MEDIA_EXAMPLE_BYTES_MAX);
 
 /** Within a group, examples of the same subject compete with each other. */
 export function subjectOf(reason: ExampleReason): string {
@@ -48,11 +49,12 @@ function sortKeyOf({ reason, startedAtUnixMs, atMs }: ExampleHead): number {
   return reason.kind === 'quality' ? reason.score : startedAtUnixMs + atMs;
 }
 
+const showsMore = ({ reason }: ExampleHead): boolean => 'isTraced' in reason || 'hasSampledVideo' in reason;
 const compareText = (left: string, right: string): number => Number(left > right) - Number(left < right);
 const compareExamples = (left: ExampleHead, right: ExampleHead): number =>
   compareText(left.group, right.group) ||
   KINDS.indexOf(left.reason.kind) - KINDS.indexOf(right.reason.kind) ||
-  Number('isTraced' in right.reason) - Number('isTraced' in left.reason) ||
+  Number(showsMore(right)) - Number(showsMore(left)) ||
   sortKeyOf(left) - sortKeyOf(right) ||
   compareText(left.id, right.id);
 
@@ -73,12 +75,12 @@ function byPriority<T extends ExampleHead>(examples: readonly T[]): T[] {
   return [...interleave(Map.groupBy(best, ({ group }) => group).values()), ...interleave(others)];
 }
 
+/** The others lose only their media, so that asking for audio never costs a cause its example. */
+const selectMedia = <T extends ExampleHead>(all: readonly T[]): T[] => byPriority(all.filter(hasMedia)).slice(0, MEDIA_EXAMPLES_MAX);
+
 /** Returns those that a sample keeps. */
 export const selectExamples = <T extends ExampleHead>(all: readonly T[]): T[] =>
-  [
-    ...byPriority(all.filter((example) => !hasMedia(example))).slice(0, PLAIN_EXAMPLES_MAX),
-    ...byPriority(all.filter(hasMedia)).slice(0, MEDIA_EXAMPLES_MAX),
-  ].sort(compareExamples);
+  [...new Set([...byPriority(all).slice(0, PLAIN_EXAMPLES_MAX), ...selectMedia(all)])].sort(compareExamples);
 
 export class ExampleSet {
   #examples: readonly Example[] = [];
@@ -92,13 +94,16 @@ export class ExampleSet {
     return this.#examples;
   }
 
-  /** Returns the examples that are new and were kept. An ID always stands for the same content. Oversized examples are ignored. */
+  /** Returns the examples that are new and were kept. An ID always stands for the same session and reason. Oversized examples are ignored. */
   add(examples: Iterable<Example>): Example[] {
     const offered = new Map([...examples].map((example) => [example.id, example]));
     for (const { id } of this.#examples) offered.delete(id);
     if (offered.size === 0) return [];
     const all = [...this.#examples, ...offered.values().filter(isWithinLimit)];
-    this.#examples = selectExamples(all);
+    const withMedia = selectMedia(all);
+    this.#examples = selectExamples(all).map((example) =>
+      hasMedia(example) && !withMedia.includes(example) ? withoutMedia(example) : example,
+    );
     return this.#examples.filter(({ id }) => offered.has(id));
   }
 }

@@ -16,7 +16,7 @@ export type ExampleReason =
     }
   | { readonly kind: 'slow'; readonly request: string; readonly durationMs: number }
   | { readonly kind: 'quality'; readonly media: 'audio' | 'video'; readonly score: number }
-  | { readonly kind: 'healthy' };
+  | { readonly kind: 'healthy'; readonly hasSampledVideo?: true };
 
 export interface ExampleMessage extends Omit<TraceMessage, 'body' | 'maskedWire'> {
   /** The start of a text body. */

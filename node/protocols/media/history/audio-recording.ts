@@ -6,7 +6,7 @@ import { writeMulawWav } from '../codec/wav.ts';
 import { QUALITY_INTERVAL_MS } from '../emodel.ts';
 import { type AudioListener, AudioTap, type PacketRecorder } from '../marks/audio-tap.ts';
 import { type MarkCodec, SAMPLES_PER_MS } from '../marks/format.ts';
-import { loadOpusDecoders, type OpusStreamDecoder, openOpusDecoder } from '../marks/opus-decoders.ts';
+import { type OpusStreamDecoder, openOpusDecoder } from '../marks/opus-decoders.ts';
 
 const CLIP_MS = QUALITY_INTERVAL_MS;
 /** A clip of audio that has stopped ends with at most this much of the silence. */
@@ -46,7 +46,6 @@ export class AudioRecording {
 
   /** Returns a listener that records, and otherwise behaves like the given one. */
   wrap(listener: AudioListener = NO_LISTENER): AudioListener {
-    void loadOpusDecoders();
     return {
       ...(listener.decodeBatch && { decodeBatch: listener.decodeBatch }),
       decodes: (codec) => listener.decodes(codec),

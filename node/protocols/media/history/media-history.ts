@@ -11,12 +11,14 @@ import { QualityTimeline, rankOf } from './quality-timeline.ts';
 type Medium = QualityPoint['media'];
 const MEDIA: readonly Medium[] = ['audio', 'video'];
 
-/** The context of an endpoint in a swarm. The history is undefined if no examples are kept. */
+/** The context of an endpoint in a swarm. */
 export interface MediaHistoryHost {
-  readonly mediaHistory?: MediaHistory | undefined;
+  /** Returns undefined if no examples are kept. The class is passed in, so that a worker without media does not load it. */
+  openMediaHistory?(History: typeof MediaHistory): MediaHistory | undefined;
 }
 
-export const mediaHistoryOf = (context: Partial<EndpointContext> & MediaHistoryHost): MediaHistory | undefined => context.mediaHistory;
+export const mediaHistoryOf = (context: Partial<EndpointContext> & MediaHistoryHost): MediaHistory | undefined =>
+  context.openMediaHistory?.(MediaHistory);
 
 /** Returns the listener for a session's received audio. Unless audio is recorded, that is its member of a meeting, if any. */
 export const audioListenerOf = (context: Partial<EndpointContext>, member: AudioListener | null): AudioListener | undefined =>
@@ -26,6 +28,8 @@ export interface MediaHistoryInit {
   readonly audio: boolean;
   readonly pictures: boolean;
   readonly nowMs: () => number;
+  /** Nothing arrived in an interval, or the picture has a fault. This also ranks the streams that have no score. */
+  readonly onUnusable?: (media: Medium) => void;
 }
 
 export interface Picture {
@@ -51,6 +55,7 @@ export class MediaHistory {
   addQuality(media: Medium, interval: IntervalQuality): void {
     this.#timelines[media] ??= new QualityTimeline();
     this.#timelines[media].add(interval);
+    if (interval.score === null) this.#init.onUnusable?.(media);
     const rank = rankOf(interval);
     if (media !== 'audio' || rank >= (this.#worstAudio?.rank ?? Number.POSITIVE_INFINITY)) return;
     const clip = this.recording?.clip(this.#init.nowMs());
@@ -64,6 +69,11 @@ export class MediaHistory {
 
   addPicture(picture: Picture): void {
     if (this.wantsPicture(picture.isFaulty)) this.#picture = picture;
+    if (picture.isFaulty) this.#init.onUnusable?.('video');
+  }
+
+  get hasPicture(): boolean {
+    return this.#picture !== undefined;
   }
 
   /** Returns the fields of an example, with times relative to the clock time `startMs`. */

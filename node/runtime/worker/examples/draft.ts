@@ -4,6 +4,7 @@
 import type { ExampleWriter, HistorySource, IdentifierKind, SessionAddress } from '../../../base/trace/session-history.ts';
 import type { Trace, TraceEvent } from '../../../base/trace/trace.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
+import type { MediaHistory } from '../../../protocols/media/history/media-history.ts';
 import type { SessionSecrets } from '../session-secrets.ts';
 
 /** What the sampler needs of a session. */
@@ -15,6 +16,7 @@ export interface SampledSession {
   /** Its own, and those of the user that started it. */
   readonly secrets: readonly SessionSecrets[];
   readonly isHealthy: boolean;
+  readonly mediaHistory?: MediaHistory | undefined;
 }
 
 /** Clients reuse their buffers. */
@@ -27,12 +29,15 @@ export class Draft implements ExampleWriter {
   readonly identifiers: { readonly kind: IdentifierKind; readonly value: string }[] = [];
   readonly addresses: SessionAddress[] = [];
   readonly secrets = new Set<string>();
+  /** It is not copied, so the example also shows the seconds that follow. */
+  readonly mediaHistory: MediaHistory | undefined;
   omittedEvents = 0;
   /** Events before this time may contain a secret that is no longer known. */
   readonly #safeFromMs: number;
 
   constructor(session: SampledSession, onFault: (error: unknown) => void) {
     this.session = session;
+    this.mediaHistory = session.mediaHistory;
     this.#safeFromMs = Math.max(...session.secrets.map(({ knownFromMs }) => knownFromMs));
     for (const source of session.historySources) {
       try {

@@ -69,6 +69,7 @@ export class GroupSampler {
   readonly #slowest = new Map<string, Ranking>();
   readonly #worst = new Map<string, Ranking>();
   #hasHealthy = false;
+  #hasHealthyPicture = false;
 
   constructor(context: ExampleContext, queue: ExampleQueue) {
     this.context = context;
@@ -97,9 +98,13 @@ export class GroupSampler {
   }
 
   offerHealthy(session: SampledSession): void {
-    if (this.#hasHealthy || !session.isHealthy) return;
+    // Few sessions are in the video sample, so one of them replaces the first healthy session.
+    const addsPicture = !this.#hasHealthyPicture && session.mediaHistory?.hasPicture === true;
+    if ((this.#hasHealthy && !addsPicture) || !session.isHealthy) return;
+    this.#hasHealthyPicture ||= addsPicture;
     this.#hasHealthy = true;
-    const serial = this.#queue.add({ context: this.context, session, reason: { kind: 'healthy' }, rank: 0 });
+    const reason: ExampleReason = { kind: 'healthy', ...(addsPicture && { hasSampledVideo: true }) };
+    const serial = this.#queue.add({ context: this.context, session, reason, rank: 0 });
     // The latest response may not have been checked yet.
     setImmediate(() => {
       if (session.isHealthy) return;
