@@ -1,6 +1,6 @@
 // Tests the picture check with ffmpeg as the decoder: on streams that MediaMTX serves over WHEP, and on a SIP call.
 
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { startDaemon } from '../../../tools/lab/daemon.ts';
 import { openVideoSocket, startEndpoint, startSippVideoPeer } from '../../support/media/video-peers.ts';
 import { startMediamtx } from '../../support/peers/mediamtx.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { counterOf } from '../../support/swarm/worker-harness.ts';
+import { counterOf, startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 import { until } from '../../support/until.ts';
 import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
@@ -82,6 +82,23 @@ it.skipIf(need.isMissing)(need.title('an rtp endpoint finds that its echo does n
   const streams = [{ to: `127.0.0.1:${port}`, video: { codec: 'VP8', keyframeEvery: '1s' } }];
   const endpoint = await startEndpoint('rtp', { streams, pictures: 'moving' }, tmpdir());
   await expect.poll(() => endpoint.errors().map(({ cause }) => cause), { timeout: TIMEOUT_MS }).toContain('video-frozen');
+});
+
+it.skipIf(need.isMissing)(need.title('a healthy example shows the picture that it received'), { timeout: TIMEOUT_MS }, async () => {
+  const { socket, port } = await openVideoSocket();
+  socket.on('message', (packet, from) => socket.send(packet, from.port, from.address));
+  const streams = [{ to: `127.0.0.1:${port}`, video: { codec: 'VP8', keyframeEvery: '1s' } }];
+  const group = { type: 'rtp', load: { endpoints: 1, shape: [{ step: 1, for: '5m' }] }, behavior: { streams, pictures: 'visible' } };
+  const scenario = JSON.stringify({ name: 'video', examples: { pictures: true }, groups: { group } });
+  const worker = await startWorkerHarness({ scenario, targets: ['127.0.0.1:*'] });
+  onTestFinished(() => worker.close());
+  // The picture of the first excerpt is extracted before the second is decoded.
+  await worker.runUntil(() => counterOf(worker.metric('video_excerpts', { picture: 'gray' })) > 1);
+  const [example] = (await worker.waitForMessage('examples')).examples;
+  const input = Buffer.from(example?.picture?.base64 ?? '', 'base64');
+  const thumbnail = execFileSync('ffmpeg', '-v error -f mjpeg -i - -s 64x36 -pix_fmt gray -f rawvideo -'.split(' '), { input });
+  expect([thumbnail.length, contentOf({ thumbnails: [thumbnail], errors: 0 }, 1)]).toEqual([64 * 36, 'gray']);
+  expect(example?.quality?.[0]).toMatchObject({ media: 'video', lossFraction: 0 });
 });
 
 const sipp = needs('sipp', 'ffmpeg');

@@ -75,3 +75,8 @@ it('encodes the values of links, masks their secrets, and skips those that lack 
     { name: 'range', url: 'https://logs.test/...?q={"from":0}&to=1970-01-01T00%3A02%3A00.000Z' },
   ]);
 });
+
+it('keeps every cause when all examples have audio, and the audio of ten', () => {
+  const { examples } = new ExampleSet(Array.from({ length: 30 }, (_, index) => example(index, { audio: audioOf(4) })));
+  expect([examples.length, examples.filter(({ audio }) => audio).length]).toEqual([30, 10]);
+});

@@ -58,8 +58,12 @@ export class MediaHistory {
     if (interval.score === null) this.#init.onUnusable?.(media);
     const rank = rankOf(interval);
     if (media !== 'audio' || rank >= (this.#worstAudio?.rank ?? Number.POSITIVE_INFINITY)) return;
-    const clip = this.recording?.clip(this.#init.nowMs());
+    const clip = this.recentAudio();
     if (clip) this.#worstAudio = { rank, clip };
+  }
+
+  recentAudio(): AudioClip | null {
+    return this.recording?.clip(this.#init.nowMs()) ?? null;
   }
 
   /** A picture costs a process, so the first one is replaced only by one of a confirmed fault. */
@@ -77,7 +81,7 @@ export class MediaHistory {
   }
 
   /** Returns the fields of an example, with times relative to the clock time `startMs`. */
-  describe(startMs: number): Pick<Example, 'quality' | 'hearing' | 'audio' | 'picture'> {
+  describe(startMs: number, preferredClip?: AudioClip | null): Pick<Example, 'quality' | 'hearing' | 'audio' | 'picture'> {
     const relative = (atMs: number): number => Math.round(atMs - startMs);
     const fileOf = (mediaType: ExampleMedia['mediaType'], bytes: Buffer, atMs: number): ExampleMedia => ({
       atMs: relative(atMs),
@@ -88,7 +92,7 @@ export class MediaHistory {
       (this.#timelines[media]?.intervals() ?? []).map((interval) => ({ ...interval, media, atMs: relative(interval.atMs) })),
     );
     const hearing = this.hearing?.grid();
-    const clip = this.#worstAudio?.clip ?? this.recording?.clip(this.#init.nowMs());
+    const clip = preferredClip ?? this.#worstAudio?.clip ?? this.recentAudio();
     const wav = clip && renderClip(clip);
     return {
       ...(quality.length > 0 && { quality: quality.sort((one, other) => one.atMs - other.atMs) }),

@@ -137,7 +137,7 @@ export function* buildExample(
     identifiers: distinct(draft.identifiers).filter(({ value }) => value !== '' && maskName(value) === value),
     events,
     omittedEvents: draft.omittedEvents + draft.events.length - recent.length,
-    ...draft.mediaHistory?.describe(dueMs),
+    ...draft.mediaHistory?.describe(dueMs, reason.kind === 'error' ? draft.recentAudio : null),
   };
   const links = linksOf(example, options.links, context.redactor);
   // The copy has no undefined fields, and no slices that keep a whole message in memory.

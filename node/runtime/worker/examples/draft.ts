@@ -4,6 +4,7 @@
 import type { ExampleWriter, HistorySource, IdentifierKind, SessionAddress } from '../../../base/trace/session-history.ts';
 import type { Trace, TraceEvent } from '../../../base/trace/trace.ts';
 import type { PlannedSession } from '../../../plan/plan-types.ts';
+import type { AudioClip } from '../../../protocols/media/history/audio-recording.ts';
 import type { MediaHistory } from '../../../protocols/media/history/media-history.ts';
 import type { SessionSecrets } from '../session-secrets.ts';
 
@@ -31,6 +32,7 @@ export class Draft implements ExampleWriter {
   readonly secrets = new Set<string>();
   /** It is not copied, so the example also shows the seconds that follow. */
   readonly mediaHistory: MediaHistory | undefined;
+  readonly recentAudio: AudioClip | null;
   omittedEvents = 0;
   /** Events before this time may contain a secret that is no longer known. */
   readonly #safeFromMs: number;
@@ -38,6 +40,7 @@ export class Draft implements ExampleWriter {
   constructor(session: SampledSession, onFault: (error: unknown) => void) {
     this.session = session;
     this.mediaHistory = session.mediaHistory;
+    this.recentAudio = session.mediaHistory?.recentAudio() ?? null;
     this.#safeFromMs = Math.max(...session.secrets.map(({ knownFromMs }) => knownFromMs));
     for (const source of session.historySources) {
       try {
