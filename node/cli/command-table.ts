@@ -32,6 +32,7 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   validate: { about: 'check scenario files for errors', load: () => import('./commands/validate.ts') },
   new: { about: 'create a scenario from a template or a recording', load: () => import('./commands/new.ts') },
   report: { about: 'print the summary of a run and write its HTML report', load: () => import('./commands/report.ts') },
+  examples: { about: 'list, show or export the example sessions of a run', load: () => import('./commands/examples.ts') },
   compare: { about: 'compare runs and detect regressions', load: () => import('./commands/compare.ts') },
   trend: { about: 'find the builds at which results changed', load: () => import('./commands/trend.ts') },
   size: { about: 'find the highest load that passes the thresholds', load: () => import('./commands/size.ts') },

@@ -111,6 +111,9 @@ function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, pa
   return [
     ...labeled('folder', [path], page),
     ...(writesHtml ? [] : labeled('for HTML', [shellJoin('quilt-swarm', 'report', path)], page)),
+    ...(summary.errors.causes.some(({ exampleId }) => exampleId)
+      ? labeled('examples', [shellJoin('quilt-swarm', 'examples', path)], page)
+      : []),
     ...labeled('details', ['see summary.txt, or use --summary-mode full'], page),
   ];
 }

@@ -4,6 +4,7 @@
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../../stats/units.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
+import { identifierText } from '../view/identifiers.ts';
 import { byTrouble, locationTable, nodeTable } from '../view/nodes.ts';
 import { errorTable, eventTable, traceText } from '../view/run.ts';
 import { omittedLines, type TerminalPage } from './page.ts';
@@ -21,17 +22,26 @@ interface Cause {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
-  readonly trace: string;
+  identifier: string;
   readonly groups: string[];
   count: number;
+}
+
+/** Returns what to search for in the target's logs, or an empty text. The trace ID comes first, because it belongs to the message shown. */
+function identifierOf({ fields, identifier, exampleId }: ErrorsSummary['causes'][number]): string {
+  const trace = traceText(fields);
+  if (trace !== '') return `trace ID ${trace}`;
+  return identifier === undefined ? '' : sanitizeLine(`${identifierText(identifier)} (example ${exampleId})`);
 }
 
 /** Sums each cause over all groups, and sorts by count in descending order. The example comes from the group with the most errors. */
 function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   const merged = new Map<string, Cause>();
-  for (const { side, group, cause, count, example, fields } of causes) {
-    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, trace: traceText(fields), groups: [], count: 0 };
+  for (const error of causes) {
+    const { side, group, cause, count, example } = error;
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, identifier: '', groups: [], count: 0 };
     merged.set(`${side} ${cause}`, found);
+    found.identifier ||= identifierOf(error);
     found.count += count;
     found.groups.push(group);
   }
@@ -46,13 +56,13 @@ export function compactErrorLines({ errors, load }: Summary, page: TerminalPage)
   const shown = causes.slice(0, COMPACT_CAUSES_SHOWN);
   const countWidth = formatCount(shown[0]?.count ?? 0).length;
   const room = truncateAt - countWidth - 8;
-  const lines = shown.flatMap(({ side, cause, example, trace, groups, count }) => {
+  const lines = shown.flatMap(({ side, cause, example, identifier, groups, count }) => {
     const name = truncate(sanitizeLine(cause), room);
     const inGroups =
       load.groups.length > 1 ? ` in ${truncatedList(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
     const locations = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
     const [first = '', ...rest] = wrap(sanitizeLine(example), room);
-    const exampleLines = [first, truncate(rest.join(' '), room), trace && `trace ID ${trace}`].filter((line) => line !== '');
+    const exampleLines = [first, truncate(rest.join(' '), room), identifier].filter((line) => line !== '');
     return [
       `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${locations}`,
       ...exampleLines.map((line) => `    ${' '.repeat(countWidth)}  ${style.dim(line)}`),
@@ -66,7 +76,17 @@ export function compactErrorLines({ errors, load }: Summary, page: TerminalPage)
 export function errorLines({ errors }: Summary, page: TerminalPage): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
   const section = errorTable({ ...errors, causes: errors.causes.slice(0, CAUSES_SHOWN) });
-  return [sectionHeading(section, page), ...tableLines(section, page), ...omittedLines(errors.causes.length - CAUSES_SHOWN, 'cause', page)];
+  // The table has a column for trace IDs.
+  const untraced = errors.causes.slice(0, CAUSES_SHOWN).filter(({ identifier, fields }) => identifier && traceText(fields) === '');
+  const identifierLines = causesOverGroups({ ...errors, causes: untraced }).map(({ cause, identifier }) =>
+    page.style.dim(`    ${sanitizeLine(cause)}: ${identifier}`),
+  );
+  return [
+    sectionHeading(section, page),
+    ...tableLines(section, page),
+    ...omittedLines(errors.causes.length - CAUSES_SHOWN, 'cause', page),
+    ...identifierLines,
+  ];
 }
 
 export function locationLines(summary: Summary, page: TerminalPage): string[] {

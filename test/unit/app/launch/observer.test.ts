@@ -15,8 +15,8 @@ import { isConfirmedForming, type ObserveInit, observeRun } from '../../../../no
 import { fail, ok } from '../../../../node/base/errors.ts';
 import type { NodeExit } from '../../../../node/runtime/node-contract.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
-import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
 const HOUR_MS = 3_600_000;
 const MEMBERS = ['c0', 'c1', 'c2'];

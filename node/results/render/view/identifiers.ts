@@ -1,0 +1,16 @@
+// Names the identifiers that servers write to their logs.
+
+import type { IdentifierKind } from '../../../base/trace/session-history.ts';
+
+export const IDENTIFIER_LABELS: Readonly<Record<IdentifierKind, string>> = {
+  traceId: 'Trace ID',
+  requestId: 'Request ID',
+  callId: 'Call-ID',
+  h323CallId: 'H.323 call ID',
+  sessionId: 'Session ID',
+  iceUsername: 'ICE username',
+  ssrc: 'SSRC',
+};
+
+export const identifierText = (identifier?: { readonly kind: IdentifierKind; readonly value: string }): string =>
+  identifier === undefined ? '' : `${IDENTIFIER_LABELS[identifier.kind]} ${identifier.value}`;
