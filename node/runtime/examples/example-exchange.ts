@@ -1,5 +1,5 @@
 // Copies examples between nodes, on a request protocol of their own. A sender first offers their heads, and then sends
-// only those that the receiver would keep. So a coordinator receives little more than one sample, however many nodes fail.
+// only those that the receiver would keep. So their number grows only with the logarithm of the number of nodes.
 
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { NodeId } from '../../core/messages.ts';
@@ -84,11 +84,6 @@ export class ExampleExchange {
 
   add(examples: readonly Example[]): void {
     if (this.#set.add(examples).length > 0) this.#init.onChange();
-  }
-
-  /** Whether a wanted example is still on its way. */
-  isReceiving(): boolean {
-    return this.#reservations.some(({ untilMs }) => untilMs > this.#init.clock.nowMs());
   }
 
   /** Throws if the request is malformed. */

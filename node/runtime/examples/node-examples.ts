@@ -21,8 +21,11 @@ const SEND_MS_MIN = 1000;
 const SEND_MS_PER_NODE = 20;
 /** Serializing a full sample takes some milliseconds of the main thread. */
 const SAVE_MS = 5000;
-const FINISH_MS_MAX = 1500;
-const POLL_MS = 20;
+const FINISH_MS_MAX = 2000;
+/** Asks a node to respond once it has sent its examples. Every other request is longer. */
+const FLUSH_REQUEST = Uint8Array.of(0);
+/** Asking more nodes at once could delay heartbeats, so a larger swarm is given the whole FINISH_MS_MAX instead. */
+const FLUSHED_NODES_MAX = 64;
 
 export interface NodeExamplesInit {
   readonly state: NodeState;
@@ -64,11 +67,13 @@ export class NodeExamples {
     if (state.chain.phase === 'draining') void this.send();
   }
 
-  /** Throws unless the request is well formed and comes from a load node or a voter. */
-  respond(from: NodeId, bytes: Uint8Array): Uint8Array {
+  /** Rejects unless the request is well formed and comes from a load node or a voter. */
+  async respond(from: NodeId, bytes: Uint8Array): Promise<Uint8Array> {
     const { roster, voters } = this.#init.state.chain;
     if (roster.get(from)?.role !== 'load' && !voters.has(from)) throw new Error('this peer cannot have examples');
-    return this.#exchange.respond(from, bytes);
+    if (bytes.length !== FLUSH_REQUEST.length) return this.#exchange.respond(from, bytes);
+    await this.send();
+    return FLUSH_REQUEST;
   }
 
   /** Never rejects. */
@@ -84,12 +89,21 @@ export class NodeExamples {
 
   /** Writes examples.json for this node's report, and returns what its summary names. Never rejects. */
   async writeFinal(): Promise<CauseExample[]> {
-    const { clock } = this.#init;
-    const untilMs = clock.nowMs() + FINISH_MS_MAX;
-    while (this.#exchange.isReceiving() && clock.nowMs() < untilMs) await wait(clock, POLL_MS);
+    await this.#collectLast().catch(this.#warn);
     const { examples } = this;
     if (examples.length > 0) await this.#write(RUN_FILES.examples, examples);
     return causeExamplesOf(examples);
+  }
+
+  /** The sessions that end with the run become examples so late that a node's last window can overtake them. */
+  async #collectLast(): Promise<void> {
+    const { clock, mesh, state } = this.#init;
+    const { chain, facts, config } = state;
+    if (state.exited || chain.t0SwarmMs === null || state.coordinator?.node !== config.self) return;
+    const isPresent = (node: NodeId): boolean => node !== config.self && !chain.down.has(node) && !facts.byes.has(node);
+    const senders = [...chain.roster].filter(([node, { role }]) => role === 'load' && isPresent(node));
+    if (senders.length > FLUSHED_NODES_MAX) return wait(clock, FINISH_MS_MAX);
+    await within(clock, FINISH_MS_MAX, Promise.all(senders.map(([node]) => mesh.request(node, 'examples', FLUSH_REQUEST))));
   }
 
   async close(): Promise<void> {

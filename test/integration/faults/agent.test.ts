@@ -21,7 +21,7 @@ import { daemonSetManifest, systemdUnit } from '../../../node/app/enrollment/ser
 import type { Seed } from '../../../node/app/run/compose-seed.ts';
 import { ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { Threshold } from '../../../node/stats/threshold-syntax.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { until } from '../../support/until.ts';
 
 function unwrap<T>(result: Result<T>): T {

@@ -10,7 +10,7 @@ import { exampleLines, exampleListLines } from '../../../node/app/report/example
 import { examplesOf } from '../../../node/app/report/stored-run.ts';
 import type { Example } from '../../../node/stats/examples/example-types.ts';
 import type { harOf } from '../../../node/stats/examples/har.ts';
-import { createSwarmHarness, nodeFolder, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { createSwarmHarness, SWARM_TIMEOUT_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 let requestCount = 0;
 const server = createServer((request, response) => {
@@ -53,8 +53,7 @@ describe('the examples of a run', { timeout: SWARM_TIMEOUT_MS }, () => {
     expect((await harness.run('examples', folder, rejected.id)).out()).toMatch(/on node-[12].*> GET http.*< x-request-id: logged-/s);
   });
 
-  it('are the same on a voter and in the report from the store', async () => {
-    expect(examplesOf(nodeFolder(folder, 1)).examples).toEqual(examples);
+  it('are the same in the report from the store', async () => {
     await harness.run('report', 'dir:store', '--json', '--out', 'json=analysis.json');
     expect(JSON.parse(readText('analysis.json')).examples).toEqual(examples);
   });

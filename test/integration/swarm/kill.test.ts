@@ -5,6 +5,7 @@
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { examplesOf } from '../../../node/app/report/stored-run.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { expectLoadMissing, expectPassed, readSummaryText } from '../../support/results/verdicts.ts';
@@ -166,6 +167,9 @@ describe('kill -9', () => {
     expect(rebuilt.verdict).toEqual(summary.verdict);
     expect(rebuilt.load).toEqual(summary.load);
     expect(existsSync(join(folder, 'timeline.json'))).toBe(true);
+    const { examples } = JSON.parse(readFileSync(join(folder, 'examples.json'), 'utf8'));
+    expect(examples).toContainEqual(expect.objectContaining({ reason: { kind: 'healthy' } }));
+    for (const voterFolder of folders) expect(examplesOf(voterFolder)).toEqual({ examples, flaw: null });
   });
 
   it('of the coordinator is survived under `reelect`', { timeout: SWARM_TIMEOUT_MS * 2 }, async () => {

@@ -15,7 +15,7 @@ import type { CallListener, CallSignaling, IncomingCall, IncomingCallHandler } f
 import { callStatsOf } from '../../../node/protocols/clients/call-stats.ts';
 import type { PhoneControls } from '../../../node/protocols/clients/types.ts';
 import type { Recorder } from '../../../node/stats/stats-types.ts';
-import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { createSessionAccount } from '../session-account.ts';
 
 /** `wave` is a step specific to the mock signaling. */

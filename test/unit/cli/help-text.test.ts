@@ -71,7 +71,7 @@ describe('shell completion', () => {
 
   it('offers paths for the commands that take scenarios or runs', () => {
     const names = commands.filter(completesPaths).map((command) => command.name());
-    expect(names.sort().join(' ')).toBe('compare console launch logs new plan report run scale size status stop trend validate');
+    expect(names.sort().join(' ')).toBe('compare console examples launch logs new plan report run scale size status stop trend validate');
   });
 });
 

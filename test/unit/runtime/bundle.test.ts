@@ -12,7 +12,7 @@ import { BLOB_CHUNK_BYTES, type BlobStore, createBlobStore } from '../../../node
 import { fetchBundle, linkExtras } from '../../../node/runtime/load-run.ts';
 import { removeBundles } from '../../../node/runtime/remove-bundles.ts';
 import { type Bundle, decodeBundle, encodeBundle, packBundle, sha256Hex, unpackBundle } from '../../../node/runtime/scenario-bundle.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));

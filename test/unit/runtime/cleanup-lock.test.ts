@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { CleanupLock } from '../../../node/runtime/members/cleanup-lock.ts';
 import { wait } from '../../../node/runtime/runtime-clock.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const SEEDS = ['a', 'b', 'c'];
 const OUTCOME = { teardownProblem: 'status 500', areMeetingsRemoved: true };

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type FetchInit, fetchReportFiles } from '../../../node/runtime/fetch-report.ts';
 import { decodeFilePart, encodeFilePart, PART_BYTES, parseFileRequest, ReportServer } from '../../../node/runtime/run-files.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 let root: string;
 const coordinatorPath = (name = ''): string => join(root, 'coordinator', name);

@@ -14,7 +14,7 @@ import type { ArtifactsSummary, Summary } from '../../../node/results/schemas/su
 import { summarize } from '../../../node/results/summary/summary.ts';
 import { withArtifacts } from '../../../node/results/summary/summary-artifacts.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from '../../../node/runtime/node-artifacts.ts';
-import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { sampleAggregate, sampleFacts } from '../../support/results/sample-run.ts';
 import { until } from '../../support/until.ts';
 

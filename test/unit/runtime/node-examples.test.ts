@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { examplesOf } from '../../../node/app/report/stored-run.ts';
-import { createExampleSwarm, failedExample, ONE_WAY_MS } from '../../../tools/sim/example-swarm.ts';
+import { createExampleSwarm, failedExample, ONE_WAY_MS } from '../../../tools/sim/runtime/example-swarm.ts';
 
 const NODES = 40;
 let folder: string;
@@ -45,7 +45,7 @@ test('an example survives the loss of its node and of the coordinator', async ()
   await swarm.clock.advance(2000);
   Object.assign(swarm.coordinator, { node: 'n1', term: 2 });
   await swarm.clock.advance(2000);
-  await swarm.node('n1').writeFinal();
+  await swarm.writeReport();
   await swarm.close();
   expect(examplesOf(join(folder, 'n1'))).toMatchObject({ examples: [{ node: 'n5', region: 'west' }, { node: 'n6' }], flaw: null });
   expect(readdirSync(join(folder, 'n1'))).toEqual(['examples.json']);
@@ -61,17 +61,14 @@ test('the places of a node that is lost after its offer go to another', async ()
   expect(idsOn('n0')).toEqual(['e4']);
 });
 
-test.each([
-  ['arrives', [], [{ cause: 'timeout', exampleId: 'e1', identifier: { value: 'request-e1' } }]],
-  ['is lost', ['n5'], []],
-])('the report waits briefly for an example that %s', async (_, lost, expected) => {
-  swarm.chain.phase = 'draining';
-  failOn('n5', 1);
-  await swarm.clock.advance(ONE_WAY_MS);
-  swarm.chain.down = new Set(lost);
-  const named = swarm.node('n0').writeFinal();
-  await swarm.clock.advance(1500);
-  expect(await named).toMatchObject(expected);
+test('the report includes an example that was not even offered yet', async () => {
+  failOn('n39', 1);
+  expect(await swarm.writeReport()).toMatchObject([{ cause: 'timeout', exampleId: 'e1', identifier: { value: 'request-e1' } }]);
+});
+
+test('the report does not wait long for a node that hangs', async () => {
+  swarm.node('n5').respond = () => new Promise(() => {});
+  expect(await swarm.writeReport()).toEqual([]);
 });
 
 test('a voter that restarts has its examples again', async () => {
@@ -85,7 +82,7 @@ test('a voter that restarts has its examples again', async () => {
 test('a file that cannot be written is only logged', async () => {
   mkdirSync(join(folder, 'n0', 'examples.json'));
   failOn('n0', 1);
-  expect(await swarm.node('n0').writeFinal()).toHaveLength(1);
+  expect(await swarm.writeReport()).toHaveLength(1);
   expect(swarm.problems).toEqual([expect.stringContaining('EISDIR')]);
 });
 
@@ -96,16 +93,16 @@ test.each([
   { events: [{ kind: 'message', atMs: 0 }] },
   { links: [{ name: 'Logs', url: 'javascript:void 0' }] },
   { picture: { atMs: 0, mediaType: 'text/html', base64: '' } },
-])('an example with %j is dropped on receipt and on reading', (damage) => {
+])('an example with %j is dropped on receipt and on reading', async (damage) => {
   const examples = [{ ...failedExample('bad', 'timeout'), ...damage }, failedExample('good', 'timeout')];
-  swarm.node('n0').respond('n5', encode({ examples }));
+  await swarm.node('n0').respond('n5', encode({ examples }));
   expect([idsOn('n0'), swarm.problems]).toEqual([['good'], ['examplesInvalid']]);
   writeFileSync(join(folder, 'examples.json'), JSON.stringify({ examplesVersion: 1, examples }));
   expect(examplesOf(folder)).toEqual({ examples: [examples[1]], flaw: expect.stringContaining('only 1 of its 2') });
 });
 
-test('a malformed or oversized request, and one from outside the roster, are refused', () => {
+test('a malformed or oversized request, and one from outside the roster, are refused', async () => {
   for (const bytes of [new Uint8Array(3), encode(null), encode({ offered: 1 }), encode({ examples: ['x'.repeat(1e6)] })])
-    expect(() => swarm.node('n0').respond('n5', bytes)).toThrow('not a message');
-  expect(() => swarm.node('n0').respond('stranger', encode({}))).toThrow('cannot have examples');
+    await expect(swarm.node('n0').respond('n5', bytes)).rejects.toThrow('not a message');
+  await expect(swarm.node('n0').respond('stranger', encode({}))).rejects.toThrow('cannot have examples');
 });

@@ -7,7 +7,7 @@ import type { Entry } from '../../../node/core/messages.ts';
 import { INBOX_LIMITS, Inbox } from '../../../node/runtime/inbox.ts';
 import { createNodeLoop, type EventDraft } from '../../../node/runtime/node-loop.ts';
 import { createPerformer, type PerformInit } from '../../../node/runtime/perform-effects.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const heartbeat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 } };
 

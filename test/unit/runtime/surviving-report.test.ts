@@ -5,7 +5,7 @@ import { fail, ok } from '../../../node/base/errors.ts';
 import type { ControlResponse } from '../../../node/runtime/control.ts';
 import { ReportCopier } from '../../../node/runtime/members/report-copier.ts';
 import { findSurvivingReport, type SurvivorSearch } from '../../../node/runtime/surviving-report.ts';
-import { createManualRuntimeClock } from '../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const reportOf = (windows: number): ControlResponse => ({
   ok: true,

@@ -12,7 +12,7 @@ import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { EXAMPLE_BYTES_MAX, EXAMPLES_MAX, MEDIA_EXAMPLE_BYTES_MAX } from '../../../node/stats/examples/example-set.ts';
 import type { Example } from '../../../node/stats/examples/example-types.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
-import { createExampleSwarm, failedExample } from '../../sim/example-swarm.ts';
+import { createExampleSwarm, failedExample } from '../../sim/runtime/example-swarm.ts';
 
 export const about = 'size of the examples of a run in which everything fails, at 1,000 simulated nodes against 10';
 
@@ -41,7 +41,7 @@ async function measureMb(nodeCount: number): Promise<number> {
       });
     for (const name of swarm.names) swarm.node(name).fromWorker(contents.map(exampleOf));
     await swarm.clock.advance(RUN_MS);
-    await swarm.node('n0').writeFinal();
+    await swarm.writeReport();
     const path = join(folder, 'n0', RUN_FILES.examples);
     assert(readExampleFiles([path]).examples.length === EXAMPLES_MAX && swarm.problems.length === 0, 'the sample is full and valid');
     const sizeMb = statSync(path).size / 1e6;

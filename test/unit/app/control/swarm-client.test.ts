@@ -9,7 +9,7 @@ import { contactsOf, SwarmClient } from '../../../../node/app/control/swarm-clie
 import { fail, ok } from '../../../../node/base/errors.ts';
 import { type ControlRequest, nodeLeaving } from '../../../../node/runtime/control.ts';
 import type { Member } from '../../../../node/runtime/members/member-directory.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 type Condition = 'up' | 'off' | 'exited' | 'isolated' | 'leaving' | 'garbage';
 

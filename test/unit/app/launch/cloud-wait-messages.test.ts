@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../../bootstrap/cloud.ts';
 import { createCloudWaitMessages } from '../../../../node/app/launch/cloud-wait-messages.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
 
 it('is silent for fast responses, and reports slow ones after five seconds and then every minute', async () => {

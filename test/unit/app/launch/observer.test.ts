@@ -15,7 +15,7 @@ import { isConfirmedForming, type ObserveInit, observeRun } from '../../../../no
 import { fail, ok } from '../../../../node/base/errors.ts';
 import type { NodeExit } from '../../../../node/runtime/node-contract.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
 
 const HOUR_MS = 3_600_000;

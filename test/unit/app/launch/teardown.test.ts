@@ -6,7 +6,7 @@ import type { Cloud } from '../../../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetRecord } from '../../../../bootstrap/fleet-record.ts';
 import { createLaunchTeardown, exitAfterTeardown, type LaunchTeardown, unconfirmedTeardown } from '../../../../node/app/launch/teardown.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
-import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { type MemoryCloud, memoryCloud } from '../../../support/clouds/memory.ts';
 
 const record: FleetRecord = {

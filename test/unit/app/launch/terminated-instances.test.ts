@@ -8,7 +8,7 @@ import { terminationReasons } from '../../../../bootstrap/clouds/aws/termination
 import { type TerminationWatchOptions, watchTerminations } from '../../../../node/app/launch/terminated-instances.ts';
 import { ok } from '../../../../node/base/errors.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { memoryCloud } from '../../../support/clouds/memory.ts';
 
 const DISK_ERROR = 'Client.InternalError: Client error on launch';

@@ -16,7 +16,7 @@ import type { SipRequest } from '../../../../node/protocols/sip/codec/message.ts
 import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
 import { negotiateSessionTimer } from '../../../../node/protocols/sip/session-timer.ts';
 import type { SipRegisterInit, SipRegistrationEvent } from '../../../../node/protocols/sip/types.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { clockOf } from '../../../support/media/call-harness.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 

@@ -6,7 +6,7 @@ import { createRng } from '../../../../node/base/rng.ts';
 import { createCallSeries, createRequestSeries } from '../../../../node/protocols/calls/metrics.ts';
 import { RegistrationManager } from '../../../../node/protocols/calls/registration-manager.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { clockOf } from '../../../support/media/call-harness.ts';
 import { createSessionAccount } from '../../../support/session-account.ts';
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { parseListenAddress } from '../../../../node/base/host-port.ts';
 import { outputUrl, parseOutputHeaders } from '../../../../node/results/outputs/address.ts';
 import { type BatchResponse, createBatchSender, retryDelayFromHeader } from '../../../../node/results/outputs/sender.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const accepted: BatchResponse = { status: 200, retryAfter: null, text: '{}' };
 const body = (mark: number, size = 1): Uint8Array => new Uint8Array(size).fill(mark);

@@ -7,7 +7,7 @@ import type { Fault } from '../../../../node/plan/fault-types.ts';
 import { impairmentOf } from '../../../../node/plan/impairment.ts';
 import { createClientFaultExecutor } from '../../../../node/runtime/faults/client-fault-executor.ts';
 import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { scenarioOf } from '../../../support/scenarios.ts';
 import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 

@@ -19,7 +19,7 @@ import { RUN_FILES, windowRecord } from '../../../../node/runtime/run-folder.ts'
 import { Checkpointer, type CheckpointerInit } from '../../../../node/runtime/statistics/checkpointer.ts';
 import { meetingRows } from '../../../../node/stats/session-rows.ts';
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 import { framed, MERGE_ALL } from '../../../support/swarm/swarm-windows.ts';

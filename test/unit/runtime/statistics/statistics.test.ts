@@ -32,7 +32,7 @@ import { substituteReportInput } from '../../../../node/runtime/surviving-report
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { simulate } from '../../../../tools/bench/results/report-long/simulated.ts';
 import { scenarioOf } from '../../../../tools/sim/final-report.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 import { framed, MERGE_ALL } from '../../../support/swarm/swarm-windows.ts';
 

@@ -5,7 +5,7 @@ import { decodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
 import { DELIVERY_LIMITS, EMPTY_VIEW, type WindowsMessage } from '../../../../node/core/delivery/messages.ts';
 import type { WindowFrame } from '../../../../node/core/messages.ts';
 import { createWindowSender } from '../../../../node/runtime/statistics/window-sender.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };
 const frameOf = (number: number, bytes = 10): WindowFrame => ({ number, payload: new Uint8Array(bytes) });

@@ -7,7 +7,7 @@ import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import { createWindowCloser } from '../../../../node/runtime/telemetry/window-closer.ts';
 import type { GeneratorHealth, GroupLoad, Window } from '../../../../node/stats/stats-types.ts';
 import { decodeWindow } from '../../../../node/stats/window-codec.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 const HEALTH: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 

@@ -7,7 +7,7 @@ import type { WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
 import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { createWorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
-import { createManualRuntimeClock } from '../../../../tools/sim/manual-runtime-clock.ts';
+import { createManualRuntimeClock } from '../../../../tools/sim/runtime/manual-runtime-clock.ts';
 
 interface FakeWorker {
   readonly sent: ToWorker[];

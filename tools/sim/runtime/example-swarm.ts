@@ -2,14 +2,15 @@
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail, ok } from '../../node/base/errors.ts';
-import type { NodeState } from '../../node/core/state.ts';
-import { NodeExamples } from '../../node/runtime/examples/node-examples.ts';
-import { wait } from '../../node/runtime/runtime-clock.ts';
-import type { Example } from '../../node/stats/examples/example-types.ts';
+import { fail, ok } from '../../../node/base/errors.ts';
+import type { NodeState } from '../../../node/core/state.ts';
+import { NodeExamples } from '../../../node/runtime/examples/node-examples.ts';
+import { wait } from '../../../node/runtime/runtime-clock.ts';
+import type { Example } from '../../../node/stats/examples/example-types.ts';
 import { createManualRuntimeClock } from './manual-runtime-clock.ts';
 
 export const ONE_WAY_MS = 50;
+const REPORT_MS = 2000;
 
 export const failedExample = (id: string, cause: string, overrides: Partial<Example> = {}): Example => ({
   id,
@@ -35,7 +36,7 @@ export function createExampleSwarm(nodeCount: number, folder: string) {
     (name) => [name, { role: 'load', incarnation: 1, capabilities: { labels: { name, region: 'west' } } }] as const,
   );
   const chain = { phase: 'running', roster: new Map(members), voters: new Set(names.slice(0, 3)), down: new Set<string>() };
-  const facts = { hellos: new Map(members.map(([name, body]) => [name, { body }])) };
+  const facts = { byes: new Map(), hellos: new Map(members.map(([name, body]) => [name, { body }])) };
   const coordinator = { node: 'n0', term: 1 };
   const toCoordinator = { bytes: 0, requests: 0 };
   const problems: string[] = [];
@@ -49,7 +50,7 @@ export function createExampleSwarm(nodeCount: number, folder: string) {
       toCoordinator.bytes += bytes.length;
       toCoordinator.requests += 1;
     }
-    const response = node(to).respond(from, bytes);
+    const response = await node(to).respond(from, bytes);
     await wait(clock, ONE_WAY_MS);
     return ok(response);
   };
@@ -69,11 +70,17 @@ export function createExampleSwarm(nodeCount: number, folder: string) {
     return examples;
   };
 
+  const writeReport = async () => {
+    const named = node(coordinator.node).writeFinal();
+    await clock.advance(REPORT_MS);
+    return named;
+  };
+
   const close = async (): Promise<void> => {
     chain.phase = 'sealed';
     await Promise.all(nodes.values().map((each) => each.close()));
   };
 
   for (const name of names) start(name);
-  return { clock, names, chain, coordinator, toCoordinator, problems, node, start, close };
+  return { clock, names, chain, coordinator, toCoordinator, problems, node, start, writeReport, close };
 }

@@ -1,6 +1,6 @@
 // A manually advanced RuntimeClock. Timers fire in order while the clock advances, and microtasks run between them.
 
-import type { RuntimeClock } from '../../node/runtime/dependencies.ts';
+import type { RuntimeClock } from '../../../node/runtime/dependencies.ts';
 
 export interface ManualRuntimeClock extends RuntimeClock {
   /** Advances the clock by `ms` and fires the timers that become due. */
