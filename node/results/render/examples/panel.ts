@@ -1,12 +1,12 @@
 // Draws the list of topics, and the side panel with the examples of one topic. Panels are popovers, which need no script
 // and leave the page where it is. The healthy example opens on the other side, so that the two can be compared.
 
-import type { IdentifierKind } from '../../../base/trace/session-history.ts';
 import type { Example } from '../../../stats/examples/example-types.ts';
 import { harOf, hasRequests } from '../../../stats/examples/har.ts';
 import { hasSignaling, pcapOf } from '../../../stats/examples/pcap.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import { displayText } from '../view/display-text.ts';
+import { IDENTIFIER_LABELS } from '../view/identifiers.ts';
 import { element, remark, type ViewContent, type ViewElement } from './element.ts';
 import { ladder } from './ladder.ts';
 import { hearingGrid, qualityCharts, recordings } from './media.ts';
@@ -19,15 +19,6 @@ export interface PanelContext {
   readonly version: string;
 }
 
-const IDENTIFIER_LABELS: Readonly<Record<IdentifierKind, string>> = {
-  traceId: 'Trace ID',
-  requestId: 'Request ID',
-  callId: 'Call-ID',
-  h323CallId: 'H.323 call ID',
-  sessionId: 'Session ID',
-  iceUsername: 'ICE username',
-  ssrc: 'SSRC',
-};
 const ADDRESS_LABELS = { signaling: 'Signaling', media: 'Media', request: 'Connection' } as const;
 const KINDS = {
   error: { label: 'error', tone: 'ex-bad' },
