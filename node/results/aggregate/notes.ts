@@ -47,11 +47,32 @@ interface OpenBand {
   readonly text: string;
 }
 
+/** The default heartbeat interval, with a margin for its delivery. */
+const LAST_CONTACT_UNCERTAINTY_MS = 1250;
+
+/**
+ * A loss or an election is dated from the node's last message, but the node stopped up to a heartbeat later. If a fault
+ * began in that interval, the span begins with the fault, so that no effect is shown before its cause.
+ */
+export function alignedWithFaults<Row extends NoteRow>(rows: readonly Row[]): Row[] {
+  const faultStartsMs = rows.flatMap(({ atMs, spans = [] }) =>
+    spans.filter(({ kind, is }) => kind === 'fault' && is === 'begin').map(({ agoMs = 0 }) => atMs - agoMs),
+  );
+  const align = (mark: SpanMark, atMs: number): SpanMark => {
+    if ((mark.kind !== 'loss' && mark.kind !== 'election') || mark.is === 'end') return mark;
+    const contactMs = atMs - (mark.agoMs ?? 0);
+    const latestMs = Math.min(atMs, contactMs + LAST_CONTACT_UNCERTAINTY_MS);
+    const faultMs = faultStartsMs.findLast((startMs) => startMs > contactMs && startMs <= latestMs);
+    return faultMs === undefined ? mark : { ...mark, agoMs: atMs - faultMs };
+  };
+  return rows.map((row) => (row.spans === undefined ? row : { ...row, spans: row.spans.map((mark) => align(mark, row.atMs)) }));
+}
+
 /** Returns the bands and instantaneous events of the given kinds, ordered by start time. */
 export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>): TimeBand[] {
   const bands: TimeBand[] = [];
   const open = new Map<string, OpenBand>();
-  for (const row of rows) {
+  for (const row of alignedWithFaults(rows)) {
     const { atMs, text, kind, spans = [] } = row;
     if (spans.length === 0 && kind !== undefined && kinds.has(kind)) bands.push({ kind, fromMs: atMs, toMs: atMs, text });
     for (const mark of spans) if (kinds.has(mark.kind)) applySpanMark(bands, open, mark, row);

@@ -2,6 +2,7 @@
 // (Douglas-Peucker simplification). An event is only reported as near in time, not as the cause.
 
 import { formatCount } from '../../stats/units.ts';
+import { alignedWithFaults } from '../aggregate/notes.ts';
 import type { Marker } from '../schemas/analysis-types.ts';
 import type { TimelineReport } from '../schemas/summary-types.ts';
 import type { ChangeDetectionInput } from './change-series.ts';
@@ -67,7 +68,7 @@ export function markersOf({ run }: ChangeDetectionInput, { atMs, stepMs, groups 
 
 /** Places each event at the time it happened, which can be before it was recorded. Threshold events are effects, so they are excluded. */
 export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =>
-  events
+  alignedWithFaults(events)
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
 

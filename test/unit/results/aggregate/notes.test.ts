@@ -189,3 +189,17 @@ describe('the event log of the console', () => {
     expect(texts(log)).toEqual(['joined', 'threshold not met', 'b is coordinator']);
   });
 });
+
+it.each([
+  [9200, 10_000],
+  [7000, 7000],
+  [10_500, 10_500],
+])('dates a silence since %i ms at %i ms if a fault begins at 10 s', (contactMs, fromMs) => {
+  for (const kind of ['loss', 'election'] as const) {
+    const rows = [
+      { atMs: 10_100, text: 'fault', spans: [{ kind: 'fault', key: 'a', is: 'begin', agoMs: 100 }] },
+      { atMs: 15_000, text: 'silent', spans: [{ kind, key: 'b', is: 'begin', agoMs: 15_000 - contactMs }] },
+    ] as const;
+    expect(bandsOf(rows, new Set([kind]))).toMatchObject([{ fromMs }]);
+  }
+});
