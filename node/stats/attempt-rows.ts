@@ -6,11 +6,15 @@ import type { Series } from './stats-types.ts';
 export const ATTEMPT_ROW = {
   /** A rate of failures, with the tags `group` and `unit`. It stays with its node when windows are merged. */
   all: 'session:attempts',
-  /** A rate of failures that also has the tags `dimension`, `scope` and `value`. */
+  /** A rate of failures that also has the tags `dimension`, `scope` and `value`. A row of meetings lists several, and applies to each. */
   by: 'session:attempts-by',
   /** A counter: the sum of the squared numbers of failures of each user or connection. */
   squares: 'session:attempts-squares',
 } as const;
+
+/** A dimension with more values is given up entirely, so that the result does not depend on the order of the windows. */
+export const RUN_VALUES_MAX = 10_000;
+export const MEETING_SEPARATOR = ' ';
 
 export const isAttemptRow = ({ metric }: Series): boolean => metric.startsWith(ATTEMPT_ROW.all);
 

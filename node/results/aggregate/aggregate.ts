@@ -286,7 +286,7 @@ function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: S
   if (isPairSeries(series)) return rankPairSeries(aggregate.worstPairs, series);
   if (isAttemptRow(series)) {
     aggregate.attempts ??= new Map();
-    return addAttemptRow(aggregate.attempts, node, series);
+    return addAttemptRow(aggregate.attempts, node, window.startMs, series);
   }
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))

@@ -4,54 +4,100 @@ import type { NodeId } from '../../core/messages.ts';
 import {
   ATTEMPT_ROW,
   ATTEMPT_UNITS,
+  type AttemptLabel,
   type AttemptTally,
   type AttemptUnit,
   addToTallies,
   DIMENSIONS,
   type Dimension,
+  MEETING_SEPARATOR,
+  RUN_VALUES_MAX,
   type ScopedTallies,
 } from '../../stats/attempt-rows.ts';
 import type { Series } from '../../stats/stats-types.ts';
 
-/** A dimension with more values is given up entirely, so that the result does not depend on the order of the windows. */
-const VALUES_MAX = 10_000;
+/** Beyond this number of steps with failures, the steps double in length. */
+const STEPS_MAX = 256;
+const SECOND_MS = 1000;
 /** Combinations of group and unit. */
 const GROUPS_MAX = 1_000;
+
+interface DimensionTallies {
+  size: number;
+  readonly scopes: ScopedTallies;
+  /** The swarm time at which each value was first counted. */
+  readonly firstMs: Map<string, number>;
+}
+
+/** Failures by the swarm time at which their step begins. */
+interface FailureTimes {
+  stepMs: number;
+  counts: Map<number, number>;
+}
 
 export interface GroupAttempts extends AttemptTally {
   readonly group: string;
   readonly unit: AttemptUnit;
   squares: number;
-  readonly dimensions: Map<Dimension, { size: number; readonly scopes: ScopedTallies }>;
+  readonly dimensions: Map<Dimension, DimensionTallies>;
+  readonly failureTimes: FailureTimes;
 }
 
 export type Attempts = Map<string, GroupAttempts>;
 
-function addValue({ dimensions }: GroupAttempts, dimension: Dimension, scope: string, value: string, tally: AttemptTally): void {
-  const counted = dimensions.get(dimension) ?? { size: 0, scopes: new Map() };
+const roundDown = (atMs: number, stepMs: number): number => Math.floor(atMs / stepMs) * stepMs;
+
+function addValue({ dimensions }: GroupAttempts, { dimension, scope = '', value }: AttemptLabel, tally: AttemptTally, atMs: number): void {
+  const counted: DimensionTallies = dimensions.get(dimension) ?? { size: 0, scopes: new Map(), firstMs: new Map() };
   dimensions.set(dimension, counted);
-  if (counted.size > VALUES_MAX) return;
+  if (counted.size > RUN_VALUES_MAX) return;
   if (!counted.scopes.get(scope)?.has(value)) counted.size += 1;
-  if (counted.size > VALUES_MAX) counted.scopes.clear();
-  else addToTallies(counted.scopes, scope, value, tally);
+  addToTallies(counted.scopes, scope, value, tally);
+  counted.firstMs.set(value, Math.min(atMs, counted.firstMs.get(value) ?? atMs));
+  if (counted.size <= RUN_VALUES_MAX) return;
+  counted.scopes.clear();
+  counted.firstMs.clear();
+}
+
+function addFailures(times: FailureTimes, atMs: number, failures: number): void {
+  const startMs = roundDown(atMs, times.stepMs);
+  times.counts.set(startMs, (times.counts.get(startMs) ?? 0) + failures);
+  if (times.counts.size <= STEPS_MAX) return;
+  const finer = times.counts;
+  times.stepMs *= 2;
+  times.counts = new Map();
+  for (const [finerMs, count] of finer) addFailures(times, finerMs, count);
 }
 
 /** Ignores units and dimensions that this release does not know. */
-export function addAttemptRow(all: Attempts, node: NodeId, { metric, tags, data }: Series): void {
+export function addAttemptRow(all: Attempts, node: NodeId, startMs: number, { metric, tags, data }: Series): void {
   const { group = '', scope = '', value = '' } = tags;
   const unit = ATTEMPT_UNITS.find((known) => known === tags.unit);
   const key = `${group} ${unit}`;
   if (unit === undefined || (all.size >= GROUPS_MAX && !all.has(key))) return;
-  const totals = all.get(key) ?? { group, unit, attempts: 0, failures: 0, squares: 0, dimensions: new Map() };
+  const totals = all.get(key) ?? {
+    group,
+    unit,
+    attempts: 0,
+    failures: 0,
+    squares: 0,
+    dimensions: new Map(),
+    failureTimes: { stepMs: SECOND_MS, counts: new Map() },
+  };
   all.set(key, totals);
   if (metric === ATTEMPT_ROW.squares && data.kind === 'counter') totals.squares += data.sum;
   if (data.kind !== 'rate') return;
+  // Windows that are merged begin in the same second.
+  const atMs = roundDown(startMs, SECOND_MS);
   const tally = { attempts: data.total, failures: data.pass };
   if (metric === ATTEMPT_ROW.all) {
     totals.attempts += tally.attempts;
     totals.failures += tally.failures;
-    return addValue(totals, 'node', '', node, tally);
+    if (tally.failures > 0) addFailures(totals.failureTimes, atMs, tally.failures);
+    return addValue(totals, { dimension: 'node', value: node }, tally, atMs);
   }
   const dimension = DIMENSIONS.find((known) => known === tags.dimension);
-  if (dimension !== undefined) addValue(totals, dimension, scope, value, tally);
+  if (dimension === undefined) return;
+  const values = dimension === 'meeting' ? value.split(MEETING_SEPARATOR) : [value];
+  for (const each of values) addValue(totals, { dimension, scope, value: each }, tally, atMs);
 }

@@ -107,6 +107,10 @@ function errorTroubles(groups: NodeErrors): Map<NodeId, string[]> {
   return troubles;
 }
 
+/** Returns the nodes whose troubles include errors of this group. */
+export const nodesWithOwnErrors = (groups: NodeErrors, group: string): Set<NodeId> =>
+  new Set(errorTroubles(new Map([...groups].filter(([name]) => name === group))).keys());
+
 /** Adds to each node's troubles the errors that the other nodes do not share. */
 export function withErrorTroubles<Node extends TroubledNode & { readonly node: NodeId }>(
   nodes: readonly Node[],

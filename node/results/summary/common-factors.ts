@@ -5,15 +5,18 @@
 import { type AttemptTally, addToTallies, DIMENSIONS, type Dimension, type ScopedTallies } from '../../stats/attempt-rows.ts';
 import { type ConcentrationCriteria, concentrationOf, type ExposedCount } from '../../stats/concentration.ts';
 import { formatCount, formatPercent, truncatedList } from '../../stats/units.ts';
-import type { Attempts, GroupAttempts } from '../aggregate/attempts.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import type { GroupAttempts } from '../aggregate/attempts.ts';
+import { type NodeErrors, nodesWithOwnErrors } from '../aggregate/node-errors.ts';
 import type { NodeFacts } from '../aggregate/summary-facts.ts';
 import type { Summary } from '../schemas/summary-types.ts';
+import { areMostlyConsecutive, isMostlyOutside, periodsOfAlternatives } from './coincidences.ts';
 
 type CommonFactor = NonNullable<Summary['errors']['commonFactors']>[number];
 type Nodes = readonly Pick<NodeFacts, 'node' | 'name' | 'labels'>[];
 
 /** For each dimension of each group. */
-const CRITERIA: ConcentrationCriteria = { significance: 1e-3, countFractionMin: 2 / 3, rateRatioMin: 5 };
+const CRITERIA: ConcentrationCriteria = { significance: 1e-3, countFractionMin: 0.5, rateRatioMin: 3 };
 /** Of all failures of the group, including those whose value is unknown. */
 const EXPLAINED_FRACTION_MIN = 0.5;
 const VALUES_SHOWN = 3;
@@ -48,9 +51,14 @@ function isComparable(dimension: Dimension, tallies: readonly AttemptTally[]): b
   return withoutSuccess.length <= tallies.length / 3;
 }
 
-function candidateOf(totals: GroupAttempts, dimension: Dimension, nodes: Nodes): { factor: CommonFactor; evidence: number } | null {
+function candidateOf(
+  totals: GroupAttempts,
+  dimension: Dimension,
+  nodes: Nodes,
+  squares: number,
+): { factor: CommonFactor; evidence: number } | null {
   const scopes = [...talliesOf(totals, dimension, nodes).values()];
-  const designEffect = Math.max(1, totals.squares / totals.failures);
+  const designEffect = Math.max(1, squares / totals.failures);
   const counts = new Map<string, ExposedCount>();
   for (const scope of scopes) {
     const tallies = [...scope.values()];
@@ -70,14 +78,49 @@ function candidateOf(totals: GroupAttempts, dimension: Dimension, nodes: Nodes):
   return { evidence, factor: { group, unit, dimension, values, ...named, attemptsTotal, failuresTotal } };
 }
 
-/** Returns at most one factor for each group and unit: the one that chance explains least. */
-export function commonFactorsOf(attempts: Attempts | undefined, nodes: Nodes): CommonFactor[] {
+function isCoincidence({ dimension, values }: CommonFactor, totals: GroupAttempts, nodes: Nodes, nodeErrors: NodeErrors): boolean {
+  if (dimension === 'meeting') return areMostlyConsecutive(values);
+  const loads = nodeErrors.get(totals.group)?.endpointMs;
+  if (loads === undefined) return false;
+  if (dimension === 'node' || dimension === 'region') {
+    const others = nodes.filter(({ name, labels }) => !values.includes(dimension === 'node' ? name : (labels.region ?? '')));
+    const periods = others.flatMap(({ node }) => loads.get(node) ?? []);
+    return isMostlyOutside(totals, periods);
+  }
+  const endpointMs = loads.values().reduce((total, { sum }) => total + sum, 0);
+  return isMostlyOutside(totals, periodsOfAlternatives(totals, dimension, values, endpointMs));
+}
+
+/** Returns the factor that chance explains least. `squares` is the sum of the squared sizes of the clusters of failures. */
+function strongestFactor(totals: GroupAttempts, dimensions: readonly Dimension[], nodes: Nodes, squares: number): CommonFactor | undefined {
+  const candidates = dimensions.flatMap((dimension) => candidateOf(totals, dimension, nodes, squares) ?? []);
+  const evidenceMax = Math.max(...candidates.map(({ evidence }) => evidence));
+  return candidates.find(({ evidence }) => evidence >= evidenceMax - EVIDENCE_MARGIN)?.factor;
+}
+
+/** Returns what the failed meetings have in common, such as the server that hosts them. Each meeting is one cluster. */
+function factorOfMeetings(totals: GroupAttempts, nodes: Nodes): CommonFactor | undefined {
+  const meetings = [...talliesOf(totals, 'meeting', nodes).values()].flatMap((scope) => [...scope.values()]);
+  const squares = meetings.reduce((sum, { failures }) => sum + failures ** 2, 0);
+  const dimensions = DIMENSIONS.filter((dimension) => dimension !== 'meeting');
+  return strongestFactor(totals, dimensions, nodes, Math.max(squares, totals.squares));
+}
+
+/** Returns at most one factor for each group and unit. */
+export function commonFactorsOf({ attempts, nodeErrors }: Aggregate, nodes: Nodes): CommonFactor[] {
   const failing = [...(attempts ?? [])].filter(([, { failures }]) => failures > 0).sort(([left], [right]) => (left < right ? -1 : 1));
   return failing.flatMap(([, totals]) => {
-    const candidates = DIMENSIONS.flatMap((dimension) => candidateOf(totals, dimension, nodes) ?? []);
-    const evidenceMax = Math.max(...candidates.map(({ evidence }) => evidence));
-    return candidates.find(({ evidence }) => evidence >= evidenceMax - EVIDENCE_MARGIN)?.factor ?? [];
+    const strongest = strongestFactor(totals, DIMENSIONS, nodes, totals.squares);
+    const factor = strongest?.dimension === 'meeting' ? (factorOfMeetings(totals, nodes) ?? strongest) : strongest;
+    return factor === undefined || isCoincidence(factor, totals, nodes, nodeErrors) ? [] : factor;
   });
+}
+
+/** Whether the `node-trouble` note already names the nodes of this factor. */
+export function isNodeTrouble({ group, dimension, values }: CommonFactor, { nodeErrors }: Aggregate, nodes: Nodes): boolean {
+  if (dimension !== 'node') return false;
+  const troubled = nodesWithOwnErrors(nodeErrors, group);
+  return nodes.every(({ node, name }) => troubled.has(node) || !values.includes(name));
 }
 
 const PHRASES: Readonly<Record<Dimension, readonly [relation: string, verb: string]>> = {

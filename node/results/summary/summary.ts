@@ -38,7 +38,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/mi
 import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
-import { commonFactorsOf, commonFactorText } from './common-factors.ts';
+import { commonFactorsOf, commonFactorText, isNodeTrouble } from './common-factors.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
 import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
@@ -190,7 +190,7 @@ const sortedErrors = (aggregate: Aggregate): Summary['errors']['causes'] =>
 function errorsSummary(aggregate: Aggregate, { nodes, causeExamples = [] }: SummaryFacts): Summary['errors'] {
   const causes = sortedErrors(aggregate);
   const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
-  const commonFactors = commonFactorsOf(aggregate.attempts, nodes);
+  const commonFactors = commonFactorsOf(aggregate, nodes);
   return {
     targetTotal: total('target'),
     generatorTotal: total('generator'),
@@ -407,6 +407,10 @@ const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<t
 const nodesOf = ({ nodeErrors }: Aggregate, facts: SummaryFacts): readonly NodeFacts[] =>
   revisionOf(facts) < REVISION.declarations ? facts.nodes : withErrorTroubles(facts.nodes, nodeErrors);
 
+/** A partial summary has no `node-trouble` note. */
+const commonFactorNotes = ({ commonFactors = [] }: Summary['errors'], aggregate: Aggregate, facts: SummaryFacts): string[] =>
+  commonFactors.filter((factor) => facts.isPartial === true || !isNodeTrouble(factor, aggregate, facts.nodes)).map(commonFactorText);
+
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
   if (facts.isPartial === true) return computeVerdict({ ...found, isPartial: true });
@@ -479,7 +483,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     proxyErrors: proxyErrorsText(aggregate),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     ...loadChangeFacts(facts, load),
-    remarks: [...(errors.commonFactors ?? []).map(commonFactorText), ...notesOf(aggregate, facts, webrtc)],
+    remarks: [...commonFactorNotes(errors, aggregate, facts), ...notesOf(aggregate, facts, webrtc)],
   });
   return {
     summaryVersion: SUMMARY_VERSION,

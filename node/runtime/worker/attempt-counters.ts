@@ -11,12 +11,18 @@ import {
   type AttemptUnit,
   addToTallies,
   type Dimension,
+  MEETING_SEPARATOR,
+  RUN_VALUES_MAX,
   type ScopedTallies,
 } from '../../stats/attempt-rows.ts';
 import type { Series, Tags } from '../../stats/stats-types.ts';
 
 /** Values per dimension and second, each of which is a row of the window. Attempts with further values count only in the total. */
 const VALUES_MAX = 256;
+/** All meetings may end in the same second. At this number, the summary no longer compares them. */
+const MEETINGS_MAX = RUN_VALUES_MAX + 1;
+/** Their numbers must fit into a tag. */
+const MEETINGS_PER_ROW = 25;
 /** Further users share a slot, which only makes the summary more cautious. */
 const USER_SLOTS = 16_384;
 
@@ -31,7 +37,7 @@ function countLabel({ dimensions }: UnitCounts, { dimension, scope = '', value }
   if (tally !== undefined) {
     tally.attempts += 1;
     tally.failures += failures;
-  } else if (counted.size < VALUES_MAX) {
+  } else if (counted.size < (dimension === 'meeting' ? MEETINGS_MAX : VALUES_MAX)) {
     counted.size += 1;
     addToTallies(counted.scopes, scope, value, { attempts: 1, failures });
     dimensions.set(dimension, counted);
@@ -43,6 +49,16 @@ const rateRow = (metric: string, tags: Tags, { attempts, failures }: AttemptTall
   tags,
   data: { kind: 'rate', pass: failures, total: attempts },
 });
+
+/** Meetings with equal tallies share a row. */
+function* meetingRows(tags: Tags, meetings: ReadonlyMap<string, AttemptTally>): Generator<Series> {
+  for (const alike of Map.groupBy(meetings, ([, { attempts, failures }]) => `${failures}/${attempts}`).values()) {
+    for (let start = 0; start < alike.length; start += MEETINGS_PER_ROW) {
+      const indexes = alike.slice(start, start + MEETINGS_PER_ROW).map(([index]) => index);
+      yield rateRow(ATTEMPT_ROW.by, { ...tags, value: indexes.join(MEETING_SEPARATOR) }, alike[0]![1]);
+    }
+  }
+}
 
 export class AttemptCounters {
   readonly #group: string;
@@ -96,7 +112,8 @@ export class AttemptCounters {
       for (const [dimension, { scopes }] of counts.dimensions) {
         for (const [scope, values] of scopes) {
           const scopeTags = { ...tags, dimension, scope: crc32(scope).toString(36) };
-          for (const [value, tally] of values) rows.push(rateRow(ATTEMPT_ROW.by, { ...scopeTags, value: this.#redact(value) }, tally));
+          if (dimension === 'meeting') rows.push(...meetingRows(scopeTags, values));
+          else for (const [value, tally] of values) rows.push(rateRow(ATTEMPT_ROW.by, { ...scopeTags, value: this.#redact(value) }, tally));
         }
       }
     }

@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { ClientFault } from '../../../node/plan/client-fault.ts';
 import { impairmentOf } from '../../../node/plan/impairment.ts';
+import { ATTEMPT_ROW } from '../../../node/stats/attempt-rows.ts';
 import { SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
@@ -70,6 +71,8 @@ it('cuts the connections of every connection-oriented type, and all reconnect', 
   expect(harness.errors().map(({ group, cause }) => `${group} ${cause}`)).toEqual(
     expect.arrayContaining(['udp ended-cut', 'tcp ended-cut', 'webrtc cut', 'websocket cut', 'viewer cut']),
   );
+  for (const group of ['websocket', 'viewer'])
+    expect(harness.metric(ATTEMPT_ROW.all, { group, unit: 'connection' })).toMatchObject({ pass: 2, total: 2 });
   expect(harness.errors().filter(({ side }) => side === 'generator')).toEqual([]);
 });
 

@@ -1,6 +1,9 @@
 // Fixtures for tests of merged windows: windows with every kind of row, and merge rules.
 
+import { createRedactor } from '../../../node/base/redactor.ts';
 import type { MergeRules, NodeWindow } from '../../../node/core/delivery/merge-windows.ts';
+import { AttemptCounters } from '../../../node/runtime/worker/attempt-counters.ts';
+import { serverLabels } from '../../../node/stats/attempt-rows.ts';
 import { MACHINE_ROW } from '../../../node/stats/machine-rows.ts';
 import { meetingRows, SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import type { Series, Window } from '../../../node/stats/stats-types.ts';
@@ -22,6 +25,9 @@ export function fullWindow(spec: WindowSpec, variant: number): Window {
   const level = { kind: 'gauge', last: variant, min: 0, max: variant + 1 } as const;
   const meeting = variant % 7;
   const poorScores = variant % 5 === 0 ? [{ meeting, media: 'audio' as const, score: 2 + variant / 100 }] : [];
+  const attempts = new AttemptCounters('viewers', createRedactor([]));
+  for (const meetingIndex of [meeting, variant % 2])
+    attempts.count({ endpointIndex: variant, meetingIndex }, 'call', variant % 3 === 0, { labels: serverLabels(`10.0.0.${variant % 4}`) });
   const rows: Series[] = [
     { metric: 'ep_active', tags, data: level },
     { metric: SESSION_ROW.up, tags, data: level },
@@ -30,6 +36,7 @@ export function fullWindow(spec: WindowSpec, variant: number): Window {
     { metric: MACHINE_ROW.out, tags: {}, data: { kind: 'counter', sum: variant } },
     seriesOfPair({ ...tags, publisher: `p${variant % 4}`, subscriber: `s${variant % 9}`, media: 'video', score: 1 + variant / 50 }),
     ...meetingRows('viewers', [meeting, 1024 + variant], variant % 4 === 0 ? [meeting] : [], poorScores),
+    ...attempts.takeRows(),
   ];
   return { ...window, series: [...window.series, ...rows] };
 }

@@ -8,16 +8,19 @@ import type { SipResponse } from '../../../../node/protocols/sip/codec/message.t
 import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
 import { SipCallRoute } from '../../../../node/protocols/sip/endpoint/call-route.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { type Attempts, addAttemptRow } from '../../../../node/results/aggregate/attempts.ts';
+import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { errorsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
 import { commonFactorsOf, commonFactorText } from '../../../../node/results/summary/common-factors.ts';
 import { summarize } from '../../../../node/results/summary/summary.ts';
 import { AttemptCounters } from '../../../../node/runtime/worker/attempt-counters.ts';
 import { ATTEMPT_ROW, type AttemptRoute, transportLabels } from '../../../../node/stats/attempt-rows.ts';
 import { isAdditive } from '../../../../node/stats/merged-rows.ts';
+import { NODES, simulateCalls, TARGETS } from '../../../support/results/failing-targets.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
 
 const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-const NODES = ['east', 'east', 'west', 'west'].map((region, index) => ({ node: `id${index}`, name: `n${index}`, labels: { region } }));
 const createCounters = () => new AttemptCounters('phones', createRedactor(['hunter2']));
 
 type Calls = (index: number) => { fails: boolean; user?: number; node?: number; meeting?: number; route?: AttemptRoute | undefined };
@@ -35,7 +38,7 @@ function aggregateOf(calls: Calls): Aggregate {
   return aggregate;
 }
 
-const textOf = (calls: Calls): string => commonFactorsOf(aggregateOf(calls).attempts, NODES).map(commonFactorText).join();
+const textOf = (calls: Calls): string => commonFactorsOf(aggregateOf(calls), NODES).map(commonFactorText).join();
 const server = (index: number, scope = 'a.test'): AttemptRoute => ({
   labels: [{ dimension: 'server', value: `10.0.0.${index % 4}`, scope }],
 });
@@ -67,6 +70,40 @@ it('is silent about random failures', () => {
     textOf((n) => ({ fails: float() < trial / 1000, node: Math.floor(n / 100), meeting: n % 25, route: server(n) })),
   );
   expect(texts.join('')).toBe('');
+});
+
+it.each(TARGETS)('for %s, names "%s"', (_, expected, target) => {
+  const factors = commonFactorsOf(simulateCalls(target), NODES);
+  expect(factors.map(({ dimension, values }) => `${dimension} ${values}`).join()).toBe(expected);
+});
+
+it('counts all calls of a meeting when thousands of meetings end in one second', () => {
+  const aggregate = simulateCalls(({ index }) => ({ failureRate: Number(index >= 3570), meeting: Math.min(index, 3540), holdSeconds: 60 }));
+  expect(commonFactorsOf(aggregate, NODES)).toMatchObject([{ values: ['3540'], failures: 30, attempts: 60 }]);
+});
+
+it('bounds the times of failures, whatever the order of the windows', () => {
+  const series = [{ metric: ATTEMPT_ROW.all, tags: { group: 'phones', unit: 'call' }, data: { kind: 'rate', pass: 1, total: 1 } }] as const;
+  const seconds = Array.from({ length: 600 }, (_, second) => second);
+  const [forward, backward] = [seconds, seconds.toReversed()].map((order) => {
+    const attempts: Attempts = new Map();
+    for (const second of order) addAttemptRow(attempts, 'id0', second * 1000, series[0]);
+    return attempts.get('phones call')?.failureTimes.counts;
+  });
+  expect([...forward!.values()]).toEqual(new Array(150).fill(4));
+  expect(backward).toEqual(forward);
+});
+
+it('names a bad node in one note only', () => {
+  const aggregate = simulateCalls(({ node }) => ({ failureRate: Number(node === 1) }));
+  const facts = sampleFacts({ revision: REVISION.declarations, nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
+  const codesOfNotes = (): string[] =>
+    summarize(aggregate, facts).verdict.reasons.flatMap(({ code, message }) => (/n1(,| had)/.test(message) ? code : []));
+  expect(codesOfNotes()).toEqual(['remarks']);
+  const errors = [{ side: 'target', group: 'phones', cause: 'refused', count: 900, example: '' }] as const;
+  addWindowToAggregate(aggregate, 'id1', makeWindow({ number: 62, startMs: 30_000, errors }));
+  expect(codesOfNotes()).toEqual(['node-trouble']);
+  expect(summarize(aggregate, facts).errors.commonFactors).toMatchObject([{ values: ['n1'] }]);
 });
 
 it('adds a note and fields to the summary, but no metric and no other verdict', () => {
