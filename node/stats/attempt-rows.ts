@@ -10,6 +10,8 @@ export const ATTEMPT_ROW = {
   by: 'session:attempts-by',
   /** A counter: the sum of the squared numbers of failures of each user or connection. */
   squares: 'session:attempts-squares',
+  /** The same for each data row. */
+  rowSquares: 'session:attempts-row-squares',
 } as const;
 
 /** A dimension with more values is given up entirely, so that the result does not depend on the order of the windows. */

@@ -39,6 +39,7 @@ export interface GroupAttempts extends AttemptTally {
   readonly group: string;
   readonly unit: AttemptUnit;
   squares: number;
+  rowSquares: number;
   readonly dimensions: Map<Dimension, DimensionTallies>;
   readonly failureTimes: FailureTimes;
 }
@@ -81,11 +82,13 @@ export function addAttemptRow(all: Attempts, node: NodeId, startMs: number, { me
     attempts: 0,
     failures: 0,
     squares: 0,
+    rowSquares: 0,
     dimensions: new Map(),
     failureTimes: { stepMs: SECOND_MS, counts: new Map() },
   };
   all.set(key, totals);
   if (metric === ATTEMPT_ROW.squares && data.kind === 'counter') totals.squares += data.sum;
+  if (metric === ATTEMPT_ROW.rowSquares && data.kind === 'counter') totals.rowSquares += data.sum;
   if (data.kind !== 'rate') return;
   // Windows that are merged begin in the same second.
   const atMs = roundDown(startMs, SECOND_MS);

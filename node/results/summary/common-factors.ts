@@ -19,6 +19,8 @@ type Nodes = readonly Pick<NodeFacts, 'node' | 'name' | 'labels'>[];
 const CRITERIA: ConcentrationCriteria = { significance: 1e-3, countFractionMin: 0.5, rateRatioMin: 3 };
 /** Of all failures of the group, including those whose value is unknown. */
 const EXPLAINED_FRACTION_MIN = 0.5;
+/** These are assigned in rotation, as data rows are, so all users of a bad row may share one value. */
+const ASSIGNED_DIMENSIONS: ReadonlySet<Dimension> = new Set(['node', 'region']);
 const VALUES_SHOWN = 3;
 /** Evidence that differs by less is equal, apart from rounding. */
 const EVIDENCE_MARGIN = 1e-6;
@@ -58,7 +60,8 @@ function candidateOf(
   squares: number,
 ): { factor: CommonFactor; evidence: number } | null {
   const scopes = [...talliesOf(totals, dimension, nodes).values()];
-  const designEffect = Math.max(1, squares / totals.failures);
+  const rowSquares = ASSIGNED_DIMENSIONS.has(dimension) ? totals.rowSquares : 0;
+  const designEffect = Math.max(1, Math.max(squares, rowSquares) / totals.failures);
   const counts = new Map<string, ExposedCount>();
   for (const scope of scopes) {
     const tallies = [...scope.values()];

@@ -25,9 +25,12 @@ const MEETINGS_MAX = RUN_VALUES_MAX + 1;
 const MEETINGS_PER_ROW = 25;
 /** Further users share a slot, which only makes the summary more cautious. */
 const USER_SLOTS = 16_384;
+/** So many failing rows are not a few bad ones. */
+const BAD_ROWS_MAX = 1000;
 
 interface UnitCounts extends AttemptTally {
   squares: number;
+  rowSquares: number;
   readonly dimensions: Map<Dimension, { size: number; readonly scopes: ScopedTallies }>;
 }
 
@@ -65,18 +68,27 @@ export class AttemptCounters {
   readonly #redact: (text: string) => string;
   readonly #units = new Map<AttemptUnit, UnitCounts>();
   readonly #failuresByRoute = new WeakMap<AttemptRoute, number>();
+  readonly #failuresByRow = new Map<number, number>();
+  readonly #badRowsMax: number;
   #failuresByUser: Uint32Array | null = null;
 
-  constructor(group: string, redactor: Redactor) {
+  constructor(group: string, redactor: Redactor, dataRowCount = 0) {
+    this.#badRowsMax = Math.min(BAD_ROWS_MAX, dataRowCount / 2);
     this.#group = group;
     // The target writes the names of its backends.
     this.#redact = redactor.text;
   }
 
-  count(user: Pick<PlannedSession, 'endpointIndex' | 'meetingIndex'>, unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute): void {
+  count(
+    user: Pick<PlannedSession, 'endpointIndex' | 'meetingIndex'>,
+    unit: AttemptUnit,
+    hasFailed: boolean,
+    route?: AttemptRoute,
+    dataRow = -1,
+  ): void {
     let counts = this.#units.get(unit);
     if (counts === undefined) {
-      counts = { attempts: 0, failures: 0, squares: 0, dimensions: new Map() };
+      counts = { attempts: 0, failures: 0, squares: 0, rowSquares: 0, dimensions: new Map() };
       this.#units.set(unit, counts);
     }
     const failures = hasFailed ? 1 : 0;
@@ -84,10 +96,9 @@ export class AttemptCounters {
     counts.failures += failures;
     // The square of n + 1 exceeds that of n by 2n + 1.
     if (hasFailed) counts.squares += 2 * this.#recordFailure(user.endpointIndex, route) + 1;
+    if (hasFailed && dataRow >= 0) counts.rowSquares += 2 * this.#recordRowFailure(dataRow) + 1;
     if (route !== undefined) for (const label of route.labels) countLabel(counts, label, failures);
-    // Requests would add a row for every meeting to every window.
-    if (user.meetingIndex >= 0 && unit !== 'request')
-      countLabel(counts, { dimension: 'meeting', value: String(user.meetingIndex) }, failures);
+    if (user.meetingIndex >= 0) countLabel(counts, { dimension: 'meeting', value: String(user.meetingIndex) }, failures);
   }
 
   /** Returns the number of earlier failures of the user or of the connection, whichever is higher. */
@@ -102,13 +113,22 @@ export class AttemptCounters {
     return Math.max(ofUser, ofRoute);
   }
 
+  /** Returns the number of earlier failures of the row, or 0 once too many rows fail for the data to be the cause. */
+  #recordRowFailure(dataRow: number): number {
+    if (this.#failuresByRow.size > this.#badRowsMax) return 0;
+    const earlier = this.#failuresByRow.get(dataRow) ?? 0;
+    this.#failuresByRow.set(dataRow, earlier + 1);
+    return earlier;
+  }
+
   /** Returns the rows since the last call. A scope is never shown and may contain a secret, so only its checksum is sent. */
   takeRows(): Series[] {
     const rows: Series[] = [];
     for (const [unit, counts] of this.#units) {
       const tags = { group: this.#group, unit };
       rows.push(rateRow(ATTEMPT_ROW.all, tags, counts));
-      if (counts.squares > 0) rows.push({ metric: ATTEMPT_ROW.squares, tags, data: { kind: 'counter', sum: counts.squares } });
+      for (const name of ['squares', 'rowSquares'] as const)
+        if (counts[name] > 0) rows.push({ metric: ATTEMPT_ROW[name], tags, data: { kind: 'counter', sum: counts[name] } });
       for (const [dimension, { scopes }] of counts.dimensions) {
         for (const [scope, values] of scopes) {
           const scopeTags = { ...tags, dimension, scope: crc32(scope).toString(36) };

@@ -336,7 +336,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
 
   countAttempt(unit: AttemptUnit, hasFailed: boolean, route?: AttemptRoute): void {
-    this.#scope.group.attempts.count(this.planned, unit, hasFailed, route);
+    this.#scope.group.attempts.count(this.planned, unit, hasFailed, route, this.#iterations?.dataRow ?? this.planned.dataRow);
   }
 
   reportScore(media: ScoredMedia, score: number): void {

@@ -151,7 +151,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     secretNames: init.secretNames,
     ambiguousNames: init.ambiguousNames,
     sessions: createSessionCounters(group.name, recorder),
-    attempts: new AttemptCounters(group.name, init.redactor),
+    attempts: new AttemptCounters(group.name, init.redactor, group.data?.rows.length),
     sampler: init.sampler,
     workCounters: new WorkCounters(recorder, work.iterates),
     failingRows: group.data && !iterations.takesRows ? new FailingRows(recorder) : null,

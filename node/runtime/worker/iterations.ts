@@ -252,6 +252,8 @@ type SessionOwner = ValueOwner & {
 /** The iterations of one session. A number is taken only when it is needed, so a scenario that uses none pays nothing. */
 export class SessionValueSource extends BaseValueSource implements SessionIterations {
   isInFlight = false;
+  /** Undefined unless each iteration takes its own row. */
+  dataRow: number | undefined;
   readonly #shard: ShardIterations;
   readonly #owner: SessionOwner;
   /** Includes the iterations before the shard moved. */
@@ -298,7 +300,8 @@ export class SessionValueSource extends BaseValueSource implements SessionIterat
     }
     if (!group.takesRows) return true;
     const { values } = this.#owner;
-    addDataRow(values, group.options, group.rowOf(this.number));
+    this.dataRow = group.rowOf(this.number);
+    addDataRow(values, group.options, this.dataRow);
     for (const column of group.options.data?.columns ?? []) this.#owner.noteValue?.(`data.${column}`, values[`data.${column}`] as string);
     return true;
   }

@@ -4,7 +4,7 @@ import { createRedactor } from '../../../node/base/redactor.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
 import { AttemptCounters } from '../../../node/runtime/worker/attempt-counters.ts';
-import { serverLabels } from '../../../node/stats/attempt-rows.ts';
+import { type AttemptUnit, serverLabels } from '../../../node/stats/attempt-rows.ts';
 import { makeWindow } from './windows.ts';
 
 export const NODES = ['east', 'east', 'west', 'west'].map((region, index) => ({
@@ -13,12 +13,15 @@ export const NODES = ['east', 'east', 'west', 'west'].map((region, index) => ({
   labels: { region },
 }));
 const CALLS_PER_SECOND = 60;
+const DATA_ROWS = 12;
 const SECONDS = 60;
 
 interface Call {
   readonly failureRate: number;
   readonly node?: number;
   readonly server?: number;
+  readonly row?: number;
+  readonly unit?: AttemptUnit;
   readonly user?: number;
   readonly meeting?: number;
   /** A call is counted when it ends, which a failed one does at once. */
@@ -38,11 +41,11 @@ export function simulateCalls(target: Target, seed = 1): Aggregate {
   });
   const aggregate = createAggregate({ isWinner: () => true });
   for (const [node, ofNode] of Map.groupBy(calls, (call) => call.node)) {
-    const counters = new AttemptCounters('phones', createRedactor([]));
+    const counters = new AttemptCounters('phones', createRedactor([]), DATA_ROWS);
     for (let second = 0; second <= SECONDS; second++) {
       const active = ofNode.filter((call) => call.second <= second && second <= call.endSecond);
-      for (const { user, meeting, server, hasFailed } of active.filter(({ endSecond }) => endSecond === second))
-        counters.count({ endpointIndex: user, meetingIndex: meeting }, 'call', hasFailed, { labels: serverLabels(`s${server}`) });
+      for (const { user, meeting, server, row, unit = 'call', hasFailed } of active.filter(({ endSecond }) => endSecond === second))
+        counters.count({ endpointIndex: user, meetingIndex: meeting }, unit, hasFailed, { labels: serverLabels(`s${server}`) }, row);
       const window = makeWindow({ number: second + 1, startMs: second * 1000, load: [{ group: 'phones', owned: active.length }] });
       addWindowToAggregate(aggregate, `id${node}`, { ...window, series: counters.takeRows() });
     }
@@ -56,6 +59,17 @@ const outageAt = (fromSecond: number, second: number): number => rateIf(second >
 /** Each row has a description, what should be named, and the target. */
 export const TARGETS: readonly (readonly [string, string, Target])[] = [
   ['uneven traffic', '', ({ index, server }) => ({ failureRate: 0.05, server: index % 10 === 0 ? server : 0 })],
+  [
+    'a bad data row that many users share',
+    '',
+    ({ index }) => ({ failureRate: Number(index % DATA_ROWS === 1), row: index % DATA_ROWS, node: index % 4 }),
+  ],
+  ['a bad node that uses all rows', 'node n1', ({ index, node }) => ({ failureRate: rateIf(node === 1), row: index % DATA_ROWS })],
+  [
+    'the requests of a bad meeting',
+    'meeting 2',
+    ({ index }) => ({ failureRate: rateIf(index % 8 === 2), unit: 'request', meeting: index % 8, node: index % 4 }),
+  ],
   ['a short outage', '', ({ second }) => ({ failureRate: outageAt(20, second) })],
   [
     'three bad data rows',
