@@ -155,9 +155,10 @@ export function headerCredentialSpans(name: string, value: string): Span[] {
   return isSecretName(name) ? [{ start: 0, end: value.length }] : [];
 }
 
-/** Returns the credentials in a header, including the password within Basic authentication. */
+/** Returns the credentials in a header, including the password within Basic authentication and the response of a digest. */
 export function credentialsOfHeader(name: string, value: string): string[] {
   const values = headerCredentialSpans(name, value).map(({ start, end }) => value.slice(start, end));
+  if (/^digest /i.test(value)) return [...values, ...(/\bresponse="?(\w+)/i.exec(value)?.slice(1) ?? [])];
   if (!/^basic /i.test(value)) return values;
   const login = Buffer.from(value.slice('basic '.length), 'base64').toString();
   return [...values, login.slice(login.indexOf(':') + 1)];

@@ -10,16 +10,18 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join, relative } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
+import type { Example } from '../../node/stats/examples/example-types.ts';
 import { createSwarmHarness, type StartedCommand, SWARM_TIMEOUT_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
 import { until } from '../support/until.ts';
 
 const KINDS =
   `flag environment prefixed envFile file default column markedColumn capture markedCapture socketCapture meetingPin meetingMarked
   header basic userInfo body cookie sessionId sip h323 turn liveKit execEnvironment execOwn outputHeader
-  scriptSource scriptSetup scriptLogin scriptMarked control`.split(/\s+/);
+  scriptSource scriptSetup scriptLogin scriptMarked sdpKey icePassword control`.split(/\s+/);
 
 /** Each half is searched for on its own, so that a marker that was cut in two is found. */
 const halvesOf = (kind: string): string[] =>
@@ -35,8 +37,8 @@ function spellingsOf(text: string): string[] {
   const encoded = aligned.flatMap((bytes) => [bytes.toString('base64'), bytes.toString('base64url')]);
   return [text, text.toLowerCase(), Buffer.from(text).toString('hex'), ...encoded];
 }
-const kindsIn = (text: string): string[] =>
-  KINDS.filter((kind) => halvesOf(kind).some((half) => spellingsOf(half).some((spelling) => text.includes(spelling))));
+const contains = (text: string, value: string): boolean => spellingsOf(value).some((spelling) => text.includes(spelling));
+const kindsIn = (text: string): string[] => KINDS.filter((kind) => halvesOf(kind).some((half) => contains(text, half)));
 
 const ENCODINGS: Readonly<Record<string, (text: string) => string>> = {
   raw: (text) => text,
@@ -97,7 +99,7 @@ export default async function (user, { admin }) {
 }
 `;
 
-function scenarioOf(address: string, gatekeeper: string): object {
+function scenarioOf(address: string, gatekeeper: string, proxy: string): object {
   const load = { endpoints: 1, shape: [{ step: '100%', for: '10m' }] };
   const http = (requests: object[]) => ({
     type: 'http',
@@ -136,6 +138,7 @@ function scenarioOf(address: string, gatekeeper: string): object {
   return {
     name: 'markers',
     gracefulStop: '1s',
+    examples: { bodies: true, links: { Logs: 'https://logs.test/${vars.apiToken}/${vars.roomKey}?from={from}' } },
     variables: {
       apiToken: { required: true },
       dbPassword: { required: true },
@@ -161,6 +164,16 @@ function scenarioOf(address: string, gatekeeper: string): object {
         type: 'sip',
         load,
         behavior: { server: `sip:${address};transport=tcp`, call: `sip:1@${address}`, auth: { user: 'ann', password: plain('sip') } },
+      },
+      caller: {
+        type: 'sip',
+        load,
+        behavior: {
+          server: `sip:${proxy}`,
+          call: `sip:\${vars.roomKey}.\${vars.apiToken}@${proxy}`,
+          auth: { user: 'ann', password: plain('sip') },
+          media: { srtp: 'sdes' },
+        },
       },
       room: {
         type: 'h323',
@@ -201,6 +214,26 @@ let server: Server;
 let address: string;
 /** It never answers. */
 const gatekeeper = createSocket('udp4');
+const proxy = createSocket('udp4');
+/** The kinds of the secrets that the caller computes itself, by their values. */
+const computed = new Map<string, string>();
+
+/** Challenges a call, and then refuses it with keys of its own and a copy of the caller's secrets. */
+function respondToInvite(invite: string): string {
+  const key = /inline:([\w+/]+)/.exec(invite)?.[1];
+  const digest = /response="(\w+)"/.exec(invite)?.[1];
+  const copied = invite.match(/^(?:Via|From|To|Call-ID|CSeq):.*/gim) ?? [];
+  const response = (status: string, headers: string[], body = ''): string =>
+    [`SIP/2.0 ${status}`, ...copied, ...headers, `Content-Length: ${body.length}`, '', body].join('\r\n');
+  if (!key || !digest) return response('401 Unauthorized', ['WWW-Authenticate: Digest realm="test", nonce="abc"']);
+  computed.set(key, 'offeredKey').set(digest, 'digest');
+  const keys = [
+    `a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:${halvesOf('sdpKey').join('+')}`,
+    `a=ice-pwd:${halvesOf('icePassword').join('/')}`,
+  ];
+  const sdp = ['v=0', 'o=- 1 1 IN IP4 127.0.0.1', 's=-', 't=0 0', 'm=audio 0 RTP/SAVP 0', ...keys, ''].join('\r\n');
+  return response('488 Not Acceptable Here', ['Content-Type: application/sdp', `X-Debug: ${key} ${digest}`], sdp);
+}
 
 function respond({ url = '', headers }: IncomingMessage, bytes: Buffer): [status: number, body: string, headers?: Record<string, string>] {
   const body = bytes.toString();
@@ -246,8 +279,15 @@ beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   await once(gatekeeper.bind(0, '127.0.0.1'), 'listening');
+  await once(proxy.bind(0, '127.0.0.1'), 'listening');
+  proxy.on('message', (message, sender) => {
+    if (String(message).startsWith('INVITE')) proxy.send(respondToInvite(String(message)), sender.port, sender.address);
+  });
   const write = (name: string, content: string | Buffer): void => writeFileSync(join(harness.folder, name), content);
-  write('markers.yaml', JSON.stringify(scenarioOf(address, `127.0.0.1:${gatekeeper.address().port}`), null, 1));
+  write(
+    'markers.yaml',
+    JSON.stringify(scenarioOf(address, `127.0.0.1:${gatekeeper.address().port}`, `127.0.0.1:${proxy.address().port}`), null, 1),
+  );
   write('people.csv', `user,password,badge\nann,"${odd('column').replaceAll('"', '""')}",${plain('markedColumn')}\n`);
   write('program.mjs', EXEC_PROGRAM);
   write('script.js', SCRIPT);
@@ -263,6 +303,7 @@ beforeAll(async () => {
 afterAll(async () => {
   server.closeAllConnections();
   server.close();
+  proxy.close();
   gatekeeper.close();
   await harness.close();
 });
@@ -313,6 +354,13 @@ async function runUnderObservation(): Promise<void> {
   expect(children.join('\n')).toContain('program.mjs');
   see('command lines', children.join('\n'));
   await readConsole(run.err, ['status', 'timeline']);
+  const hasEveryEcho = async (): Promise<boolean> => {
+    // The route allows 60 requests a minute.
+    await sleep(1000);
+    await readConsole(run.err, ['examples']);
+    return echoes.every((_, index) => seen.get('API examples')?.includes(`"text":"echo ${index} `));
+  };
+  await until('every echo has an example', hasEveryEcho, SWARM_TIMEOUT_MS / 10);
   await ended('stop', harness.start('stop'));
   await ended('run', run);
 }
@@ -322,12 +370,13 @@ async function readResults(): Promise<void> {
   const commands = [
     ['report', '--json'],
     ['report', 'dir:store', '--out', 'html=stored.html'],
+    ['examples', '--json', '--har', 'out.har', '--pcap', 'out.pcap'],
     ['baseline', 'save', 'main', '--force'],
     ['compare', 'runs/latest', 'runs/latest', '--out', 'html=comparison.html'],
     ['plan', ...ARGUMENTS],
     ['plan', ...ARGUMENTS, '--json'],
   ];
-  const stored = ['summary', 'timeline', 'report.html'].map((route) => `runs/latest/${route}`);
+  const stored = ['summary', 'timeline', 'examples', 'report.html'].map((route) => `runs/latest/${route}`);
   const [codes] = await Promise.all([
     Promise.all(commands.map((words) => ended(words.slice(0, 2).join(' '), harness.start(...words)))),
     readConsole(browsing.out, ['runs', 'scenario?path=markers.yaml', ...stored]),
@@ -345,6 +394,24 @@ async function runOnce(): Promise<void> {
   await ended('run --once', run);
 }
 
+/** The search means something only if the examples and their exports have the messages that carried the secrets. */
+function expectMaskedExamples(): void {
+  const { examples } = JSON.parse(seen.get('API runs/latest/examples') ?? '') as { examples: Example[] };
+  const groups = examples.filter(({ events }) => events.some(({ kind }) => kind === 'message')).map(({ group }) => group);
+  expect(groups).toEqual(expect.arrayContaining(['first', 'second', 'others', 'socket', 'caller', 'room', 'browser', 'script']));
+  expect(new Set(computed.values())).toEqual(new Set(['offeredKey', 'digest']));
+  const masks = {
+    'out.har': ['visit=***', 'Basic ***', 'access_token'],
+    'out.pcap': ['Digest ***', 'inline:***', 'a=ice-pwd:***', '*** ***'],
+  };
+  for (const [file, texts] of Object.entries(masks))
+    for (const place of [file, 'stored.html'])
+      expect(
+        texts.filter((text) => !seen.get(place)?.includes(text)),
+        place,
+      ).toEqual([]);
+}
+
 it('leaves no secret in any file, stream, export, API response or command line', { timeout: 3 * SWARM_TIMEOUT_MS }, async () => {
   await runUnderObservation();
   const summary = JSON.parse(readFileSync(join(harness.runFolder(), 'summary.json'), 'utf8'));
@@ -353,7 +420,7 @@ it('leaves no secret in any file, stream, export, API response or command line',
   expect(summary.thresholds).toMatchObject([
     { selector: `http_reqs{name:GET /missing/.../${plain('control')} #${number}}`, state: 'pass' },
   ]);
-  const neverSent = ['sip', 'h323', 'turn', 'liveKit', 'execEnvironment', 'execOwn', 'outputHeader'];
+  const neverSent = ['sip', 'h323', 'turn', 'liveKit', 'execEnvironment', 'execOwn', 'outputHeader', 'sdpKey', 'icePassword'];
   expect(kindsIn(received)).toEqual(KINDS.filter((kind) => !neverSent.includes(kind)));
 
   await Promise.all([readResults(), runOnce()]);
@@ -363,11 +430,14 @@ it('leaves no secret in any file, stream, export, API response or command line',
     if (!INPUT_FILES.includes(name)) see(name, `${name} ${(name.endsWith('.zst') ? zstdDecompressSync(bytes) : bytes).toString('latin1')}`);
   }
 
-  const found = [...seen].map(([place, text]) => ({ place, kinds: kindsIn(text) }));
+  const computedIn = (text: string): string[] => [...computed].flatMap(([value, kind]) => (contains(text, value) ? kind : []));
+  const found = [...seen].map(([place, text]) => ({ place, kinds: [...kindsIn(text), ...computedIn(text)] }));
   const leaks = found.flatMap(({ place, kinds }) => kinds.flatMap((kind) => (kind === 'control' ? [] : `${kind} in ${place}`)));
   expect(leaks).toEqual([]);
+  expectMaskedExamples();
   const withControl = found.flatMap(({ place, kinds }) => (kinds.includes('control') ? place : [])).join('\n');
   const outputs = [/^out\.json/m, /^out\.csv/m, /^out\.junit/m, /^out\.md/m, /^export otlp/m, /^store\//m, /^baselines\//m];
-  for (const place of [...outputs, /^run$/m, /^stored\.html/m, /^API runs\/latest\/summary/m, /exec-program.*\.log$/m])
+  const examples = [/examples\.json$/m, /^out\.har/m, /^out\.pcap/m, /^API examples/m];
+  for (const place of [...outputs, ...examples, /^run$/m, /^stored\.html/m, /^API runs\/latest\/summary/m, /exec-program.*\.log$/m])
     expect(withControl).toMatch(place);
 });
