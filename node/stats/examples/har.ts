@@ -13,11 +13,16 @@ export interface Exchange {
 }
 
 const REQUEST_LINE = /^([A-Z-]+) ((?:http|ws)s?:\/\/\S+)/;
-const STATUS_LINE = /^(?:(HTTP\/[\d.]+) )?(\d{3})\b ?(.*)/;
+/** A browser does not report the version. */
+const STATUS_LINE = /^(?:HTTP |(HTTP\/[\d.]+) )?(\d{3})\b ?(.*)/;
 /** What HAR writes for a size or a phase that is unknown or does not apply. */
 const UNKNOWN = -1;
 
 const isHttp = (event: ExampleEvent): boolean => 'protocol' in event && (event.protocol === 'http' || event.protocol === 'websocket');
+
+/** A long URL is cut earlier in a request line, where it follows the method. */
+const isSameUrl = (requested: string, answered: string): boolean =>
+  requested.endsWith('...') ? answered.startsWith(requested.slice(0, -'...'.length)) : requested === answered;
 
 /** Pairs each response with the open request for its URL whose start fits the response's duration best. */
 export function exchangesOf({ events }: Example): Exchange[] {
@@ -27,7 +32,11 @@ export function exchangesOf({ events }: Example): Exchange[] {
       ({ request, response, failure }) => !response && !failure && 'protocol' in event && request.protocol === event.protocol,
     );
     if (event.kind === 'state') {
-      const named = open.filter(({ url }) => event.text.includes(url)).sort((left, right) => right.url.length - left.url.length);
+      // The failure of an incomplete response has the time of that response.
+      const incomplete = exchanges.filter(({ response, failure }) => response?.atMs === event.atMs && !failure);
+      const named = (event.text.includes(' incomplete response ') ? incomplete : open)
+        .filter(({ url }) => event.text.includes(url))
+        .sort((left, right) => right.url.length - left.url.length);
       if (named[0] !== undefined) named[0].failure = event;
     } else if (event.kind === 'message' && event.direction === 'sent') {
       const [, method, url] = REQUEST_LINE.exec(event.summary) ?? [];
@@ -35,7 +44,7 @@ export function exchangesOf({ events }: Example): Exchange[] {
     } else if (event.kind === 'message' && STATUS_LINE.test(event.summary)) {
       const startMs = event.atMs - (event.timingsMs?.total ?? 0);
       const distanceMs = ({ request }: Exchange): number => Math.abs(request.atMs - startMs);
-      const candidates = open.filter(({ url }) => event.peer === undefined || url === event.peer);
+      const candidates = open.filter(({ url }) => event.peer === undefined || isSameUrl(url, event.peer));
       const [answered] = candidates.sort((left, right) => distanceMs(left) - distanceMs(right));
       if (answered !== undefined) answered.response = event;
     }

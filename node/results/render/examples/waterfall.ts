@@ -46,7 +46,7 @@ function layOut(unplaced: readonly Bar[]): { bars: Bar[]; spanMs: number; isShor
 
 function barRow({ request, response, failure, phases, fromMs, durationMs }: Bar, spanMs: number): ViewElement {
   const end = response ?? failure;
-  const tone = response === undefined ? (end === undefined ? 'ex-dim' : 'ex-bad') : toneOf(response);
+  const tone = failure !== undefined ? 'ex-bad' : response === undefined ? 'ex-dim' : toneOf(response);
   const segments = phases.map(({ name, ms }) =>
     element('i', { class: `ex-${name}`, style: `width:${percent(ms / durationMs)}`, title: `${name} ${formatMs(ms)}` }),
   );
