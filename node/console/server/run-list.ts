@@ -65,7 +65,7 @@ export function createRunList(root: string): RunList {
     },
     examples(id) {
       const folder = folderOf(id);
-      return folder === null ? fail(NO_RUN) : ok(examplesOf(folder));
+      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : ok(examplesOf(folder));
     },
     startRecord(id) {
       const folder = folderOf(id);

@@ -47,8 +47,8 @@ export function topicsOf(examples: readonly Example[]): ExampleTopic[] {
 export function findTopic(topics: readonly ExampleTopic[], query: ExampleQuery | undefined): ExampleTopic | undefined {
   if (query === undefined) return undefined;
   const wanted = Object.entries(query).filter(([, value]) => value !== undefined);
-  const matches = ({ group, reason }: Example): boolean => {
-    const actual: Readonly<Record<string, unknown>> = { group, ...reason };
+  const matches = ({ group, type, reason }: Example): boolean => {
+    const actual: Readonly<Record<string, unknown>> = { group, type, ...reason };
     // As in a threshold, the cause `check-failed` matches every `check-failed:NAME`.
     return wanted.every(([key, value]) => actual[key] === value || (key === 'cause' && String(actual.cause).startsWith(`${value}:`)));
   };

@@ -53,6 +53,15 @@ const COMMON_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { ...statisticColumn('avg'), optional: 5, tone: 'dim' },
 ];
 
+/** The metrics of calls and media begin with their endpoint type. */
+const typeOf = (metric: string): string | undefined => metric.split('_')[0];
+
+function highestCell({ metric, tags, unit, values }: MetricRow): TableCell {
+  const text = values?.kind === 'trend' ? formatValue(values.max, unit) : '';
+  const isCallSetup = metric.endsWith('_call_setup') && Object.keys(tags).length === 0;
+  return isCallSetup ? { text, examples: { kind: 'slow', type: typeOf(metric), request: 'call setup' } } : { text };
+}
+
 const TREND_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   NAME_COLUMN,
   ...COMMON_COLUMNS,
@@ -61,12 +70,14 @@ const TREND_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
   { ...statisticColumn('p90'), optional: 6, tone: 'dim' },
   { ...statisticColumn('p95'), isBold: true },
   statisticColumn('p99'),
-  { ...statisticColumn('max'), tone: 'dim' },
+  { title: 'max', tone: 'dim', cell: highestCell },
 ];
 
 function lowestCell({ metric, unit, values }: MetricRow): TableCell {
   const text = values?.kind === 'trend' ? formatValue(values.min, unit) : '';
-  return unit === 'mos' ? { text, examples: { kind: 'quality', media: metric.endsWith('_mos') ? 'audio' : 'video' } } : { text };
+  return unit === 'mos'
+    ? { text, examples: { kind: 'quality', type: typeOf(metric), media: metric.endsWith('_mos') ? 'audio' : 'video' } }
+    : { text };
 }
 
 /** For scores and bit rates, the low percentiles describe the worst experience. */
@@ -169,6 +180,9 @@ export const worstStreamTable = ({ webrtc }: Summary): TableSection => ({
     { title: 'publisher', kind: 'text', isFlexible: true, cell: ({ publisher }) => publisher },
     { title: 'subscriber', kind: 'text', widthMax: 28, tone: 'name', cell: ({ subscriber }) => subscriber },
     { title: 'media', kind: 'text', tone: 'dim', cell: ({ media }) => media },
-    { title: 'score', cell: ({ score, media }) => ({ text: formatValue(score, 'mos'), examples: { kind: 'quality', media } }) },
+    {
+      title: 'score',
+      cell: ({ score, media }) => ({ text: formatValue(score, 'mos'), examples: { kind: 'quality', type: 'webrtc', media } }),
+    },
   ]),
 });

@@ -10,7 +10,7 @@ export type CellTone = 'good' | 'warn' | 'bad' | 'dim' | 'name';
 
 /** Selects example sessions by why they were kept. An absent property matches every value. */
 export type ExampleQuery = { readonly kind: 'error' | 'slow' | 'quality' | 'healthy' } & {
-  readonly [Key in 'group' | 'side' | 'cause' | 'request' | 'media']?: string | undefined;
+  readonly [Key in 'group' | 'type' | 'side' | 'cause' | 'request' | 'media']?: string | undefined;
 };
 
 export interface TableCell {

@@ -20,8 +20,9 @@ it.each([
   ['checks', { check: 'has' }, failing, []],
   ['checks', {}, { ...failing, pass: 2 }, []],
   ['sip_mos', {}, scores, ['poor1']],
+  ['webrtc_mos', {}, scores, []],
   ['webrtc_video_score', {}, scores, []],
-])('leads from %s %j %j to the examples %j', (metric, tags, values, expected) => {
+])('leads from %s %j %j to %j', (metric, tags, values, expected) => {
   const summary = { metric, tags, values, unit: 'mos', help: '', groups: [] } as unknown as MetricSummary;
   const cells = Object.values(metricTables([summary])).flatMap(({ rows }) => rows.flat());
   const topics = topicsOf(demoExamples());
