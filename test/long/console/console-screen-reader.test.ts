@@ -24,10 +24,13 @@ const view = (viewName: string): PageView => {
 const OUTLINE_ROLES =
   /^ *- (banner|navigation|main|tabpanel|region|article|heading|status|alert|dialog|table|list|figure|group|button|combobox|searchbox|textbox|spinbutton|contentinfo|row)\b/;
 
+/** A value in a table cell that opens examples. Whether it does depends on the second of the run. */
+const VALUE_BUTTON = /^ {20}- button "[\d.]+\s(ms|s|%)"/;
+
 /** Reduces a snapshot to landmarks, headings, controls and table headers, with numbers replaced by N. */
 function outline(snapshot: string): string {
   let table = '';
-  const lines = snapshot.split('\n').filter((line) => OUTLINE_ROLES.test(line));
+  const lines = snapshot.split('\n').filter((line) => OUTLINE_ROLES.test(line) && !VALUE_BUTTON.test(line));
   const kept = lines.filter((line) => {
     const [, indent = '', role = ''] = /^( *)- '?(\w+)/.exec(line) ?? [];
     if (role === 'table') table = `${indent}    `;
@@ -155,6 +158,9 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
               - heading "sip_rtp_jitter" [level=3]
               - group "sip_rtp_jitter; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of sip_rtp_jitter
+          - region "Example sessions":
+            - heading "Example sessions" [level=2]
+            - button "Load examples"
           - region "Nodes (N)":
             - heading "Nodes (N)" [level=2]
             - searchbox "Find"

@@ -3,7 +3,7 @@
 
 export const EXAMPLE_STYLE = `
 button.ex-link, .ex-list button { all: unset; box-sizing: border-box; cursor: pointer; }
-button.ex-link { text-decoration: underline dotted; text-underline-offset: 3px; }
+button.ex-link { min-width: 24px; margin-block: -3px; line-height: 24px; text-decoration: underline dotted; text-underline-offset: 3px; }
 button.ex-link:hover { text-decoration-style: solid; }
 :is(button.ex-link, .ex-list button):focus-visible { outline: 2px solid var(--accent); }
 .ex-list button {
@@ -34,14 +34,15 @@ button.ex-link:hover { text-decoration-style: solid; }
 .ex-panel h4 { margin: 20px 0 6px; font-size: 13px; }
 .ex-panel p { margin: 6px 0; }
 .ex-panel details { margin: 0; }
-:where(.ex-panel) summary { padding: 0; color: inherit; cursor: pointer; }
+:where(.ex-panel) summary { padding: 0; color: inherit; }
+:is(.ex-panel, .ex-list) summary { min-height: 24px; cursor: pointer; }
 .ex-example { padding: 10px 0; border-top: 1px solid var(--border); }
 .ex-panel dl { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: 4px 16px; margin: 12px 0; }
 .ex-panel dd { display: flex; flex-wrap: wrap; align-items: baseline; gap: 2px 8px; margin: 0; }
 .ex-copy { padding: 1px 5px; background: var(--calm-soft); border-radius: 4px; user-select: all; -webkit-user-select: all; }
 .ex-actions, .ex-legend { display: flex; flex-wrap: wrap; gap: 6px 10px; }
 .ex-panel :is(a, button) {
-  height: auto; min-height: 0; padding: 4px 10px; border: 1px solid var(--border); border-radius: 6px; background: none;
+  height: auto; min-height: 24px; padding: 4px 10px; border: 1px solid var(--border); border-radius: 6px; background: none;
   color: var(--accent-text, var(--accent)); font: inherit; text-decoration: none; cursor: pointer;
 }
 .ex-ladder, .ex-waterfall { border: 1px solid var(--border); border-radius: 8px; overflow: hidden; }

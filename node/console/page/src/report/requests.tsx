@@ -21,7 +21,10 @@ export function LiveRequests({ requests = [] }: Pick<DashboardView, 'requests'>)
         examples: failedPerS > 0 ? { kind: 'error', request: name } : undefined,
       }),
     },
-    { title: 'p95', cell: ({ name, p95Ms }) => ({ text: latencyText(p95Ms), examples: { kind: 'slow', request: name } }) },
+    {
+      title: 'p95',
+      cell: ({ name, p95Ms }) => ({ text: latencyText(p95Ms), examples: p95Ms === null ? undefined : { kind: 'slow', request: name } }),
+    },
   ]);
   return <TableCard section={{ title: 'Requests', note: `last ${RECENT_S} s`, ...table }} id="requests" initialRows={INITIAL_ROWS} />;
 }
