@@ -12,6 +12,8 @@ const TAG = { end: 0, dissector: 12, ipv4Source: 20, ipv6Source: 22, portType: 2
 const PORT_TYPE = { tcp: 2, udp: 3 } as const;
 /** The magic number, version 2.4, two unused words, the snapshot length and the link type. */
 const FILE_HEADER = [0xa1b2c3d4, 0x00020004, 0, 0, 262_144, 252];
+/** Replaces a masked SRTP key, for which Wireshark would call the whole message malformed. */
+const ZERO_KEY = `inline:${'A'.repeat(40)}`;
 
 const bytes16 = (value: number): number[] => [(value >>> 8) & 0xff, value & 0xff];
 const bytes32 = (value: number): number[] => [...bytes16(value >>> 16), ...bytes16(value)];
@@ -47,7 +49,7 @@ function addressTags({ protocol, direction, peer = '', local = '' }: ExampleMess
 /** Masking changes the length of a body, and a truncated one ends within a line. */
 function sipBytesOf({ summary, headers = [], body, bodyTruncated }: ExampleMessage): number[] {
   const bodyLines = (body?.trimEnd().split(/\r?\n/) ?? []).slice(0, bodyTruncated ? -1 : undefined);
-  const bodyBytes = utf8Of(bodyLines.map((line) => `${line}\r\n`).join(''));
+  const bodyBytes = utf8Of(bodyLines.map((line) => `${line.replace(/inline:\*+/g, ZERO_KEY)}\r\n`).join(''));
   const headerLines = headers.filter(([name]) => !/^(content-length|l|\.\.\.)$/i.test(name)).map(([name, value]) => `${name}: ${value}`);
   return [...utf8Of([summary, ...headerLines, `Content-Length: ${bodyBytes.length}`, '', ''].join('\r\n')), ...bodyBytes];
 }

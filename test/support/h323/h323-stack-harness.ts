@@ -124,7 +124,12 @@ export class H323StackHarness {
   }
 
   /** Creates a callee with the number 42. */
-  callee(keywords: string, onIncoming = (call: H323IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<H323Terminal> {
+  callee(
+    keywords: string,
+    onIncoming = (call: H323IncomingCall) => call.answer(),
+    { host, port } = CALLEE,
+    init: Partial<H323TerminalInit> = {},
+  ): Promise<H323Terminal> {
     const onCall = (call: H323IncomingCall): void => {
       const events: H323CallEvent[] = [];
       this.incoming.push({ call, events });
@@ -132,7 +137,7 @@ export class H323StackHarness {
       call.accept(mediaAt(call.localHost, this.hasVideo));
       onIncoming(call);
     };
-    return this.terminal(host, keywords, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall });
+    return this.terminal(host, keywords, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall, ...init });
   }
 
   place(terminal: H323Terminal, address: H323Address | null = CALLEE): ObservedCall {

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import type { Example } from '../../../node/stats/examples/example-types.ts';
 import type { SwarmHarness } from '../../lab/swarm-harness.ts';
 
 async function resultOf<Result>(harness: SwarmHarness, args: readonly string[], scenario: object, resultFile: string): Promise<Result> {
@@ -21,3 +22,6 @@ export const runOnTwoNodes = (harness: SwarmHarness, scenario: object): Promise<
 
 export const searchCapacity = (harness: SwarmHarness, scenario: object, flags: readonly string[]): Promise<Sizing> =>
   resultOf(harness, ['size', '--nodes', '1', ...flags], scenario, 'size.json');
+
+export const examplesOfRun = async (harness: SwarmHarness, scenario: object): Promise<Example[]> =>
+  (await resultOf<{ examples: Example[] }>(harness, ['run', '--nodes', '2'], scenario, 'examples.json')).examples;

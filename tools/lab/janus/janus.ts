@@ -26,7 +26,7 @@ export interface Janus {
   stop(): Promise<void>;
 }
 
-const LOG_CHARACTERS = 20_000;
+const LOG_CHARACTERS = 100_000;
 const READY_MS_MAX = 30_000;
 const POLL_MS = 25;
 
