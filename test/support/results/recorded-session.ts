@@ -17,7 +17,7 @@ export function recordedSession(secrets: readonly string[] = []) {
     example(): Example {
       const planned = { endpointIndex: 0, meetingIndex: -1 } as PlannedSession;
       const draft = new Draft({ planned, dueMs: 0, historySources: [...sources].reverse(), secrets: [], isHealthy: true }, rethrow);
-      return buildExample(draft, { kind: 'healthy' }, 0, {
+      const steps = buildExample(draft, { kind: 'healthy' }, 0, {
         group: 'sample',
         type: 'sample',
         options: DEFAULT_EXAMPLE_OPTIONS,
@@ -25,6 +25,9 @@ export function recordedSession(secrets: readonly string[] = []) {
         redactTag: (_, value) => value,
         toUnixMs: (clockMs) => 1_700_000_000_000 + clockMs,
       });
+      let step = steps.next();
+      while (!step.done) step = steps.next();
+      return step.value;
     },
   };
 }
