@@ -382,8 +382,8 @@ class WorkerHostImpl implements WorkerHost {
       for (const message of this.#confirmations.splice(0)) this.#init.send(message);
     };
     // The run may end with the last claim.
-    if (this.#claims.size === 0) this.#examples.drain(confirm, Math.min(...ended.map(([, { dueMs }]) => dueMs)));
-    else confirm();
+    const untilMs = Math.min(...ended.map(([, { dueMs }]) => dueMs));
+    this.#examples.drain(confirm, () => this.#claims.size === 0 && this.#timers.nowMs() < untilMs);
   }
 
   #onGrantExpired(): void {

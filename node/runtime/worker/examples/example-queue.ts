@@ -19,8 +19,7 @@ interface Candidate {
 interface Waiting extends Candidate {
   readonly atMs: number;
   dueMs: number;
-  /** Null while a bad call continues, so that its example shows how it ended. */
-  draft: Draft | null;
+  draft: Draft;
 }
 
 /** A candidate that is replaced while it waits is never masked. One that waits when its worker dies is lost. */
@@ -56,7 +55,7 @@ export class ExampleQueue {
   add(candidate: Candidate): number {
     const { reason, session } = candidate;
     const atMs = this.#clock.nowMs();
-    const draft = reason.kind === 'quality' ? null : this.#draftOf(session);
+    const draft = this.#draftOf(session);
     const waitMs = WAIT_MS[reason.kind] + (session.planned.meetingIndex < 0 ? 0 : MEETING_WAIT_MS);
     this.#waiting.set(++this.#serial, { ...candidate, atMs, dueMs: atMs + waitMs, draft });
     this.#timer ??= this.#clock.at(atMs + POLL_MS, () => this.#onTimer());
@@ -70,17 +69,19 @@ export class ExampleQueue {
   onSessionEnd(serial: number, session: SampledSession): void {
     const waiting = this.#waiting.get(serial);
     if (waiting?.session !== session) return;
-    waiting.draft = this.#draftOf(session);
+    // The example shows how a bad call ended, unless its session has gone on to another call.
+    const latest = this.#draftOf(session);
+    if (latest.identifiers[0]?.value === waiting.draft.identifiers[0]?.value) waiting.draft = latest;
     waiting.dueMs = this.#clock.nowMs();
   }
 
   /** Sends the waiting examples without pauses, once the load has ended. Those that it has no time for follow later. */
-  drain(onDone: () => void, untilMs: number): void {
-    if (this.#isIdle || this.#clock.nowMs() >= untilMs) return onDone();
+  drain(onDone: () => void, mayContinue: () => boolean): void {
+    if (this.#isIdle || !mayContinue()) return onDone();
     setImmediate(() => {
       this.#building ??= this.#takeNext(Number.POSITIVE_INFINITY);
       this.#buildSlice();
-      this.drain(onDone, untilMs);
+      this.drain(onDone, mayContinue);
     });
   }
 
@@ -103,9 +104,9 @@ export class ExampleQueue {
     const due = [...this.#waiting].filter(([, { dueMs }]) => dueMs <= dueByMs);
     const [next] = due.sort(([, left], [, right]) => urgencyOf(right) - urgencyOf(left));
     if (next === undefined) return null;
-    const [serial, { context, session, reason, atMs, draft }] = next;
+    const [serial, { context, reason, atMs, draft }] = next;
     this.remove(serial);
-    return { isError: reason.kind === 'error', steps: buildExample(draft ?? this.#draftOf(session), reason, atMs, context) };
+    return { isError: reason.kind === 'error', steps: buildExample(draft, reason, atMs, context) };
   }
 
   #buildSlice(): void {
@@ -118,17 +119,17 @@ export class ExampleQueue {
       const examples = this.#sent.add([step.value]);
       if (examples.length > 0) this.#send({ type: 'examples', examples });
     } catch (error) {
-      this.#warn(error);
+      this.warn(error);
     }
     this.#building = null;
   }
 
   #draftOf(session: SampledSession): Draft {
-    return new Draft(session, (error) => this.#warn(error));
+    return new Draft(session, (error) => this.warn(error));
   }
 
   /** A fault in an example must not end a session or change the verdict. */
-  #warn(error: unknown): void {
+  warn(error: unknown): void {
     if (!this.#hasWarned) this.#send({ type: 'note', level: 'warn', message: `an example session is incomplete or missing: ${error}` });
     this.#hasWarned = true;
   }

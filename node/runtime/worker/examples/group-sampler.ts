@@ -80,10 +80,14 @@ export class GroupSampler {
     const ranking = rankingOf(this.#errors[side], cause, EXAMPLES_PER_SUBJECT.error);
     const isTraced = hasSampledTrace(fields);
     if (!ranking?.accepts(session.planned, Number(isTraced))) return;
-    // The worker may forget the secrets of an external program before the example is built.
-    const masked = this.context.redactor.values(exampleText(text, fields).slice(0, TEXT_LENGTH_MAX));
-    const details = { ...(fields?.request && { request: fields.request }), ...(isTraced && { isTraced }) };
-    this.#choose(ranking, session, Number(isTraced), { kind: 'error', side, cause, text: masked, ...details });
+    try {
+      // The worker may forget the secrets of an external program before the example is built.
+      const masked = this.context.redactor.values(exampleText(text, fields).slice(0, TEXT_LENGTH_MAX));
+      const details = { ...(fields?.request && { request: fields.request }), ...(isTraced && { isTraced }) };
+      this.#choose(ranking, session, Number(isTraced), { kind: 'error', side, cause, text: masked, ...details });
+    } catch (error) {
+      this.#queue.warn(error);
+    }
   }
 
   offerDuration(session: SampledSession, request: string, durationMs: number): void {

@@ -69,6 +69,24 @@ it('keeps errors, the slowest, the worst and a healthy one of sessions that run 
   expect(early[1]).toMatchObject({ startedAtUnixMs: 1000, events: [{ kind: 'error', side: 'generator', cause: 'rare', text: 'why' }] });
 });
 
+it.each([
+  ['bad', 'ended'],
+  ['next', 'running'],
+])('shows the bad call when its session ends with the %s one', async (lastId, text) => {
+  const { all } = await run((context) => {
+    let call = { id: 'bad', text: 'running' };
+    context.addHistory?.({
+      writeHistory(writer) {
+        writer.identify('callId', call.id);
+        writer.traceAt(context.dueMs)({ kind: 'state', protocol: 'sip', text: call.text });
+      },
+    });
+    context.reportScore?.('audio', 1);
+    call = { id: lastId, text: 'ended' };
+  });
+  expect(all[0]).toMatchObject({ identifiers: [{ value: 'bad' }], events: [{ text }] });
+});
+
 it('prefers a late failure whose trace was sampled', async () => {
   const { chosen } = await run(({ fail, endpointIndex }) => fail('common', 'no', { traceparent: endpointIndex === 9 ? '-01' : '-00' }));
   expect(chosen).toEqual(['error 9', expect.any(String), expect.any(String)]);
