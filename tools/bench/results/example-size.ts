@@ -20,12 +20,18 @@ const CAUSES = 50;
 const WITH_AUDIO = 10;
 /** Room for the other fields of an example. */
 const FIELD_BYTES = 500;
+const LATE_UNIX_MS = 1_900_000_000_000;
 const RUN_MS = 65_000;
 
 const randomText = (length: number): string => randomBytes(length).toString('base64').slice(0, length);
 
 function largestContent(index: number): Partial<Example> {
-  if (index < WITH_AUDIO) return { audio: { atMs: 0, mediaType: 'audio/wav', base64: randomText(MEDIA_EXAMPLE_BYTES_MAX - FIELD_BYTES) } };
+  // The sample is largest if the examples with audio are too late to take the places of others.
+  if (index < WITH_AUDIO)
+    return {
+      startedAtUnixMs: LATE_UNIX_MS,
+      audio: { atMs: 0, mediaType: 'audio/wav', base64: randomText(MEDIA_EXAMPLE_BYTES_MAX - FIELD_BYTES) },
+    };
   return { events: [{ kind: 'state', protocol: 'http', atMs: 0, text: randomText(EXAMPLE_BYTES_MAX - FIELD_BYTES) }] };
 }
 
