@@ -71,16 +71,13 @@ async function compareCpu(harness: BenchHarness, workload: Workload): Promise<bo
   }
   const percent = mean(percents);
   const standardError = Math.sqrt(mean(percents.map((each) => (each - percent) ** 2)) / (percents.length - 1));
-  publish(
-    `CPU per ${workload.name}`,
-    `${signed(percent)} of ${mean(baselinesUs).toFixed(1)} µs (standard error ${standardError.toFixed(1)} %)`,
-  );
+  const precision = percents.length > 1 ? ` (standard error ${standardError.toFixed(1)} %)` : '';
+  publish(`CPU per ${workload.name}`, `${signed(percent)} of ${mean(baselinesUs).toFixed(1)} µs${precision}`);
   return percent > CPU_PERCENT_MAX;
 }
 
 /** Returns whether the goal was missed. */
-async function compareMemory(harness: BenchHarness): Promise<boolean> {
-  const [few, many] = [1_000, 16_000];
+async function compareMemory(harness: BenchHarness, few: number, many: number): Promise<boolean> {
   const sizesKb: number[] = [];
   for (const scenario of VARIANTS) {
     const hold = (viewers: number) => holdByWorker(harness, { viewers, scenario, everyMs: 2_000, joinPerS: 3_000 }, 1);
@@ -117,7 +114,7 @@ const callsTo = (address: string, rounds: number): Workload => ({
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
-  const [httpRounds, sipRounds] = quick ? [2, 2] : [4, 3];
+  const [httpRounds, sipRounds] = quick ? [1, 1] : [4, 3];
   return withBenchHarness(async (harness) => {
     const misses: boolean[] = [];
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
@@ -131,9 +128,9 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
     const port = await freePort();
     const uas = await startUas(harness, port);
-    misses.push(await compareCpu(harness, callsTo(`${HOST}:${port}`, sipRounds)));
+    misses.push(await compareCpu(harness, { ...callsTo(`${HOST}:${port}`, sipRounds), ...(quick && { warmUpS: 3, measuredS: 4 }) }));
     await uas.stop('SIGKILL');
-    misses.push(await compareMemory(harness));
+    misses.push(await compareMemory(harness, 1_000, quick ? 6_000 : 16_000));
     return { figure: misses.filter(Boolean).length, unit: 'goals missed', baseline: null, reach: 0, better: 'lower' };
   });
 }
