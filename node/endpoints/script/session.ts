@@ -49,6 +49,8 @@ export { OVERDUE_MS_MIN } from '../../protocols/http/recent-max-latency.ts';
 
 /** A user that gets a new token in every iteration keeps only the latest ones masked. Found ones do not displace marked ones. */
 const SECRETS_MAX = { marked: 100, found: 10 } as const;
+/** The first ones stay too, because they come from the login, and an example shows the URLs and headers that still use them. */
+const FIRST_SECRETS = 5;
 type SecretOrigin = keyof typeof SECRETS_MAX;
 /** Each failing check has its own entry in the delivery account, and a script can invent any number of names. */
 const FAILING_CHECKS_MAX = 20;
@@ -334,7 +336,9 @@ export class ScriptSession {
     if (value === '' || held.includes(value)) return;
     this.context.shareSecrets?.(this);
     this.context.redactor?.hold(value);
-    if (held.push(value) > SECRETS_MAX[origin]) this.context.redactor?.release(held.shift() as string);
+    if (held.push(value) <= FIRST_SECRETS + SECRETS_MAX[origin]) return;
+    const [oldest = ''] = held.splice(FIRST_SECRETS, 1);
+    this.context.redactor?.release(oldest);
   }
 
   get secrets(): readonly string[] {
