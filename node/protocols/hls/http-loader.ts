@@ -78,6 +78,7 @@ export class HttpLoader implements HlsLoader {
       firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
       body: keepsBody ? 'text' : 'signature',
+      isBodySecret: name === 'key',
       memory: isPlaylist ? memory : undefined,
     });
     const { status, bodyBytes, firstByteMs, endMs } = response;

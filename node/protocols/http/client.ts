@@ -114,7 +114,7 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
     transport.sweeper.remove(exchange);
-    if (this.#history !== null) exchange.requestNumber = this.#history.add(exchange);
+    if (this.#history !== null) exchange.requestNumber = this.#history.add(exchange, options.isBodySecret);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);

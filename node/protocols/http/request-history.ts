@@ -98,7 +98,7 @@ export class RequestRecord {
     this.#route = exchange.route;
     this.#sentBytes = body === undefined ? undefined : bodyBytes(body);
     this.#receivedBytes = exchange.bodyBytes;
-    if (keepsBodies) this.#bodies = { sent: copyBodyStart(body ?? ''), received: copyBodyStart(exchange.content()) };
+    this.#bodies = keepsBodies ? { sent: copyBodyStart(body ?? ''), received: copyBodyStart(exchange.content()) } : null;
     return this;
   }
 
@@ -183,10 +183,10 @@ export class RequestHistory implements HistorySource {
   }
 
   /** Returns the number of the request. */
-  add(exchange: HttpExchange): number {
+  add(exchange: HttpExchange, isBodySecret = false): number {
     const slot = this.#count % REQUESTS_MAX;
     this.#records[slot] ??= new RequestRecord();
-    this.#records[slot].copy(exchange, this.keepsBodies);
+    this.#records[slot].copy(exchange, this.keepsBodies && !isBodySecret);
     this.select(this.#count++);
     return this.#subject;
   }

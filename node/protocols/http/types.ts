@@ -37,6 +37,8 @@ export interface HttpSendOptions {
   readonly redirectsMax: number;
   /** How much of the response body is kept: all of it for text(), enough for an error example or to tell its format, or nothing. */
   readonly body: 'text' | 'beginning' | 'signature' | 'count';
+  /** Keeps the body out of examples. */
+  readonly isBodySecret?: boolean;
   /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
   readonly expect?: readonly StatusRange[];
   /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */

@@ -261,6 +261,7 @@ export class ConnectionAttempt implements WebSocketListener {
     if (overdue !== undefined) this.#fail(overdue.cause, overdue.example, overdue.fields);
     if (!this.#hasFailed && this.hasOpened) this.#count(end === 'lost');
     this.#connection?.destroy();
+    this.history?.releaseConnection();
     this.#session?.close(end === 'left', end === 'over');
     this.#owner.onAttemptEnd(end);
   }

@@ -20,21 +20,30 @@ const EXCHANGES_MAX = 4;
 /** A substring would keep the whole response head alive. */
 const detached = (text: string): string => Buffer.from(text).toString();
 
+type ConnectionState = Pick<WebSocketConnection, 'protocol' | 'transport' | 'server' | 'pending'>;
+
+const snapshotOf = ({ protocol, transport, server, pending }: ConnectionState): ConnectionState => ({
+  protocol,
+  transport,
+  server,
+  pending,
+});
+
 /** A handshake that is pending or has failed. */
 class HandshakeRecord {
   readonly #init: WebSocketConnectionInit;
   rejection: (Omit<RejectedHandshake, 'body'> & { readonly atMs: number; readonly body: Uint8Array | undefined }) | null = null;
-  readonly #connection: WebSocketConnection;
+  connection: ConnectionState;
   readonly #startMs: number;
 
   constructor(init: WebSocketConnectionInit, connection: WebSocketConnection, startMs: number) {
     this.#init = init;
-    this.#connection = connection;
+    this.connection = connection;
     this.#startMs = startMs;
   }
 
   identify(writer: ExampleWriter): void {
-    const { pending, server } = this.#connection;
+    const { pending, server } = this.connection;
     const headers = [...requestHeaders(this.#init.headers), ...responseHeaders(this.rejection?.headers ?? {})];
     identifyExchange(writer, pending.stage === 'upgrade' ? headers : []);
     writer.address(sessionAddressOf(this.#init.url, server));
@@ -52,7 +61,7 @@ class HandshakeRecord {
 }
 
 export class SocketHistory implements HistorySource, ConnectionObserver {
-  connection: WebSocketConnection | null = null;
+  connection: ConnectionState | null = null;
   readonly #url: string;
   readonly #startMs: number;
   #openMs = Number.NaN;
@@ -120,6 +129,13 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     if (this.#bodies !== null) this.#bodies[slot] = copyBodyStart(data);
   }
 
+  /** Lets go of a connection that has ended, because the session keeps this history across reconnections. */
+  releaseConnection(): void {
+    this.connection &&= snapshotOf(this.connection);
+    for (const exchange of this.#exchanges ?? [])
+      if (exchange instanceof HandshakeRecord) exchange.connection = snapshotOf(exchange.connection);
+  }
+
   #addExchange(exchange: HandshakeRecord | RequestRecord): void {
     this.#exchanges = [...(this.#exchanges ?? []), exchange].slice(-EXCHANGES_MAX);
   }
@@ -137,7 +153,7 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     this.#writeMessages(writer, protocol);
   }
 
-  #identify(writer: ExampleWriter, { server, pending }: WebSocketConnection): void {
+  #identify(writer: ExampleWriter, { server, pending }: ConnectionState): void {
     const subject = this.#exchanges?.at(-1);
     if (subject === undefined) {
       // Over HTTP, the request that is waiting for messages stands for the connection.

@@ -175,6 +175,18 @@ describe.each([false, true])('a WebSocket (compression: %s)', (compression) => {
   });
 });
 
+it('never keeps the body of an HLS key', async () => {
+  const playlist = '#EXTM3U\n#EXT-X-TARGETDURATION:1\n#EXT-X-KEY:METHOD=AES-128,URI="k"\n#EXTINF:1,\na.ts\n#EXT-X-ENDLIST\n';
+  const bodies: Record<string, string> = { '/': playlist, '/k': 'MARKER-012345678' };
+  const server = createServer(({ url = '' }, response) => response.writeHead(url in bodies ? 200 : 404).end(bodies[url]));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const { failed } = await run('hls', { url }, { examples: { bodies: true } });
+  expect(messagesOf(failed)).toContainEqual(expect.objectContaining({ peer: `${url}k`, bodyBytes: 16 }));
+  expect(JSON.stringify(failed)).not.toContain('MARKER');
+});
+
 it('takes the identifiers that a program gives with its error', async () => {
   const error = { type: 'error', side: 'target', cause: 'reset', endpoint: 0, identifiers: { sessionId: 'room-17' } };
   const lines = [{ type: 'ready' }, error, { type: 'done', endpoint: 0 }].map((message) => JSON.stringify(message));

@@ -360,6 +360,7 @@ export class ScriptSocket implements WebSocketListener, Resource {
     this.#state = 'closed';
     this.#setTimer(null);
     this.#connection.destroy();
+    this.history?.releaseConnection();
     if (!Number.isNaN(this.#openMs)) this.#series.sessionDuration.record(this.#nowMs() - this.#openMs);
     session.release(this);
     user.count--;
