@@ -24,13 +24,10 @@ const view = (viewName: string): PageView => {
 const OUTLINE_ROLES =
   /^ *- (banner|navigation|main|tabpanel|region|article|heading|status|alert|dialog|table|list|figure|group|button|combobox|searchbox|textbox|spinbutton|contentinfo|row)\b/;
 
-/** A value in a table cell that opens examples. Whether it does depends on the second of the run. */
-const VALUE_BUTTON = /^ {20}- button "[\d.]+\s(ms|s|%)"/;
-
 /** Reduces a snapshot to landmarks, headings, controls and table headers, with numbers replaced by N. */
 function outline(snapshot: string): string {
   let table = '';
-  const lines = snapshot.split('\n').filter((line) => OUTLINE_ROLES.test(line) && !VALUE_BUTTON.test(line));
+  const lines = snapshot.split('\n').filter((line) => OUTLINE_ROLES.test(line));
   const kept = lines.filter((line) => {
     const [, indent = '', role = ''] = /^( *)- '?(\w+)/.exec(line) ?? [];
     if (role === 'table') table = `${indent}    `;
@@ -119,6 +116,8 @@ describe.skipIf(chromium.isMissing)(chromium.title('the console page in a screen
             - heading "Requests" [level=2]
             - table "Requests":
                 - row "Request Per second Failed pN"
+                    - button "N %"
+                    - button "N ms"
           - region "Faults":
             - heading "Faults" [level=2]
             - button "Heal all"

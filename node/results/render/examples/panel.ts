@@ -78,15 +78,16 @@ function exampleBody(example: Example, context: PanelContext): ViewContent {
   const messages = events.filter((event) => event.kind === 'message');
   const hasOnlyRequests = hasRequests(example) && messages.every(({ protocol }) => protocol === 'http');
   const isJourney = hasOnlyRequests && addresses.every(({ role }) => role !== 'media');
-  return [
-    facts(example),
-    actions(example, context),
+  const media = [
     quality.length > 0 && [element('h4', '', 'Quality over time'), qualityCharts(quality)],
     hearing && [element('h4', '', 'Who heard whom'), hearingGrid(hearing)],
     recordings(example),
+  ];
+  const history = [
     events.length > 0 && [element('h4', '', isJourney ? 'Requests' : 'Messages'), isJourney ? waterfall(example) : ladder(example)],
     omittedEvents > 0 && remark(`Events of this session that were not kept: ${formatCount(omittedEvents)}.`),
   ];
+  return [facts(example), actions(example, context), example.reason.kind === 'quality' ? [media, history] : [history, media]];
 }
 
 /** An example from a damaged file must not take the whole report with it. */

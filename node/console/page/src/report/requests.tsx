@@ -18,7 +18,8 @@ export function LiveRequests({ requests = [] }: Pick<DashboardView, 'requests'>)
       cell: ({ name, ratePerS, failedPerS }) => ({
         text: ratePerS === 0 ? EMPTY_CELL : formatPercent(Math.min(1, failedPerS / ratePerS)),
         tone: failedPerS > 0 ? 'bad' : undefined,
-        examples: failedPerS > 0 ? { kind: 'error', request: name } : undefined,
+        // Earlier failures have examples too, and a link that came and went would lose the keyboard's focus.
+        examples: ratePerS > 0 ? { kind: 'error', request: name } : undefined,
       }),
     },
     {
