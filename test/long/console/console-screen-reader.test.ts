@@ -40,6 +40,7 @@ function outline(snapshot: string): string {
     line
       .replace(/^( *- )figure.*/, '$1figure')
       .replace(/(row|img|status)(.*?):$/, '$1$2')
+      .replace(/button "<(?=\d)/, 'button "')
       .replace(/(?<!level=)\d[\d.,:]*/g, 'N'),
   );
   return normalized.filter((line, index) => line !== normalized[index - 1]).join('\n');
