@@ -400,16 +400,18 @@ function expectMaskedExamples(): void {
   const groups = examples.filter(({ events }) => events.some(({ kind }) => kind === 'message')).map(({ group }) => group);
   expect(groups).toEqual(expect.arrayContaining(['first', 'second', 'others', 'socket', 'caller', 'room', 'browser', 'script']));
   expect(new Set(computed.values())).toEqual(new Set(['offeredKey', 'digest']));
+  const requestMasks = ['visit=***', 'Basic ***', 'access_token'];
+  const callMasks = ['Digest ***', 'a=ice-pwd:***', '*** ***'];
   const masks = {
-    'out.har': ['visit=***', 'Basic ***', 'access_token'],
-    'out.pcap': ['Digest ***', 'inline:***', 'a=ice-pwd:***', '*** ***'],
+    'out.har': requestMasks,
+    // Wireshark accepts only a well-formed key, so the export has one of zeros.
+    'out.pcap': [...callMasks, `inline:${Buffer.alloc(30).toString('base64')}`],
+    'stored.html': [...requestMasks, ...callMasks, 'inline:***'],
   };
-  for (const [file, texts] of Object.entries(masks))
-    for (const place of [file, 'stored.html'])
-      expect(
-        texts.filter((text) => !seen.get(place)?.includes(text)),
-        place,
-      ).toEqual([]);
+  for (const [place, texts] of Object.entries(masks)) {
+    const missing = texts.filter((text) => !seen.get(place)?.includes(text));
+    expect(missing, place).toEqual([]);
+  }
 }
 
 it('leaves no secret in any file, stream, export, API response or command line', { timeout: 3 * SWARM_TIMEOUT_MS }, async () => {
