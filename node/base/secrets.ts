@@ -78,6 +78,8 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /\bname="(?<name>[^"]{1,64})"[^<>]{0,200}?\b(?:value|content)="(?<value>[^"]+)/dg, // HTML input or meta element
   /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
   /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
+  // Single sign-on with OAuth, CAS and SAML. A short code or ticket is ordinary data.
+  /(?:^|[?&#])(?:code|ticket|SAMLResponse|SAMLart)=(?<value>[\w%.~+/=!*-]{16,})/dg,
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
   /(?:k=(?:clear|base64):|a=key-mgmt:\w+ )(?<value>[^\s\\"]+)/dg, // other keys in SDP (RFC 4566, RFC 4567)
   /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
