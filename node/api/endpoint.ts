@@ -16,7 +16,6 @@ import type { LivePlan } from '../plan/live-plan.ts';
 import type { ClientFaultKind, ExpectedUse, HeldConnections, TraceContextOptions } from '../plan/scenario-types.ts';
 import type { AttemptReporter } from '../stats/attempt-rows.ts';
 import type { Expectation, ExpectationOptions, StreamPolicy } from '../stats/delivery-account.ts';
-import type { ExampleOptions } from '../stats/examples/example-types.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
 import type { MetricSelector, Threshold } from '../stats/threshold-syntax.ts';
@@ -208,8 +207,6 @@ export interface GroupContext<Options> {
   readonly log?: ((text: string) => void) | undefined;
   /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
   readonly trace?: Trace | undefined;
-  /** Present if sessions can become examples in the report. Without it, a type need not keep any history. */
-  readonly examples?: ExampleOptions | undefined;
   /** Present if requests carry a `traceparent` header. Pass it to `loadConnectionSettings`. */
   readonly traceContext?: TraceContextOptions | undefined;
 }

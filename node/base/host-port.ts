@@ -34,6 +34,8 @@ export function hostPortOf(text: string): string | null {
 /** Formats a host for use in a URI, with brackets around an IPv6 address. */
 export const uriHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
+export const addressText = ({ host, port }: { readonly host: string; readonly port: number }): string => `${uriHost(host)}:${port}`;
+
 /** Returns the host of a host:port, without the brackets of an IPv6 address. */
 export const hostOf = (hostPort: string): string => hostPort.slice(0, hostPort.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 

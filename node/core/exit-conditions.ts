@@ -8,11 +8,11 @@ import { isObserver } from './config.ts';
 import { lostTerm } from './coordinator-loss.ts';
 import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
-import { hasCoordinatorContact, hasLeft } from './leader.ts';
+import { hasCoordinatorContact } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
-import type { NodeId } from './messages.ts';
 import { drainMsMax, isTeardownDue, provisionedMeetings, teardownWaitMs } from './provisioning.ts';
 import { hasQuorum } from './quorum.ts';
+import { isPresent } from './reachability/survey.ts';
 import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
 export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
@@ -135,11 +135,10 @@ function checkLocalLimits(state: NodeState): void {
 function awaitsLoadNodes(state: NodeState): boolean {
   const { chain, config } = state;
   if (config.role !== 'witness' || state.leave !== 'released' || chain.phase === 'sealed') return false;
-  const isPresent = (node: NodeId): boolean => !hasLeft(state, node) && !chain.down.has(node);
-  if (hasQuorum(chain.committee, isPresent)) return false;
+  if (hasQuorum(chain.committee, (node) => isPresent(state, node))) return false;
   const meetings = provisionedMeetings(state);
   const isCleanupDue = isTeardownDue(state) || meetings.facts.size > meetings.torndown.size;
-  return isCleanupDue && chain.roster.values().some(({ node, role }) => role === 'load' && isPresent(node));
+  return isCleanupDue && chain.roster.values().some(({ node, role }) => role === 'load' && isPresent(state, node));
 }
 
 /** Evaluates all local exit conditions. Returns the time of the next wakeup. */

@@ -2,7 +2,8 @@
 // host, so it also allows their faults.
 
 import { InvalidArgumentError, Option } from 'commander';
-import { addressText, proxySchema } from '../../faults/scout/proxy/definition.ts';
+import { addressText } from '../../base/host-port.ts';
+import { proxySchema } from '../../faults/scout/proxy/definition.ts';
 import { MONITOR_ONLY, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 

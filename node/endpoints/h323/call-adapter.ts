@@ -1,12 +1,12 @@
 // Adapts an H.323 call to the protocol-independent `Call` interface. Stack events become listener calls, hold is an
 // empty capability set, a DTMF digit is a userInputIndication, and the media streams follow the logical channels.
 
+import { addressText } from '../../base/host-port.ts';
 import type { MediaGroup } from '../../protocols/calls/media-group.ts';
 import type { CallRequestSeries, CallSeries } from '../../protocols/calls/metrics.ts';
 import type { NegotiatedStream } from '../../protocols/calls/negotiated-stream.ts';
 import { type CallStreams, DECLINED_FILE, UNSENDABLE_FILE } from '../../protocols/calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
-import { addressText } from '../../protocols/h323/addresses.ts';
 import type { H245Request } from '../../protocols/h323/control/types.ts';
 import type {
   H323Call,

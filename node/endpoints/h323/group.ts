@@ -2,13 +2,13 @@
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
 import type { GroupContext } from '../../api/endpoint.ts';
+import { addressText } from '../../base/host-port.ts';
 import { ControlledPhone } from '../../protocols/calls/controlled-phone.ts';
 import { prepareMedia } from '../../protocols/calls/media-group.ts';
 import { createCallSeries, createRequestSeries, recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
-import { addressText } from '../../protocols/h323/addresses.ts';
 import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Timers } from '../../protocols/h323/types.ts';
 import { createOffers } from './channels.ts';

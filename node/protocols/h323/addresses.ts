@@ -20,8 +20,6 @@ const ALIASES_MAX = 16;
 
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
-export const addressText = ({ host, port }: H323Address): string => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
-
 export const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 function bytesOf(words: readonly number[]): Uint8Array {

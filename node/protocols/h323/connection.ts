@@ -2,9 +2,9 @@
 // complete a packet, the packet rate, and the queued bytes. It ends once, and reports the reason unless it was closed
 // locally.
 
+import { addressText } from '../../base/host-port.ts';
 import type { TimerWheelSlot } from '../../base/timer-wheel.ts';
 import type { TraceDirection } from '../../base/trace/trace.ts';
-import { addressText } from './addresses.ts';
 import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import type { H323Core, TimerTarget } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';

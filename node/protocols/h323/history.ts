@@ -2,10 +2,11 @@
 // decoded only on request.
 
 import { bufferOf } from '../../base/byte-source.ts';
+import { addressText } from '../../base/host-port.ts';
 import { MessageLog } from '../../base/trace/message-log.ts';
 import type { ExampleWriter, HistorySource, SessionAddress } from '../../base/trace/session-history.ts';
 import type { TraceDirection } from '../../base/trace/trace.ts';
-import { addressText, type H323Address, hexOf } from './addresses.ts';
+import { type H323Address, hexOf } from './addresses.ts';
 import { traceH245, traceQ931, traceRas } from './trace.ts';
 
 const CONVERTERS = { q931: traceQ931, h245: traceH245, ras: traceRas };

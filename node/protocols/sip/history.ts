@@ -2,7 +2,7 @@
 // registration and keep-alives. It keeps the strings that the stack has built anyway, and parses them only on request.
 
 import { bufferOf } from '../../base/byte-source.ts';
-import { uriHost } from '../../base/host-port.ts';
+import { addressText } from '../../base/host-port.ts';
 import { MessageLog } from '../../base/trace/message-log.ts';
 import type { ExampleWriter, HistorySource, SessionAddress } from '../../base/trace/session-history.ts';
 import type { SipMessage } from './codec/message.ts';
@@ -16,8 +16,7 @@ const REGISTRATION_MESSAGES = 4;
 const CALL_ID = /^(?:call-id|i)[ \t]*:\s*(\S+)/im;
 
 function signalingAddressOf({ transport, remote, port, local = port.local }: SipPath): SessionAddress {
-  const textOf = (address: SipPath['remote']): string => `${uriHost(address.host)}:${address.port}`;
-  return { role: 'signaling', transport, remote: textOf(remote), ...(local.port !== 0 && { local: textOf(local) }) };
+  return { role: 'signaling', transport, remote: addressText(remote), ...(local.port !== 0 && { local: addressText(local) }) };
 }
 
 /** The way into a log. Transactions linger for 32 s, so they hold this object, which lets go of a log that is obsolete. */

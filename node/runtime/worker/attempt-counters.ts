@@ -25,7 +25,7 @@ const MEETINGS_MAX = RUN_VALUES_MAX + 1;
 const MEETINGS_PER_ROW = 25;
 /** Further users share a slot, which only makes the summary more cautious. */
 const USER_SLOTS = 16_384;
-/** So many failing rows are not a few bad ones. */
+/** If more data rows than this fail, the data is not taken for the cause. */
 const BAD_ROWS_MAX = 1000;
 
 interface UnitCounts extends AttemptTally {

@@ -192,7 +192,6 @@ async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Pro
     log: init.log,
     runId: init.runId,
     traceContext: init.traceContext,
-    examples: init.sampler?.context.options,
     plan: init.plan,
     selectors: init.selectors,
     ...(init.setupData && { setupData: init.setupData }),

@@ -2,9 +2,7 @@
 // `--proxy`, and never from a scenario, so the swarm cannot make a scout connect to an address.
 
 import { z } from 'zod';
-import { type ListenAddress, parseListenAddress, uriHost } from '../../../base/host-port.ts';
-
-export const addressText = ({ host, port }: ListenAddress): string => `${uriHost(host)}:${port}`;
+import { addressText, parseListenAddress } from '../../../base/host-port.ts';
 
 const addressSchema = (needsHost: boolean, message: string) =>
   z.union([z.string(), z.number()]).transform((input, { issues }) => {

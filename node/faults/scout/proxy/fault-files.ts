@@ -4,10 +4,11 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { addressText } from '../../../base/host-port.ts';
 import { hasProcfs } from '../../../base/programs/process-status.ts';
 import type { HostChange } from '../../fault.ts';
 import { type HostClock, messageOf } from '../host-runtime.ts';
-import { addressText, type ProxyDefinition, proxyText } from './definition.ts';
+import { type ProxyDefinition, proxyText } from './definition.ts';
 import type { ProxyEffects, ProxyFault } from './effects.ts';
 
 interface FaultFile extends Omit<ProxyFault, 'onHit'> {

@@ -3,10 +3,11 @@
 
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { addressText } from '../../../base/host-port.ts';
 import { createRng, type Rng } from '../../../base/rng.ts';
 import type { HostClock } from '../host-runtime.ts';
 import { ProxyConnection } from './connection.ts';
-import { addressText, type ProxyDefinition } from './definition.ts';
+import type { ProxyDefinition } from './definition.ts';
 import type { ProxyFault } from './effects.ts';
 
 /** Each connection has two read buffers of 64 KiB, of which only the used part takes up memory. */

@@ -4,9 +4,10 @@
 // unsigned ones are accepted, because gatekeepers sign only some messages.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import { addressText } from '../../../base/host-port.ts';
 import type { TraceDirection } from '../../../base/trace/trace.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp/udp.ts';
-import { addressText, fromTransport } from '../addresses.ts';
+import { fromTransport } from '../addresses.ts';
 import type { H235Signer } from '../codec/h235-auth.ts';
 import { decodePer } from '../codec/per/codec.ts';
 import { RasMessage } from '../codec/ras.ts';

@@ -2,7 +2,7 @@
 // between two terminals counts once and holds the larger of their two allocations. ras-handlers.ts decides what is
 // admitted.
 
-import { addressText } from '../../../protocols/h323/addresses.ts';
+import { addressText } from '../../../base/host-port.ts';
 import type { H323Address, H323Alias } from '../../../protocols/h323/types.ts';
 import type { NetAddress } from '../../../protocols/media/udp/udp.ts';
 
