@@ -189,7 +189,7 @@ class RunningNode {
     const init = this.#init;
     return new NodeStatistics({
       ...init,
-      writeExamples: () => this.#examples.writeFinal(),
+      writeExamples: async () => (this.#run?.scenario.examples === false ? [] : this.#examples.writeFinal()),
       state: this.#state,
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
@@ -395,6 +395,7 @@ class RunningNode {
       onDeath: (worker, description, lost) => {
         log.error({ worker, description }, 'worker died');
         this.#windows.forget(worker);
+        this.#examples.setPending(worker, false);
         this.#troubles.incident(`restarted a worker that died (${description})`);
         for (const { group, active } of lost) {
           if (active === 0) continue;
@@ -403,6 +404,7 @@ class RunningNode {
       },
       onActivity: (report) => this.#activity?.fromWorker(report),
       onExamples: (examples) => this.#examples.fromWorker(examples),
+      onExamplesPending: (worker, isPending) => this.#examples.setPending(worker, isPending),
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });

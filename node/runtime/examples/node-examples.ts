@@ -12,7 +12,7 @@ import { formatExamples } from '../../stats/examples/example-file.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import type { RuntimeClock, RuntimeLog, RuntimeMesh } from '../dependencies.ts';
 import { RUN_FILES } from '../run-folder.ts';
-import { wait, within } from '../runtime-clock.ts';
+import { within } from '../runtime-clock.ts';
 import { ExampleExchange } from './example-exchange.ts';
 import { exampleFilesIn, readExampleFiles } from './read-examples.ts';
 
@@ -24,8 +24,8 @@ const SAVE_MS = 5000;
 const FINISH_MS_MAX = 2000;
 /** Asks a node to respond once it has sent its examples. Every other request is longer. */
 const FLUSH_REQUEST = Uint8Array.of(0);
-/** Asking more nodes at once could delay heartbeats, so a larger swarm is given the whole FINISH_MS_MAX instead. */
-const FLUSHED_NODES_MAX = 64;
+/** Asking more nodes at once could delay heartbeats. */
+const CONCURRENT_FLUSHES_MAX = 64;
 
 export interface NodeExamplesInit {
   readonly state: NodeState;
@@ -39,6 +39,8 @@ export interface NodeExamplesInit {
 export class NodeExamples {
   readonly #init: NodeExamplesInit;
   readonly #exchange: ExampleExchange;
+  /** Each resolves once its worker has sent its last examples. */
+  readonly #pendingWorkers = new Map<number, PromiseWithResolvers<void>>();
   #cancelTimer: (() => void) | null = null;
   #isUnsaved = false;
   #nextSaveMs = 0;
@@ -67,12 +69,27 @@ export class NodeExamples {
     if (state.chain.phase === 'draining') void this.send();
   }
 
+  setPending(workerIndex: number, isPending: boolean): void {
+    this.#pendingWorkers.get(workerIndex)?.resolve();
+    if (isPending) this.#pendingWorkers.set(workerIndex, Promise.withResolvers());
+  }
+
+  async #waitForWorkers(): Promise<void> {
+    if (this.#init.state.chain.phase !== 'sealed') await Promise.all(this.#pendingWorkers.values().map(({ promise }) => promise));
+  }
+
+  /** The first transfer does not depend on a worker that may hang. */
+  async #flush(): Promise<void> {
+    await Promise.all([this.send(), this.#waitForWorkers()]);
+    await this.send();
+  }
+
   /** Rejects unless the request is well formed and comes from a load node or a voter. */
   async respond(from: NodeId, bytes: Uint8Array): Promise<Uint8Array> {
     const { roster, voters } = this.#init.state.chain;
     if (roster.get(from)?.role !== 'load' && !voters.has(from)) throw new Error('this peer cannot have examples');
     if (bytes.length !== FLUSH_REQUEST.length) return this.#exchange.respond(from, bytes);
-    await this.send();
+    await this.#flush();
     return FLUSH_REQUEST;
   }
 
@@ -89,7 +106,7 @@ export class NodeExamples {
 
   /** Writes examples.json for this node's report, and returns what its summary names. Never rejects. */
   async writeFinal(): Promise<CauseExample[]> {
-    await this.#collectLast().catch(this.#warn);
+    await within(this.#init.clock, FINISH_MS_MAX, Promise.all([this.#waitForWorkers(), this.#collectLast().catch(this.#warn)]));
     const { examples } = this;
     if (examples.length > 0) await this.#write(RUN_FILES.examples, examples);
     return causeExamplesOf(examples);
@@ -102,15 +119,19 @@ export class NodeExamples {
     if (state.exited || chain.t0SwarmMs === null || state.coordinator?.node !== config.self) return;
     const isPresent = (node: NodeId): boolean => node !== config.self && !chain.down.has(node) && !facts.byes.has(node);
     const senders = [...chain.roster].filter(([node, { role }]) => role === 'load' && isPresent(node));
-    if (senders.length > FLUSHED_NODES_MAX) return wait(clock, FINISH_MS_MAX);
-    await within(clock, FINISH_MS_MAX, Promise.all(senders.map(([node]) => mesh.request(node, 'examples', FLUSH_REQUEST))));
+    const untilMs = clock.nowMs() + FINISH_MS_MAX;
+    const unasked = senders.values();
+    const askInTurn = async (): Promise<void> => {
+      for (const [node] of unasked) if (clock.nowMs() < untilMs) await mesh.request(node, 'examples', FLUSH_REQUEST);
+    };
+    await Promise.all(Array.from({ length: CONCURRENT_FLUSHES_MAX }, askInTurn));
   }
 
   async close(): Promise<void> {
     const { clock, runFolder } = this.#init;
     this.#isClosed = true;
     this.#cancelTimer?.();
-    await Promise.all([within(clock, FINISH_MS_MAX, this.send()), this.#writing]);
+    await Promise.all([within(clock, FINISH_MS_MAX, this.#flush()), this.#writing]);
     if (existsSync(join(runFolder.path, RUN_FILES.examples))) await rm(join(runFolder.path, RUN_FILES.localExamples), { force: true });
     else await this.#save();
   }

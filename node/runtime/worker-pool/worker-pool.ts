@@ -38,6 +38,7 @@ export interface WorkerPoolInit {
   readonly onDeath: (workerIndex: number, description: string, lost: readonly Pick<GroupLoad, 'group' | 'active'>[]) => void;
   readonly onActivity?: (report: Uint8Array) => void;
   readonly onExamples?: (examples: readonly Example[]) => void;
+  readonly onExamplesPending?: (workerIndex: number, isPending: boolean) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
 }
@@ -392,6 +393,8 @@ class Pool implements WorkerPool {
         return this.#init.onActivity?.(message.report);
       case 'examples':
         return this.#init.onExamples?.(message.examples);
+      case 'examples-pending':
+        return this.#init.onExamplesPending?.(slot.index, message.isPending);
       case 'abort-wanted':
         return this.#init.onAbortWanted(message.message);
       case 'note':

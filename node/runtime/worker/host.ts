@@ -55,11 +55,6 @@ export interface WorkerHost {
 
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
-/** How long the last examples may delay the report that a claim has ended. */
-const EXAMPLES_DRAIN_MS_MAX = 2000;
-/** The same after a grace period, or in a handover. The pool kills a worker that exceeds its STOP_SLACK_MS. */
-const EXAMPLES_OVERTIME_MS = 500;
-
 /** The state after a successful setup. */
 interface ReadyState extends WorkerSetup {
   readonly types: EndpointRegistry;
@@ -84,10 +79,9 @@ class WorkerHostImpl implements WorkerHost {
   readonly #deltas: ReturnType<typeof createDeltaReporter>;
   readonly #checkpoints: CheckpointReporter;
   readonly #examples: ExampleQueue;
-  readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad; graceEndMs: number }>();
-  readonly #endedIds = new Map<ClaimId, { readonly isFinished: boolean; readonly dueMs: number }>();
-  /** The 'stopped' messages that wait for the last examples. */
-  readonly #confirmations: FromWorker[] = [];
+  readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
+  /** Whether each claim has finished. */
+  readonly #endedIds = new Map<ClaimId, boolean>();
   /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
   #finishedEarly: ClaimLoad[] = [];
   /** Claims that ended since the last delta. The next delta holds their final samples. */
@@ -192,8 +186,10 @@ class WorkerHostImpl implements WorkerHost {
     this.#deltas.close();
     this.#timers.close();
     this.#health.close();
+    const examplesSent = this.#examples.close();
     await this.#ready?.meetingRegistry.close();
     await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));
+    await examplesSent;
   }
 
   #redacted(message: FromWorker): FromWorker {
@@ -303,7 +299,7 @@ class WorkerHostImpl implements WorkerHost {
       },
       onEnd: (finished) => this.#onClaimEnded(message.id, finished),
     });
-    this.#claims.set(message.id, { message, load, graceEndMs: Number.POSITIVE_INFINITY });
+    this.#claims.set(message.id, { message, load });
     this.#grant.arm();
     load.begin();
   }
@@ -335,7 +331,6 @@ class WorkerHostImpl implements WorkerHost {
     if (reason !== 'leave') for (const { parts } of this.#ready?.groups ?? []) for (const { account } of parts) account.cancelAbandoned();
     for (const id of ids) {
       const claim = this.#claims.get(id);
-      if (claim !== undefined) claim.graceEndMs = Math.min(claim.graceEndMs, this.#timers.nowMs() + graceMs);
       // The node needs a response for every claim that it stops, even one that this worker never had.
       if (claim === undefined) this.#onClaimEnded(id, false);
       else if (isHandover && graceMs > 0) claim.load.handOver(graceMs);
@@ -351,10 +346,7 @@ class WorkerHostImpl implements WorkerHost {
     this.#claims.delete(id);
     this.#checkpoints.end(id, finished);
     if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
-    const nowMs = this.#timers.nowMs();
-    const graceEndMs = claim?.graceEndMs ?? nowMs;
-    const drainMs = this.#checkpoints.isHandingOver ? EXAMPLES_OVERTIME_MS : EXAMPLES_DRAIN_MS_MAX;
-    this.#endedIds.set(id, { isFinished: finished, dueMs: Math.min(nowMs + drainMs, graceEndMs + EXAMPLES_OVERTIME_MS) });
+    this.#endedIds.set(id, finished);
     if (this.#claims.size === 0) this.#grant.disarm();
   }
 
@@ -369,21 +361,16 @@ class WorkerHostImpl implements WorkerHost {
   #reportEnded(): void {
     this.#checkpoints.sendFinal();
     this.#deltas.flush();
+    // The run may end with the last claim, so the node first learns whether examples will follow.
+    this.#examples.drain(() => this.#claims.size === 0);
     // The planned stay of an endpoint that gave up counts as undelivered only while the run lasts.
     const hasGivenUp = this.#ready?.groups.some(({ parts }) => parts.some(({ account }) => account.hasAbandoned));
     const ended = [...this.#endedIds];
     this.#endedIds.clear();
     for (const finished of [true, false]) {
-      const ids = ended.filter(([, { isFinished }]) => isFinished === finished).map(([id]) => id);
-      if (ids.length > 0)
-        this.#confirmations.push({ type: 'stopped', ids, finished, ...(finished && !hasGivenUp && { isComplete: true }) });
+      const ids = ended.filter(([, isFinished]) => isFinished === finished).map(([id]) => id);
+      if (ids.length > 0) this.#init.send({ type: 'stopped', ids, finished, ...(finished && !hasGivenUp && { isComplete: true }) });
     }
-    const confirm = (): void => {
-      for (const message of this.#confirmations.splice(0)) this.#init.send(message);
-    };
-    // The run may end with the last claim.
-    const untilMs = Math.min(...ended.map(([, { dueMs }]) => dueMs));
-    this.#examples.drain(confirm, () => this.#claims.size === 0 && this.#timers.nowMs() < untilMs);
   }
 
   #onGrantExpired(): void {

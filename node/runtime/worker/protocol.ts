@@ -103,8 +103,10 @@ export type FromWorker =
       readonly load: readonly GroupLoad[];
       readonly health: WorkerHealth;
     }
-  /** The examples that are new in the worker's sample. Waiting ones are sent before the 'stopped' of its last claim. */
+  /** The examples that are new in the worker's sample. */
   | { readonly type: 'examples'; readonly examples: readonly Example[] }
+  /** True precedes the 'stopped' of the worker's last claim if examples will follow it, and false follows those. */
+  | { readonly type: 'examples-pending'; readonly isPending: boolean }
   /** Sent when a client fault has ended, with the number of endpoints that it affected. */
   | { readonly type: 'fault-ended'; readonly id: string; readonly endpoints: number }
   /** Explains why the worker is blocked or about to exit. Any later delta shows that it has recovered. */

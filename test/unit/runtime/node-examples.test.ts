@@ -66,6 +66,34 @@ test('the report includes an example that was not even offered yet', async () =>
   expect(await swarm.writeReport()).toMatchObject([{ cause: 'timeout', exampleId: 'e1', identifier: { value: 'request-e1' } }]);
 });
 
+test('the report of a large swarm waits only until every node has responded', async () => {
+  swarm = createExampleSwarm(100, folder);
+  failOn('n99', 1);
+  const named = swarm.node('n0').writeFinal();
+  await swarm.clock.advance(10 * ONE_WAY_MS);
+  expect(await named).toHaveLength(1);
+});
+
+test.each(['n0', 'n5'])('the report waits for a worker of %s that is still masking', async (name) => {
+  swarm.node(name).setPending(0, true);
+  const named = swarm.node('n0').writeFinal();
+  await swarm.clock.advance(1000);
+  failOn(name, 1);
+  swarm.node(name).setPending(0, false);
+  await swarm.clock.advance(6 * ONE_WAY_MS);
+  expect(await named).toHaveLength(1);
+});
+
+test('a node that leaves sends the last examples of its workers', async () => {
+  swarm.node('n5').setPending(0, true);
+  const closed = swarm.node('n5').close();
+  await swarm.clock.advance(400);
+  failOn('n5', 1);
+  swarm.node('n5').setPending(0, false);
+  await Promise.all([closed, swarm.clock.advance(6 * ONE_WAY_MS)]);
+  expect(idsOn('n0')).toEqual(['e1']);
+});
+
 test('the report does not wait long for a node that hangs', async () => {
   swarm.node('n5').respond = () => new Promise(() => {});
   expect(await swarm.writeReport()).toEqual([]);

@@ -33,6 +33,8 @@ const ERROR_PAUSE_FACTOR = 10;
 const OTHER_PAUSE_FACTOR = 100;
 /** A slice also takes long if the process has to wait for a core. */
 const PAUSE_MS_MAX = 200;
+/** The pool kills a worker that takes a second to exit. */
+const CLOSE_MS_MAX = 500;
 
 const urgencyOf = ({ rank, reason }: Candidate): number => -2 * rank - (reason.kind === 'error' ? 0 : 1);
 
@@ -45,6 +47,8 @@ export class ExampleQueue {
   #serial = 0;
   #timer: TimerEntry | null = null;
   #hasWarned = false;
+  #draining: Promise<void> | null = null;
+  #closeByMs: number | null = null;
 
   constructor(clock: Clock, send: (message: FromWorker) => void) {
     this.#clock = clock;
@@ -75,14 +79,25 @@ export class ExampleQueue {
     waiting.dueMs = this.#clock.nowMs();
   }
 
-  /** Sends the waiting examples without pauses, once the load has ended. Those that it has no time for follow later. */
-  drain(onDone: () => void, mayContinue: () => boolean): void {
-    if (this.#isIdle || !mayContinue()) return onDone();
-    setImmediate(() => {
+  /** Sends the waiting examples without pauses, for as long as the worker has no load. */
+  drain(hasNoLoad: () => boolean): void {
+    if (this.#closeByMs === null && !this.#isIdle && hasNoLoad()) this.#draining ??= this.#drain(hasNoLoad);
+  }
+
+  async #drain(hasNoLoad: () => boolean): Promise<void> {
+    this.#send({ type: 'examples-pending', isPending: true });
+    do {
+      await new Promise((resolve) => setImmediate(resolve));
       this.#building ??= this.#takeNext(Number.POSITIVE_INFINITY);
       this.#buildSlice();
-      this.drain(onDone, mayContinue);
-    });
+    } while (!this.#isIdle && hasNoLoad() && this.#clock.nowMs() < (this.#closeByMs ?? Number.POSITIVE_INFINITY));
+    this.#draining = null;
+    this.#send({ type: 'examples-pending', isPending: false });
+  }
+
+  async close(): Promise<void> {
+    this.#closeByMs = this.#clock.nowMs() + CLOSE_MS_MAX;
+    await this.#draining;
   }
 
   get #isIdle(): boolean {

@@ -28,14 +28,14 @@ async function start(act: (context: EndpointContext) => void, examples?: unknown
 const stop = ({ send, shards }: FakeWorker, graceMs: number): void =>
   send({ type: 'stop', ids: shards.map(({ id }) => `${id}.1`), graceMs, reason: 'drain' });
 
-/** Returns the examples that arrived before the stop was confirmed. */
+/** Returns the examples that arrived before the worker reported that none are pending. */
 async function run(act: (context: EndpointContext) => void, examples?: unknown) {
   const worker = await start(act, examples);
   await worker.advance(2000);
   const early = worker.of('examples').flatMap((message) => message.examples);
   stop(worker, 1000);
   await worker.advance(100);
-  expect(worker.sent.at(-1)?.type).toBe('stopped');
+  expect(worker.sent.at(-1)).toMatchObject(worker.of('examples-pending').length > 0 ? { isPending: false } : { type: 'stopped' });
   const all = new ExampleSet(worker.of('examples').flatMap((message) => message.examples)).examples;
   return { worker, early, all, chosen: all.map(({ reason, endpointIndex }) => `${reason.kind} ${endpointIndex}`) };
 }
@@ -160,16 +160,21 @@ it('omits the messages that are older than the captures that a session remembers
 });
 
 it.each([
-  { graceMs: 10_000, count: 1, delayMsMax: 2000 },
-  { graceMs: 0, count: 0, delayMsMax: 600 },
-])('confirms a stop in time when masking is slow (grace period: $graceMs ms)', async ({ graceMs, count, delayMsMax }) => {
+  { graceMs: 10_000, exits: false, count: 1 },
+  { graceMs: 0, exits: false, count: 1 },
+  { graceMs: 0, exits: true, count: 0 },
+])('confirms a stop before slow masking (grace period: $graceMs ms, exit: $exits)', async ({ graceMs, exits, count }) => {
   const maskedWire = () => void vi.setSystemTime(Number(vi.getMockedSystemTime()) + 20);
   const worker = await start(failingAfter(Array(50).fill({ maskedWire })));
   await worker.advance(100);
   const stoppedAtMs = worker.nowMs();
   stop(worker, graceMs);
   while (worker.of('stopped').length === 0) await worker.advance(1);
-  expect(worker.nowMs() - stoppedAtMs).toBeLessThan(delayMsMax);
+  const types = worker.sent.map(({ type }) => type).filter((type) => /^(examples|stopped)/.test(type));
+  expect(types.slice(0, 2)).toEqual(['examples-pending', 'stopped']);
+  if (exits) worker.send({ type: 'exit' });
+  while (worker.of('examples-pending').length < 2) await worker.advance(1);
+  expect(worker.nowMs() - stoppedAtMs).toBeLessThan(exits ? 600 : 2000);
   expect(worker.of('examples').filter(({ examples }) => examples[0]?.reason.kind === 'error')).toHaveLength(count);
 });
 
@@ -186,6 +191,7 @@ it('only warns, once, if a history throws', async () => {
 it('keeps nothing with examples: false', async () => {
   const { all, worker } = await run((context) => context.fail(typeof context.addHistory, 'no'), false);
   expect(all).toEqual([]);
+  expect(worker.of('examples-pending')).toEqual([]);
   expect(worker.of('delta').flatMap(({ errors }) => errors)).toMatchObject([{ cause: 'undefined' }]);
 });
 
