@@ -108,6 +108,7 @@ export interface SummaryFacts {
   readonly meetingsLeft?: string;
   /** Why the teardown of the scenario or of a group failed or did not finish. */
   readonly teardownProblem?: string;
+  readonly keepsExamples?: true;
   readonly causeExamples?: readonly CauseExample[];
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */

@@ -16,6 +16,7 @@ import { recentRequests, trackRecentRequests } from '../aggregate/recent-request
 import { requestRules } from '../aggregate/request-tally.ts';
 import { type Spending, withProjectedCost } from '../aggregate/spending.ts';
 import { type DashboardAlert, type DashboardGroup, type DashboardView, RECENT_S, type ThresholdResult } from '../schemas/summary-types.ts';
+import { commonFactorsOf, commonFactorText, withoutMeetingErrors } from '../summary/common-factors.ts';
 import { recentQuality } from './recent-quality.ts';
 
 const CAUSES_SHOWN = 4;
@@ -136,7 +137,7 @@ function errorProblems(aggregate: Aggregate, side: 'target' | 'generator'): Dash
   const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
   const shown = truncatedList(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
   const noun = side === 'target' ? 'error' : 'load generator error';
-  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}`, cause: sorted[0]![0] }];
+  return [{ level: 'error', text: `${plural(total, noun)}: ${shown}`, side }];
 }
 
 /** Returns the alarms that endpoint types declare on their own metrics. */
@@ -162,9 +163,16 @@ function taintProblems(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>)
   return [{ level: 'warning', text: `load generator overloaded${nodesText}, results tainted: ${shown}` }];
 }
 
-function nodeProblems({ nodeErrors }: Aggregate, { nodeNames, nodeTroubles }: DashboardFacts): DashboardAlert[] {
-  const nodes = [...nodeNames].map(([node, name]) => ({ node, name, troubles: nodeTroubles?.get(node) }));
-  return troubleSentences(withErrorTroubles(nodes, nodeErrors)).map((text) => ({ kind: 'node', level: 'error', text }));
+/** Returns the problems of nodes, and what else the failures have in common. */
+function diagnose(aggregate: Aggregate, { nodeNames, nodeTroubles }: DashboardFacts): Record<'ofNodes' | 'inCommon', DashboardAlert[]> {
+  const nodes = [...nodeNames].map(([node, name]) => ({ node, name, labels: {}, troubles: nodeTroubles?.get(node) }));
+  // One node or region is always the first to report an outage, and only `withErrorTroubles` waits for the others.
+  const factors = commonFactorsOf(aggregate, nodes).filter(({ dimension }) => dimension !== 'node');
+  const sentences = troubleSentences(withErrorTroubles(nodes, withoutMeetingErrors(aggregate, factors)));
+  return {
+    ofNodes: sentences.map((text) => ({ kind: 'node', level: 'error', text })),
+    inCommon: factors.map((factor) => ({ level: 'warning', text: commonFactorText(factor) })),
+  };
 }
 
 /** Thresholds are meaningless before the first request is sent. */
@@ -176,7 +184,8 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
   const lost = facts.nodesLost.length > NODES_SHOWN * 2 ? plural(facts.nodesLost.length, 'node') : 'nodes';
   if (facts.nodesLost.length > 0)
     problems.push({ level: 'error', text: `${lost} lost: ${truncatedList(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
-  problems.push(...nodeProblems(aggregate, facts), ...alarmProblems(aggregate, facts));
+  const { ofNodes, inCommon } = diagnose(aggregate, facts);
+  problems.push(...ofNodes, ...alarmProblems(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedRecentMin, 0);
   const { owned } = liveLoad(aggregate);
   // The tolerance is 2 % or two endpoints, because each node samples a ramp at a slightly different time.
@@ -190,6 +199,7 @@ function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert
     ...errorProblems(aggregate, 'target'),
     ...errorProblems(aggregate, 'generator'),
     ...taintProblems(aggregate, facts.nodeNames),
+    ...inCommon,
   );
   for (const { selector, expression, state } of facts.thresholds) {
     if (isUnderLoad(facts) && state === 'fail')

@@ -50,7 +50,7 @@ export const dashboardViewSchema = named(
     troubles: rows('Current warnings and errors.', {
       level: z.enum(['warning', 'error']).describe('Severity.'),
       text: text('The message.'),
-      cause: text('The most frequent cause, if the message counts errors.').optional(),
+      side: z.enum(['target', 'generator']).optional().describe('Whose errors the message counts, if it counts any.'),
       kind: z
         .enum(['threshold', 'node'])
         .optional()

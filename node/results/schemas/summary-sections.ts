@@ -13,6 +13,7 @@ export const errorsSummarySchema = named(
   z.strictObject({
     targetTotal: count('Errors attributed to the target.'),
     generatorTotal: count('Errors attributed to the load generator.'),
+    keepsExamples: z.literal(true).optional().describe('Present if the run has errors and was set to keep example sessions.'),
     commonFactors: rows('What the failures of a group have in common, beyond chance. Absent if nothing stands out.', {
       group: text('Group name.'),
       unit: z.enum(ATTEMPT_UNITS).describe('What one attempt is.'),

@@ -21,6 +21,8 @@ const CRITERIA: ConcentrationCriteria = { significance: 1e-3, countFractionMin: 
 const EXPLAINED_FRACTION_MIN = 0.5;
 /** These are assigned in rotation, as data rows are, so all users of a bad row may share one value. */
 const ASSIGNED_DIMENSIONS: ReadonlySet<Dimension> = new Set(['node', 'region']);
+/** A cause with less than this fraction of a bad meeting's failures may have nothing to do with the meeting. */
+const MEETING_CAUSE_FRACTION_MIN = 0.25;
 const VALUES_SHOWN = 3;
 /** Evidence that differs by less is equal, apart from rounding. */
 const EVIDENCE_MARGIN = 1e-6;
@@ -119,8 +121,23 @@ export function commonFactorsOf({ attempts, nodeErrors }: Aggregate, nodes: Node
   });
 }
 
+/** Omits the causes that a bad meeting explains, so that the few nodes that ran its participants are not blamed for them. */
+export function withoutMeetingErrors({ nodeErrors, errors }: Aggregate, factors: readonly CommonFactor[]): NodeErrors {
+  const remaining = new Map(nodeErrors);
+  for (const { group, dimension, failures, failuresTotal } of factors) {
+    const ofGroup = remaining.get(group);
+    if (dimension !== 'meeting' || ofGroup === undefined) continue;
+    const unrelatedCountMax = Math.max(failuresTotal - failures, failures * MEETING_CAUSE_FRACTION_MIN);
+    const byCause = new Map(ofGroup.byCause);
+    for (const error of errors.values())
+      if (error.group === group && error.side === 'target' && error.count > unrelatedCountMax) byCause.delete(error.cause);
+    remaining.set(group, { ...ofGroup, byCause });
+  }
+  return remaining;
+}
+
 /** Whether the `node-trouble` note already names the nodes of this factor. */
-export function isNodeTrouble({ group, dimension, values }: CommonFactor, { nodeErrors }: Aggregate, nodes: Nodes): boolean {
+export function isNodeTrouble({ group, dimension, values }: CommonFactor, nodeErrors: NodeErrors, nodes: Nodes): boolean {
   if (dimension !== 'node') return false;
   const troubled = nodesWithOwnErrors(nodeErrors, group);
   return nodes.every(({ node, name }) => troubled.has(node) || !values.includes(name));

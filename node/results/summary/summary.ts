@@ -38,7 +38,7 @@ import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from '../verdict/mi
 import { exhaustedPoolsText } from '../verdict/pool-queue.ts';
 import { guessedScaleNotes, idleStopConditionNotes } from '../verdict/threshold-notes.ts';
 import { computeVerdict } from '../verdict/verdict.ts';
-import { commonFactorsOf, commonFactorText, isNodeTrouble } from './common-factors.ts';
+import { commonFactorsOf, commonFactorText, isNodeTrouble, withoutMeetingErrors } from './common-factors.ts';
 import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
 import { listenerNotes } from './listener-notes.ts';
 import { lookupNotes } from './lookup-notes.ts';
@@ -187,7 +187,7 @@ const sortedErrors = (aggregate: Aggregate): Summary['errors']['causes'] =>
       right.count - left.count || (`${left.side} ${left.group} ${left.cause}` < `${right.side} ${right.group} ${right.cause}` ? -1 : 1),
   );
 
-function errorsSummary(aggregate: Aggregate, { nodes, causeExamples = [] }: SummaryFacts): Summary['errors'] {
+function errorsSummary(aggregate: Aggregate, { nodes, keepsExamples, causeExamples = [] }: SummaryFacts): Summary['errors'] {
   const causes = sortedErrors(aggregate);
   const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
   const commonFactors = commonFactorsOf(aggregate, nodes);
@@ -198,6 +198,7 @@ function errorsSummary(aggregate: Aggregate, { nodes, causeExamples = [] }: Summ
       ...error,
       ...causeExamples.find(({ side, group, cause }) => side === error.side && group === error.group && cause === error.cause),
     })),
+    ...(keepsExamples && causes.length > 0 && { keepsExamples }),
     ...(commonFactors.length > 0 && { commonFactors }),
   };
 }
@@ -404,12 +405,16 @@ const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<t
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];
 
-const nodesOf = ({ nodeErrors }: Aggregate, facts: SummaryFacts): readonly NodeFacts[] =>
-  revisionOf(facts) < REVISION.declarations ? facts.nodes : withErrorTroubles(facts.nodes, nodeErrors);
+const nodesOf = (aggregate: Aggregate, facts: SummaryFacts): readonly NodeFacts[] =>
+  revisionOf(facts) < REVISION.declarations
+    ? facts.nodes
+    : withErrorTroubles(facts.nodes, withoutMeetingErrors(aggregate, commonFactorsOf(aggregate, facts.nodes)));
 
 /** A partial summary has no `node-trouble` note. */
 const commonFactorNotes = ({ commonFactors = [] }: Summary['errors'], aggregate: Aggregate, facts: SummaryFacts): string[] =>
-  commonFactors.filter((factor) => facts.isPartial === true || !isNodeTrouble(factor, aggregate, facts.nodes)).map(commonFactorText);
+  commonFactors
+    .filter((factor) => facts.isPartial === true || !isNodeTrouble(factor, withoutMeetingErrors(aggregate, commonFactors), facts.nodes))
+    .map(commonFactorText);
 
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {

@@ -82,6 +82,19 @@ describe.skipIf(need.isMissing)(need.title('example sessions in a browser'), () 
     }
   });
 
+  it('offer every cause of a number', async () => {
+    const { demo, page } = await harness.open();
+    const reason = { kind: 'error', side: 'target', request: 'list meetings', text: 'failed' };
+    const examples = ['timeout', 'reset'].map((cause) => ({ ...demoExamples()[0], id: cause, reason: { ...reason, cause } }));
+    await page.route('**/examples', (route) => route.fulfill({ json: { examples, flaw: null } }));
+    await page.goto(`${demo.url}/#/live`);
+    await page.locator('#requests tr', { hasText: 'list meetings' }).locator('.ex-link').first().click();
+    for (const { id } of examples) {
+      await page.getByRole('dialog', { name: 'Examples by cause' }).getByRole('button', { name: id }).click();
+      await page.getByRole('dialog', { name: `Examples: ${id}` }).getByText('Close').click();
+    }
+  });
+
   it('are fetched on a click during a run', async () => {
     const { demo, page } = await harness.open();
     await page.goto(`${demo.url}/#/live`);

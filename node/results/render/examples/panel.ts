@@ -10,7 +10,7 @@ import { IDENTIFIER_LABELS } from '../view/identifiers.ts';
 import { element, remark, type ViewContent, type ViewElement } from './element.ts';
 import { ladder } from './ladder.ts';
 import { hearingGrid, qualityCharts, recordings } from './media.ts';
-import { describeReason, type ExampleTopic, findTopic } from './topics.ts';
+import { choicesOf, describeReason, type ExampleTopic, findTopic } from './topics.ts';
 import { waterfall } from './waterfall.ts';
 
 export interface PanelContext {
@@ -99,6 +99,28 @@ function bodyOrRemark(example: Example, context: PanelContext): ViewContent {
   }
 }
 
+const closeButton = (id: string): ViewElement =>
+  element('button', { type: 'button', popovertarget: id, popovertargetaction: 'hide', autofocus: true }, 'Close');
+
+/** Draws the panels that a number with several causes opens. Closing the examples of one cause returns there. */
+export function choicePanels(topics: readonly ExampleTopic[]): ViewElement[] {
+  const row = ({ id, title, group, examples }: ExampleTopic): ViewElement =>
+    element(
+      'div',
+      'ex-example',
+      element('button', { type: 'button', popovertarget: id }, displayText(title), ` · ${group}`),
+      remark(displayText(describeReason(examples[0]!.reason).detail)),
+    );
+  return [...choicesOf(topics)].map(([id, choices]) =>
+    element(
+      'div',
+      { id, class: 'ex-panel', popover: 'auto', role: 'dialog', 'aria-label': 'Examples by cause' },
+      element('div', 'ex-title', element('h3', '', 'Examples by cause'), closeButton(id)),
+      choices.map(row),
+    ),
+  );
+}
+
 /** Draws at most `shownMax` examples, of which the first is expanded. */
 export function topicPanel(topic: ExampleTopic, context: PanelContext, shownMax = topic.examples.length): ViewElement {
   const { id, kind, title, group, examples } = topic;
@@ -107,13 +129,12 @@ export function topicPanel(topic: ExampleTopic, context: PanelContext, shownMax 
     const summary = element('summary', '', clock, describeReason(example.reason).detail);
     return element('details', { class: 'ex-example', open: index === 0 || undefined }, summary, bodyOrRemark(example, context));
   });
-  const close = element('button', { type: 'button', popovertarget: id, popovertargetaction: 'hide', autofocus: true }, 'Close');
   const heading = element('h3', '', title, element('span', 'ex-dim', ` · ${group}`));
   const omitted = examples.length - shown.length;
   return element(
     'div',
     { id, class: `ex-panel ex-of-${kind}`, popover: 'auto', role: 'dialog', 'aria-label': displayText(`Examples: ${title}, ${group}`) },
-    element('div', 'ex-title', kindBadge(topic), heading, close),
+    element('div', 'ex-title', kindBadge(topic), heading, closeButton(id)),
     shown,
     omitted > 0 && remark(`The command quilt-swarm examples shows ${plural(omitted, 'further example')}.`),
   );

@@ -2,7 +2,8 @@
 // table leads to a topic.
 
 import type { Example, ExampleReason } from '../../../stats/examples/example-types.ts';
-import { formatMs } from '../../../stats/units.ts';
+import { formatMs, truncatedList } from '../../../stats/units.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 import type { ExampleQuery } from '../view/table.ts';
 
 export interface ExampleTopic {
@@ -15,6 +16,7 @@ export interface ExampleTopic {
   readonly examples: readonly Example[];
 }
 
+const NAMES_SHOWN = 5;
 const KIND_ORDER = ['error', 'quality', 'slow', 'healthy'];
 
 /** A higher severity is worse. It is comparable only within one kind. */
@@ -43,14 +45,60 @@ export function topicsOf(examples: readonly Example[]): ExampleTopic[] {
   });
 }
 
-/** Returns the first topic with an example that has every property of the query. */
-export function findTopic(topics: readonly ExampleTopic[], query: ExampleQuery | undefined): ExampleTopic | undefined {
-  if (query === undefined) return undefined;
+/** Returns the topics with an example that has every property of the query. */
+function matchingTopics(topics: readonly ExampleTopic[], query: ExampleQuery | undefined): ExampleTopic[] {
+  if (query === undefined) return [];
   const wanted = Object.entries(query).filter(([, value]) => value !== undefined);
-  const matches = ({ group, type, reason }: Example): boolean => {
-    const actual: Readonly<Record<string, unknown>> = { group, type, ...reason };
-    // As in a threshold, the cause `check-failed` matches every `check-failed:NAME`.
-    return wanted.every(([key, value]) => actual[key] === value || (key === 'cause' && String(actual.cause).startsWith(`${value}:`)));
-  };
-  return topics.find(({ kind, examples }) => kind === query.kind && examples.some(matches));
+  const matches = (example: Example): boolean => wanted.every(([key, value]) => valuesOf(example, key).includes(value));
+  return topics.filter(({ kind, examples }) => kind === query.kind && examples.some(matches));
+}
+
+/** Returns the values that select an example. As in a threshold, the cause `check-failed` selects every `check-failed:NAME`. */
+function valuesOf(example: Example, key: string): unknown[] {
+  const value: unknown = Reflect.get(key === 'group' || key === 'type' ? example : example.reason, key);
+  return key === 'cause' ? [value, String(value).split(':')[0]] : [value];
+}
+
+export const findTopic = (topics: readonly ExampleTopic[], query: ExampleQuery | undefined): ExampleTopic | undefined =>
+  matchingTopics(topics, query)[0];
+
+/** The ID for a single topic is that of its own panel. */
+const choiceIdOf = (topics: readonly ExampleTopic[]): string =>
+  topics
+    .map(({ id }) => id)
+    .join('')
+    .replaceAll(/(?!^)examples/g, '');
+
+/** Returns the panel that a number opens. A count of errors offers all its causes, whereas an extreme value has only one topic. */
+export function panelIdOf(topics: readonly ExampleTopic[], query: ExampleQuery | undefined): string | undefined {
+  const matching = matchingTopics(topics, query);
+  return query?.kind === 'error' && matching.length > 1 ? choiceIdOf(matching) : matching[0]?.id;
+}
+
+/** Returns, by the ID of its panel, every set of several error topics that some query selects. */
+export function choicesOf(topics: readonly ExampleTopic[]): Map<string, ExampleTopic[]> {
+  const queriesOf = (example: Example): string[] =>
+    ['group', 'type', 'side', 'cause', 'request'].reduce(
+      (queries, key) => [undefined, ...valuesOf(example, key)].flatMap((value) => queries.map((query) => query + JSON.stringify([value]))),
+      [''],
+    );
+  const selections = topics
+    .filter(({ kind }) => kind === 'error')
+    .flatMap((topic) => [...new Set(topic.examples.flatMap(queriesOf))].map((query) => ({ query, topic })));
+  const sets = [...Map.groupBy(selections, ({ query }) => query).values()].map((same) => same.map(({ topic }) => topic));
+  return new Map(sets.filter((set) => set.length > 1).map((set) => [choiceIdOf(set), set]));
+}
+
+/** Names the error causes that have no example, and the likely reason. */
+export function missingExamplesText(topics: readonly ExampleTopic[], { errors, nodes }: Summary): string | undefined {
+  const missing = errors.causes.filter(({ side, group, cause }) => !findTopic(topics, { kind: 'error', side, group, cause }));
+  if (errors.keepsExamples !== true || missing.length === 0) return undefined;
+  const listOf = (names: readonly string[]): string => truncatedList(names, NAMES_SHOWN, (rest) => ` and ${rest} more`);
+  const lostNodes = nodes.filter(({ state, isScout }) => state === 'lost' && !isScout).map(({ name }) => name);
+  const lost = [...lostNodes, ...(errors.causes.some(({ cause }) => cause === 'worker-died') ? ['a worker'] : [])];
+  const reason =
+    lost.length > 0
+      ? `The run lost ${listOf(lost)}, and any examples that had not been sent from there.`
+      : 'Their examples did not arrive or did not fit the sample, or the errors occurred outside a session.';
+  return `These errors were counted but have no example: ${listOf(missing.map(({ cause, group }) => (group ? `${cause} (${group})` : cause)))}. ${reason}`;
 }

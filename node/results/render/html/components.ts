@@ -2,7 +2,7 @@
 // sections disappear. A component that truncates its content states how much it omitted.
 
 import { formatCount } from '../../../stats/units.ts';
-import { type ExampleTopic, findTopic } from '../examples/topics.ts';
+import { type ExampleTopic, panelIdOf } from '../examples/topics.ts';
 import { foldLabel } from '../view/folding.ts';
 import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
 import { type Html, type HtmlContent, html, renderHtml } from './html.ts';
@@ -74,15 +74,15 @@ export function longTable(headers: readonly string[], rows: Rows, openCount = 12
 /** Gives a sentence in a table a minimum width, so that a narrow screen does not wrap it after every word. */
 export const prose = (text: HtmlContent): Html => html`<span class="prose">${text}</span>`;
 
-/** Makes the text open the examples of the topic, if there is one. */
-export const exampleLink = (text: string, topic: ExampleTopic | undefined): HtmlContent =>
-  topic === undefined
+/** Makes the text open a panel of examples, if there is one. */
+export const exampleLink = (text: string, panelId: string | undefined): HtmlContent =>
+  panelId === undefined
     ? text
-    : html`<button type="button" class="ex-link" title="Show examples" popovertarget="${topic.id}">${text}</button>`;
+    : html`<button type="button" class="ex-link" title="Show examples" popovertarget="${panelId}">${text}</button>`;
 
 function modelCell(cell: WebCell, column: TableColumn | undefined, topics: readonly ExampleTopic[]): HtmlContent {
   const { note, tone } = cell;
-  const text = exampleLink(cell.text, findTopic(topics, cell.examples));
+  const text = exampleLink(cell.text, panelIdOf(topics, cell.examples));
   const color = tone === 'good' || tone === 'warn' || tone === 'bad' ? tone : null;
   if (column?.kind === 'status') return badge(color ?? 'calm', text);
   const content = [color === null ? text : html`<span class="${color}">${text}</span>`, note !== '' && html` <small>${note}</small>`];

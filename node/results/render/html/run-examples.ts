@@ -1,8 +1,9 @@
 // The report section that lists the example sessions and holds their panels.
 
 import type { ViewElement } from '../examples/element.ts';
-import { topicList, topicPanel } from '../examples/panel.ts';
+import { choicePanels, topicList, topicPanel } from '../examples/panel.ts';
 import { EXAMPLE_STYLE } from '../examples/style.ts';
+import { missingExamplesText } from '../examples/topics.ts';
 import { note } from './components.ts';
 import { type HtmlContent, html, renderHtml } from './html.ts';
 import type { ReportContext } from './report-context.ts';
@@ -18,7 +19,8 @@ function markupOf(content: ViewElement | string): HtmlContent {
 }
 
 export function examplesSection({ topics, examplesFlaw, summary }: ReportContext): HtmlContent {
-  const flaw = examplesFlaw !== undefined && note(examplesFlaw);
+  const flawText = examplesFlaw ?? missingExamplesText(topics, summary);
+  const flaw = flawText !== undefined && note(flawText);
   if (topics.length === 0) return flaw;
   const panels = (shownMax?: number): HtmlContent =>
     topics.map((topic) => markupOf(topicPanel(topic, { topics, version: summary.run.version }, shownMax)));
@@ -28,6 +30,7 @@ export function examplesSection({ topics, examplesFlaw, summary }: ReportContext
     flaw,
     note('A sample of single sessions. The underlined values in the tables open them too.'),
     markupOf(topicList(topics)),
+    choicePanels(topics).map(markupOf),
     renderHtml(complete).length <= PANELS_LENGTH_MAX ? complete : panels(1),
   ];
 }

@@ -5,7 +5,7 @@ import { POOR_SCORE_BELOW } from '../../../stats/session-rows.ts';
 import { formatCount, formatElapsed, formatOffset, plural } from '../../../stats/units.ts';
 import { formatNameList } from '../../impact/format.ts';
 import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
-import { type ExampleTopic, findTopic } from '../examples/topics.ts';
+import { type ExampleTopic, panelIdOf } from '../examples/topics.ts';
 import { errorTable } from '../view/run.ts';
 import {
   collapsible,
@@ -24,7 +24,7 @@ import { formatPeriod, type ReportContext, sumColumns, timeChart } from './repor
 
 function breakdown(dimension: string, failureRows: readonly FailureRow[], topics: readonly ExampleTopic[] = []): HtmlContent {
   const rows = failureRows.map(({ name, target, generator }) => [
-    exampleLink(name, findTopic(topics, { kind: 'error', cause: name })),
+    exampleLink(name, panelIdOf(topics, { kind: 'error', cause: name })),
     formatCount(target),
     formatCount(generator),
   ]);

@@ -9,6 +9,7 @@ import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
 import { SipCallRoute } from '../../../../node/protocols/sip/endpoint/call-route.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { type Attempts, addAttemptRow } from '../../../../node/results/aggregate/attempts.ts';
+import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
 import { REVISION } from '../../../../node/results/schemas/revision.ts';
 import { errorsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
 import { commonFactorsOf, commonFactorText } from '../../../../node/results/summary/common-factors.ts';
@@ -17,7 +18,7 @@ import { AttemptCounters } from '../../../../node/runtime/worker/attempt-counter
 import { ATTEMPT_ROW, type AttemptRoute, transportLabels } from '../../../../node/stats/attempt-rows.ts';
 import { isAdditive } from '../../../../node/stats/merged-rows.ts';
 import { NODES, simulateCalls, TARGETS } from '../../../support/results/failing-targets.ts';
-import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
+import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -104,6 +105,22 @@ it('names a bad node in one note only', () => {
   addWindowToAggregate(aggregate, 'id1', makeWindow({ number: 62, startMs: 30_000, errors }));
   expect(codesOfNotes()).toEqual(['node-trouble']);
   expect(summarize(aggregate, facts).errors.commonFactors).toMatchObject([{ values: ['n1'] }]);
+});
+
+it('names a bad meeting instead of its node, live and in the summary, but still names the node for its own errors', () => {
+  const aggregate = simulateCalls(({ index }) => ({ failureRate: Number(index % 20 === 5), meeting: index % 20, node: index % 4 }));
+  const errors = [
+    { side: 'target', group: 'phones', cause: 'refused', count: 180, example: '' },
+    { side: 'generator', group: 'phones', cause: 'sockets-exhausted', count: 180, example: '' },
+  ] as const;
+  addWindowToAggregate(aggregate, 'id1', makeWindow({ number: 62, startMs: 30_000, errors }));
+  const facts = sampleFacts({ revision: REVISION.declarations, nodes: NODES.map((node) => ({ ...sampleFacts().nodes[0]!, ...node })) });
+  const liveFacts = { ...sampleDashboardFacts(), nodeNames: new Map(NODES.map(({ node, name }) => [node, name])) };
+  for (const findings of [summarize(aggregate, facts).verdict.reasons, dashboardView(aggregate, liveFacts).troubles]) {
+    const text = JSON.stringify(findings);
+    expect(text).toContain('all 180 failed calls were in meeting 5,');
+    expect(text.match(/had all of the '.*?'/g)).toEqual(["had all of the 'sockets-exhausted'"]);
+  }
 });
 
 it('adds a note and fields to the summary, but no metric and no other verdict', () => {

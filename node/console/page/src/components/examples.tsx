@@ -4,10 +4,11 @@
 import { type ComponentChildren, createContext, h } from 'preact';
 import { useContext, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { ViewElement } from '../../../../results/render/examples/element.ts';
-import { topicList, topicPanel } from '../../../../results/render/examples/panel.ts';
+import { choicePanels, topicList, topicPanel } from '../../../../results/render/examples/panel.ts';
 import { EXAMPLE_STYLE } from '../../../../results/render/examples/style.ts';
-import { type ExampleTopic, findTopic, topicsOf } from '../../../../results/render/examples/topics.ts';
+import { type ExampleTopic, findTopic, missingExamplesText, panelIdOf, topicsOf } from '../../../../results/render/examples/topics.ts';
 import type { ExampleQuery } from '../../../../results/render/view/table.ts';
+import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { api } from '../state/api.ts';
 import { useModel } from '../state/model.ts';
 import { Card, UntrustedText } from './components.tsx';
@@ -19,6 +20,7 @@ interface Loaded {
   readonly query?: ExampleQuery | undefined;
 }
 
+const NOT_ARRIVED = 'No such example has arrived from the nodes yet. If its node was lost, none will.';
 const NOT_LOADED: Loaded = { topics: [], notice: null };
 const Examples = createContext({ ...NOT_LOADED, isLive: false, load: (_query?: ExampleQuery): void => {} });
 
@@ -33,7 +35,7 @@ async function fetchTopics(id: string | null, isLive: boolean, query: ExampleQue
   const { examples, flaw } = await api.examples(id);
   const topics = topicsOf(examples);
   const isMissing = query === undefined ? topics.length === 0 : findTopic(topics, query) === undefined;
-  return { topics, query, notice: flaw ?? (isLive && isMissing ? 'No such example has arrived from the nodes yet.' : null) };
+  return { topics, query, notice: flaw ?? (isLive && isMissing ? NOT_ARRIVED : null) };
 }
 
 interface ProviderProps {
@@ -60,15 +62,10 @@ export function ExampleProvider({ id, runId, isLive, children }: ProviderProps) 
 /** Makes its children open the examples of the query, if there can be any. */
 export function ExampleLink({ query, children }: { query: ExampleQuery; children: ComponentChildren }) {
   const { topics, isLive, load } = useContext(Examples);
-  const topic = findTopic(topics, query);
-  if (!isLive && topic === undefined) return <>{children}</>;
+  const panelId = panelIdOf(topics, query);
+  if (!isLive && panelId === undefined) return <>{children}</>;
   return (
-    <button
-      type="button"
-      class="ex-link"
-      title="Show examples"
-      {...(isLive ? { onClick: () => load(query) } : { popovertarget: topic?.id })}
-    >
+    <button type="button" class="ex-link" title="Show examples" {...(isLive ? { onClick: () => load(query) } : { popovertarget: panelId })}>
       {children}
     </button>
   );
@@ -86,13 +83,16 @@ function Panel({ topic, topics }: { topic: ExampleTopic; topics: readonly Exampl
   return useMemo(() => <>{draw(topicPanel(topic, { topics, version }, isOpen ? undefined : 0), { onBeforeToggle })}</>, [topic, isOpen]);
 }
 
-export function ExamplesCard() {
-  const { topics, notice, query, isLive, load } = useContext(Examples);
+export function ExamplesCard({ summary }: { summary?: Summary }) {
+  const { topics, notice: flaw, query, isLive, load } = useContext(Examples);
+  const isLoaded = topics !== NOT_LOADED.topics;
+  const notice = flaw ?? (isLoaded && summary ? missingExamplesText(topics, summary) : null) ?? null;
+  const choices = useMemo(() => choicePanels(topics).map((panel) => draw(panel)), [topics]);
   useLayoutEffect(() => {
     if (!isLive || query === undefined) return;
-    const topic = findTopic(topics, query);
-    if (topic === undefined) document.getElementById('examples')?.scrollIntoView({ block: 'center' });
-    else document.getElementById(topic.id)?.showPopover();
+    const panelId = panelIdOf(topics, query);
+    if (panelId === undefined) document.getElementById('examples')?.scrollIntoView({ block: 'center' });
+    else document.getElementById(panelId)?.showPopover();
   }, [topics, query]);
   if (!isLive && topics.length === 0 && notice === null) return null;
   const loadButton = (
@@ -104,10 +104,11 @@ export function ExamplesCard() {
     <Card title="Example sessions" id="examples" aside={isLive && loadButton}>
       {notice !== null && (
         <p class="dim" role="status">
-          <UntrustedText text={notice} />
+          <UntrustedText text={notice} max={600} />
         </p>
       )}
       {draw(topicList(topics))}
+      {choices}
       {topics.map((topic) => (
         <Panel key={topic.id} topic={topic} topics={topics} />
       ))}

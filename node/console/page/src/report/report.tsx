@@ -146,7 +146,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
       <TableCard section={browserTable(summary)} id="run-browsers" foldsIfFine />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
-      <ExamplesCard />
+      <ExamplesCard summary={summary} />
       {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}
       <TableCard section={nodeTable(nodes.toSorted(byImportance))} id="run-nodes" title="Nodes of the run" />
       <TableCard section={locationTable(summary)} id="run-places" title="Locations of the run" />

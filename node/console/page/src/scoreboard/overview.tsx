@@ -132,14 +132,14 @@ export function Alerts({ board }: { board: DashboardView }) {
   if (board.troubles.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Current problems">
-      {board.troubles.map(({ level, text, cause }) => (
+      {board.troubles.map(({ level, text, side }) => (
         // The count in the text changes every second, which must not take the focus from the link.
-        <li key={cause ?? text} class={level === 'error' ? 'bad' : 'warn'}>
+        <li key={side ?? text} class={level === 'error' ? 'bad' : 'warn'}>
           <UntrustedText text={text} max={240} />
-          {cause !== undefined && (
+          {side !== undefined && (
             <>
               {' · '}
-              <ExampleLink query={{ kind: 'error', cause }}>Show an example</ExampleLink>
+              <ExampleLink query={{ kind: 'error', side }}>Show an example</ExampleLink>
             </>
           )}
         </li>

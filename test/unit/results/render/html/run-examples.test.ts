@@ -1,7 +1,7 @@
 // Tests which examples the numbers of a report lead to, and the limits of what the report draws.
 
 import { expect, it } from 'vitest';
-import { findTopic, topicsOf } from '../../../../../node/results/render/examples/topics.ts';
+import { choicesOf, findTopic, panelIdOf, topicsOf } from '../../../../../node/results/render/examples/topics.ts';
 import { reportPage } from '../../../../../node/results/render/html/report-page.ts';
 import { metricTables } from '../../../../../node/results/render/view/metrics.ts';
 import type { MetricSummary } from '../../../../../node/results/schemas/summary-types.ts';
@@ -45,4 +45,27 @@ it('shows one example of each topic if all would make the page too large', () =>
   const page = pageOf(...Array.from({ length: 45 }, () => large));
   expect(page.match(/<audio/g)).toHaveLength(1);
   expect(page).toContain('44 further examples');
+});
+
+it.each([
+  [{ request: 'home' }, ['timeout', 'check-failed:a']],
+  [{ cause: 'check-failed' }, ['check-failed:a', 'check-failed:b']],
+  [{ side: 'target', group: journey.group }, ['timeout', 'check-failed:a', 'check-failed:b']],
+])('offers every cause of the errors with %j', (query, expected) => {
+  const requests = Object.entries({ timeout: 'home', 'check-failed:a': 'home', 'check-failed:b': 'cart' });
+  const topics = topicsOf(
+    requests.map(([cause, request]) => ({ ...journey, reason: { kind: 'error', side: 'target', cause, request, text: '' } })),
+  );
+  const choices = choicesOf(topics).get(panelIdOf(topics, { kind: 'error', ...query })!);
+  expect(choices?.map(({ title }) => title)).toEqual(expected);
+});
+
+it('says which causes lost their examples, unless the run kept none', () => {
+  const analysis = analysisOf({ points: 1 });
+  const causes = [{ side: 'target', group: 'users', cause: 'reset', count: 3, example: '' }] as const;
+  const nodes = [{ ...analysis.summary.nodes[0]!, name: 'node-7', state: 'lost' }] as const;
+  const pageWith = (setting: { keepsExamples?: true }): string =>
+    reportPage({ ...analysis, summary: { ...analysis.summary, nodes, errors: { targetTotal: 3, generatorTotal: 0, causes, ...setting } } });
+  expect(pageWith({ keepsExamples: true })).toContain('have no example: reset (users). The run lost node-7,');
+  expect(pageWith({})).not.toContain('have no example');
 });
