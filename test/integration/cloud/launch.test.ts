@@ -123,6 +123,11 @@ function startIn(cwd: string, args: readonly string[]): StartedProcess {
   return { child, ended, output: () => stderr };
 }
 
+async function expectExamples(location: string): Promise<void> {
+  const { stdout, stderr } = await start('examples', location).ended;
+  expect(stdout, stderr).toMatch(/visitors +slow/);
+}
+
 beforeEach(async () => {
   target = createServer((_request, response) => response.end('hello'));
   await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));
@@ -232,6 +237,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       load: summary.load,
       integrity: summary.integrity,
     });
+    await expectExamples('runs/latest');
     expect(await countRunning(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
@@ -270,6 +276,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
       .ended;
     expectPassed(code, stdout, stderr);
     expect(JSON.parse(stdout)).toMatchObject({ artifacts: { store: `dir:${join(folder, 'store')}`, gaps: [], problem: null } });
+    await expectExamples('dir:store');
   });
 
   it('continues when its instances have no bucket credentials, and reports the missing artifacts', async () => {

@@ -91,7 +91,10 @@ describe.skipIf(need.isMissing)(need.title('example sessions in a browser'), () 
     await page.locator('#requests tr', { hasText: 'list meetings' }).locator('.ex-link').first().click();
     for (const { id } of examples) {
       await page.getByRole('dialog', { name: 'Examples by cause' }).getByRole('button', { name: id }).click();
-      await page.getByRole('dialog', { name: `Examples: ${id}` }).getByText('Close').click();
+      await page
+        .getByRole('dialog', { name: `Examples: ${id}` })
+        .getByText('Close')
+        .click();
     }
   });
 

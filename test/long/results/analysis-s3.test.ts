@@ -58,7 +58,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       store = `s3://${s3.bucket}/team/shop`;
       const { accessKeyId, secretAccessKey } = await s3.client.config.credentials();
       env = {
-        ...thinRuntimeEnvironment(),
+        ...thinRuntimeEnvironment({ AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }),
         PATH: process.env.PATH,
         QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
         QUILT_WORKERS: process.env.QUILT_WORKERS,
@@ -100,6 +100,14 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       expect(text).not.toContain('no per-window data');
       expect(code).toBe(exitCodeOverBudget([JSON.stringify(first), out], text));
       second = JSON.parse(out.trim().split('\n').at(-1)!);
+    });
+
+    it(`has the examples of ${command} in the bucket, and in a report from it`, async () => {
+      const address = `${store}#${second.run.runId}`;
+      const examples = JSON.parse((await quilt(`examples ${address} --json`)).out);
+      expect(examples).toContainEqual(expect.objectContaining({ reason: expect.objectContaining({ kind: 'slow' }) }));
+      await quilt(`report ${address} --out html=second.html`);
+      expect(readFileSync(join(s3.folder, 'second.html'), 'utf8')).toContain(examples[0].id);
     });
 
     it('compares with a baseline until it is removed, and then starts nothing', async () => {
