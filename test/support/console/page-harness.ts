@@ -109,7 +109,8 @@ export const views: readonly PageView[] = [
     },
   },
   { name: 'Runs', hash: '#/runs', readySelector: 'tbody tr' },
-  { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', readySelector: '#run-files' },
+  // The examples are fetched apart from the report, and add controls to it.
+  { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', readySelector: '#page:has(#run-files) #examples' },
   {
     name: 'Report, examples of an error',
     hash: '#/runs/2026-11-27T08-00-00-rush-hour',
