@@ -89,11 +89,11 @@ async function compareMemory(harness: BenchHarness, few: number, many: number): 
   return percent > MEMORY_PERCENT_MAX;
 }
 
-const requestsTo = (url: string, rounds: number): Omit<Workload, 'name'> => ({
-  group: { type: 'http', load: { endpoints: 100, shape: SHAPE }, behavior: { requests: [{ url }] } },
+const requestsTo = (urls: readonly string[], rounds: number): Omit<Workload, 'name'> => ({
+  group: { type: 'http', load: { endpoints: 100, shape: SHAPE }, behavior: { requests: urls.map((url) => ({ url })) } },
   rounds,
-  warmUpS: 6.5,
-  measuredS: 6,
+  warmUpS: 10.5,
+  measuredS: 3,
   countOf: (totals) => totals.sum('http_reqs'),
 });
 
@@ -114,15 +114,20 @@ const callsTo = (address: string, rounds: number): Workload => ({
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
-  const [httpRounds, sipRounds] = quick ? [1, 1] : [4, 3];
+  const [httpRounds, sipRounds] = quick ? [1, 1] : [8, 4];
   return withBenchHarness(async (harness) => {
     const misses: boolean[] = [];
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
     try {
       pinProcess('peer', nginx.pid);
-      const [healthy, failing] = [requestsTo(`http://${nginx.plain}/`, httpRounds), requestsTo(`http://${nginx.plain}/fail`, httpRounds)];
-      misses.push(await compareCpu(harness, { ...healthy, name: 'HTTP request' }));
-      misses.push(await compareCpu(harness, { ...failing, name: 'HTTP request, if all fail', expectedCause: 'status-503' }));
+      const requestsOf = (...paths: string[]) =>
+        requestsTo(
+          paths.map((path) => `http://${nginx.plain}/${path}`),
+          httpRounds,
+        );
+      misses.push(await compareCpu(harness, { ...requestsOf(''), name: 'HTTP request' }));
+      misses.push(await compareCpu(harness, { ...requestsOf('a', 'b', 'c', 'd'), name: 'HTTP request, in a journey of four' }));
+      misses.push(await compareCpu(harness, { ...requestsOf('fail'), name: 'HTTP request, if all fail', expectedCause: 'status-503' }));
     } finally {
       await nginx.stop();
     }
