@@ -78,14 +78,15 @@ const BODY_SYNTAX: readonly RegExp[] = [
   /\bname="(?<name>[^"]{1,64})"[^<>]{0,200}?\b(?:value|content)="(?<value>[^"]+)/dg, // HTML input or meta element
   /\b(?:Bearer|Basic) (?=[a-z]*[^a-z\s])(?<value>[\w.~+/=-]{8,})/dg,
   /\b(?<value>eyJ[\w-]{8,}\.[\w.-]*)/dg, // JWT
-  // Single sign-on with OAuth, CAS and SAML. A short code or ticket is ordinary data.
-  /(?:^|[?&#])(?:code|ticket|SAMLResponse|SAMLart)=(?<value>[\w%.~+/=!*-]{16,})/dg,
   /\binline:(?<value>[\w+/=]+)/dg, // SRTP master key (RFC 4568)
   /(?:k=(?:clear|base64):|a=key-mgmt:\w+ )(?<value>[^\s\\"]+)/dg, // other keys in SDP (RFC 4566, RFC 4567)
   /a=ice-pwd:(?<value>[\w+/]+)/dg, // In JSON, the letter of an escaped newline precedes it.
   /^Signal ?= ?(?<value>\S+)/dgm, // DTMF in SIP INFO
   /\n(?<=^[A-Z]+\r?\n(?:[^\r\n]+\r?\n){0,32})(?<name>[\w.-]{1,64}):(?<value>[^\r\n]+)/dg, // header of a STOMP frame
 ];
+
+/** Single sign-on with OAuth, CAS and SAML. A short code or ticket is ordinary data. */
+const SIGN_ON_SYNTAX = [/(?:^|[?&#])(?:code|ticket|SAMLResponse|SAMLart)=(?<value>[\w%.~+/=!*-]{16,})/dg];
 
 function spansOf(text: string, patterns: readonly RegExp[], isSecret: (name: string, value: string) => boolean = isSecretName): Span[] {
   const spans: Span[] = [];
@@ -131,17 +132,23 @@ export const writtenCredentialSpans = (text: string): Span[] =>
   spansOf(text, URL_SYNTAX, (name, value) => !/^\$\{[^}]*\}$/.test(value) && holdsSecret(name, value));
 
 /** Also finds fields with secret names in JSON, forms, XML and HTML, as well as bearer tokens, JWTs and media keys. */
-export const credentialSpans = (text: string): Span[] => [
+const lastingCredentialSpans = (text: string): Span[] => [
   ...jsonFieldSpans(text),
   ...urlCredentialSpans(text),
   ...spansOf(text, BODY_SYNTAX),
 ];
 
+/** Also finds the one-time values of single sign-on. */
+export const credentialSpans = (text: string): Span[] => [...lastingCredentialSpans(text), ...spansOf(text, SIGN_ON_SYNTAX)];
+
+/** A scenario cannot contain a one-time value, so its `code` or `ticket` is data, and masking it would rename requests. */
+export const credentialsInScenario = (text: string): string[] => credentialsIn(text, lastingCredentialSpans);
+
 /** Returns the credentials that `credentialSpans` finds, as written and decoded. Of a URL's user information, it returns the password. */
-export function credentialsIn(text: string): string[] {
-  const values = credentialSpans(text).flatMap(({ start, end, isJson }) => {
+export function credentialsIn(text: string, spansIn = credentialSpans): string[] {
+  const values = spansIn(text).flatMap(({ start, end, isJson }) => {
     const value = text.slice(start, end);
-    if (isJson && /^[[{]/.test(value)) return credentialsIn(value);
+    if (isJson && /^[[{]/.test(value)) return credentialsIn(value, spansIn);
     if (isJson) return value.replace(/^"|"$/g, '').replace(/\\(.)/g, '$1');
     const secret = text[end] === '@' ? value.slice(value.indexOf(':') + 1) : value;
     return [secret, new URLSearchParams(`value=${secret}`).get('value') ?? ''];

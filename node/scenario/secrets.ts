@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Problem } from '../base/errors.ts';
 import { createRedactor, redactedNames } from '../base/redactor.ts';
 import {
-  credentialsIn,
+  credentialsInScenario,
   credentialsOfHeader,
   isAmbiguousName,
   isOrdinaryValue,
@@ -59,7 +59,7 @@ function credentialTexts(value: unknown, isIgnored: NameFilter, name = ''): stri
   const written = String(value).replace(/([\w.-]{1,64})=[^&;\s]*/g, (parameter, key: string) => (isIgnored(key) ? '' : parameter));
   const named = credentialsOfHeader(isIgnored(name) ? '' : name, String(value)).filter((text) => isLikely(text) || STRONG_NAME.test(name));
   // The keys that end a PIN are not part of it.
-  return [...named.map((text) => text.replace(/(?<=^\d+)[#*]$/, '')), ...credentialsIn(written).filter(isLikely)];
+  return [...named.map((text) => text.replace(/(?<=^\d+)[#*]$/, '')), ...credentialsInScenario(written).filter(isLikely)];
 }
 
 /** The keys of `targets` are names, so they say nothing about their values. */
@@ -155,7 +155,7 @@ export function findSecrets(
     if (mark === true) marked[name] = value;
     const isWhole = isCertain('vars', { name, mark }) || (isSecret('vars', { name, mark }) && !isOrdinaryValue(name, value));
     // A value such as a URL can contain a credential, and `Bearer TOKEN` ends with one.
-    const parts = mark === false ? [] : credentialsIn(value);
+    const parts = mark === false ? [] : credentialsInScenario(value);
     for (const secret of isWhole ? [value, ...parts] : parts) values.add(secret);
     return isWhole || parts.length > 0;
   });

@@ -85,6 +85,13 @@ it('lets the value decide under an ambiguous name', () => {
   });
 });
 
+it('keeps the names of requests with a long code or ticket', () => {
+  const variables = { path: '/help?ticket=SUPPORT-2026-000017' };
+  const { secrets } = unwrap(parse({ variables }, [{ url: '/cart?code=SUMMER-SALE-2026-ABC' }, { url: '${vars.path}' }]));
+  expect(secrets.tagValues.filter(([written, recorded]) => written !== recorded)).toEqual([]);
+  expect(secrets.variables).toEqual([]);
+});
+
 it('redacts a short secret only in the names and tags that are made from it', () => {
   const scenario = unwrap(
     parse({ variables: { password: 'admin', pin: 200 }, tags: { role: 'admin', login: '${vars.password}-1' } }, [
