@@ -22,7 +22,7 @@ interface Cause {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
-  identifier: string;
+  readonly identifier: string;
   readonly groups: string[];
   count: number;
 }
@@ -34,14 +34,13 @@ function identifierOf({ fields, identifier, exampleId }: ErrorsSummary['causes']
   return identifier === undefined ? '' : sanitizeLine(`${identifierText(identifier)} (example ${exampleId})`);
 }
 
-/** Sums each cause over all groups, and sorts by count in descending order. The example comes from the group with the most errors. */
+/** Sums each cause over all groups, and sorts by count in descending order. The example and its identifier are of the first group. */
 function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   const merged = new Map<string, Cause>();
   for (const error of causes) {
     const { side, group, cause, count, example } = error;
-    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, identifier: '', groups: [], count: 0 };
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, identifier: identifierOf(error), groups: [], count: 0 };
     merged.set(`${side} ${cause}`, found);
-    found.identifier ||= identifierOf(error);
     found.count += count;
     found.groups.push(group);
   }
