@@ -1,6 +1,7 @@
 // Hides secrets in text: known values in any encoding (value-search.ts), and whatever its name or syntax marks as a
 // credential (secrets.ts). Workers, `run --once`, validation and reports all use it. Redacting a text twice changes nothing.
 
+import type { SecretShape } from './secret-shape.ts';
 import {
   credentialSpans,
   headerCredentialSpans,
@@ -43,6 +44,8 @@ export interface SecretKeeper {
 
 export interface SecretHolder {
   readonly secrets: readonly string[];
+  /** Describes the values that no longer fit into `secrets`. */
+  readonly forgottenSecrets?: SecretShape | undefined;
 }
 
 const RELEASED_MAX = 1000;

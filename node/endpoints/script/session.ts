@@ -7,6 +7,7 @@ import { locateError } from '../../api/user-code.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { durationErrorMessage, parseDuration } from '../../base/duration.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
+import { SecretShape } from '../../base/secret-shape.ts';
 import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
 import { ResponseAccount } from '../../protocols/http/response-account.ts';
@@ -49,7 +50,7 @@ export { OVERDUE_MS_MIN } from '../../protocols/http/recent-max-latency.ts';
 
 /** A user that gets a new token in every iteration keeps only the latest ones masked. Found ones do not displace marked ones. */
 const SECRETS_MAX = { marked: 100, found: 10 } as const;
-/** The first ones stay too, because they come from the login, and an example shows the URLs and headers that still use them. */
+/** The first ones stay too, because they come from the login, and errors and logs may quote them at any time. */
 const FIRST_SECRETS = 5;
 type SecretOrigin = keyof typeof SECRETS_MAX;
 /** Each failing check has its own entry in the delivery account, and a script can invent any number of names. */
@@ -134,6 +135,7 @@ export class ScriptSession {
   #controller: AbortController | null = null;
   #responses: ResponseAccount | null = null;
   #failingChecks: Set<string> | null = null;
+  forgottenSecrets: SecretShape | undefined;
   #secrets: Partial<Record<SecretOrigin, string[]>> | null = null;
   readonly #resources: Resource[] = [];
 
@@ -339,6 +341,9 @@ export class ScriptSession {
     if (held.push(value) <= FIRST_SECRETS + SECRETS_MAX[origin]) return;
     const [oldest = ''] = held.splice(FIRST_SECRETS, 1);
     this.context.redactor?.release(oldest);
+    if (this.context.addHistory === undefined) return;
+    this.forgottenSecrets ??= new SecretShape();
+    this.forgottenSecrets.add(oldest);
   }
 
   get secrets(): readonly string[] {

@@ -2,9 +2,12 @@
 // shortens it to the size limit.
 
 import { createHash } from 'node:crypto';
+import { unescape as percentDecoded } from 'node:querystring';
 import { extendRedactor, type Redactor } from '../../../base/redactor.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { TraceEvent } from '../../../base/trace/trace.ts';
+import type { TraceEvent, TraceMessage } from '../../../base/trace/trace.ts';
+import { REQUEST_ID_HEADERS } from '../../../protocols/http/request-history.ts';
+import { TRACEPARENT } from '../../../protocols/http/trace-context.ts';
 import { linksOf } from '../../../stats/examples/example-links.ts';
 import { EXAMPLE_BYTES_MAX, jsonBytes } from '../../../stats/examples/example-set.ts';
 import type { Example, ExampleEvent, ExampleMessage, ExampleOptions, ExampleReason } from '../../../stats/examples/example-types.ts';
@@ -49,6 +52,33 @@ function memoized<Texts extends string[]>(mask: (...texts: Texts) => string): (.
     results.set(key, result);
     return result;
   };
+}
+
+const ID_HEADERS = new Set<string>([TRACEPARENT, ...REQUEST_ID_HEADERS]);
+
+/** The parts of a message that may hold a token without a name, as written and decoded. */
+function tokenTextOf({ summary, headers = [], body = '' }: TraceMessage): string {
+  const values = headers.flatMap(([name, value]) => (ID_HEADERS.has(name.toLowerCase()) ? [] : value));
+  const text = [summary, ...values, Buffer.from(body).toString()].join('\n');
+  return text.includes('%') ? `${text}\n${percentDecoded(text)}` : text;
+}
+
+/** Returns a redactor that also knows the secrets of the session and of its messages. */
+function* redactorFor(draft: Draft, base: Redactor): Generator<void, Redactor> {
+  draft.learnSecrets();
+  const redactor = extendRedactor(base, draft.secrets);
+  const shapes = draft.session.secrets.flatMap(({ holder }) => holder?.forgottenSecrets ?? []);
+  const isInIdentifier = (text: string): boolean => draft.identifiers.some(({ value }) => value.includes(text));
+  // The ID of a protocol's session only looks like a credential, as in the `sid` parameter of Socket.IO.
+  const isSessionId = (text: string): boolean => draft.identifiers.some(({ kind, value }) => kind === 'sessionId' && value === text);
+  const add = (value: string): void => void (isSessionId(value) || redactor.add(value));
+  for (const { event } of draft.events) {
+    if (event.kind !== 'message') continue;
+    learnCredentials(event, { add });
+    for (const word of shapes.flatMap((shape) => shape.matchesIn(tokenTextOf(event)))) if (!isInIdentifier(word)) add(word);
+    yield;
+  }
+  return redactor;
 }
 
 function maskEvent(event: TraceEvent, redactor: Redactor, { bodies }: ExampleOptions): ReturnType<typeof sanitizeTrace> {
@@ -106,9 +136,7 @@ export function* buildExample(
 ): Generator<void, Example> {
   const { group, type, options } = context;
   const { planned, dueMs } = draft.session;
-  draft.learnSecrets();
-  const learning = extendRedactor(context.redactor, draft.secrets);
-  for (const { event } of draft.events) if (event.kind === 'message') yield learnCredentials(event, learning);
+  const learning = yield* redactorFor(draft, context.redactor);
   const redactor = { ...learning, text: memoized(learning.text), field: memoized(learning.field) };
   const maskName = (name: string): string => sanitizeLine(shorten(redactor.name(name), NAME_LENGTH_MAX));
   const reason = maskReason(rawReason, redactor, context.redactTag);

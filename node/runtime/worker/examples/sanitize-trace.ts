@@ -33,7 +33,10 @@ const scannedText = (body: string | Uint8Array): string =>
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes.subarray(0, HEX_BYTES_MAX)).toString('hex');
 
 /** Remembers the credentials in a message, because another message may repeat them without their names. */
-export function learnCredentials({ protocol, direction, summary, headers = [], body = '' }: TraceMessage, redactor: Redactor): void {
+export function learnCredentials(
+  { protocol, direction, summary, headers = [], body = '' }: TraceMessage,
+  redactor: Pick<Redactor, 'add'>,
+): void {
   const text = scannedText(body);
   const observed = [...credentialsIn(`${summary} ${text}`), ...headers.flatMap(([name, value]) => credentialsOfHeader(name, value))];
   // Cookies are chosen by the target, so the longer minimum applies to them.
