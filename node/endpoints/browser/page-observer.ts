@@ -128,7 +128,7 @@ export class PageObserver implements AllowlistProxyInit {
   }
 
   handleResponse(response: Response): void {
-    this.#history.add(response, this.#group.clock.nowMs());
+    if (this.#context.addHistory !== undefined) this.#history.add(response, this.#group.clock.nowMs());
     if (response.status() < 400) return;
     this.#history.subject = response;
     this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));

@@ -36,7 +36,7 @@ export interface HttpClientInit {
 export class HttpClient implements ExchangeOwner {
   readonly #init: HttpClientInit;
   readonly #connections: EndpointConnections;
-  readonly #history: RequestHistory | null;
+  readonly history: RequestHistory | null;
   #exchange: HttpExchange;
   /** Options of the request in flight, or null if there is none. */
   #options: HttpSendOptions | null = null;
@@ -45,11 +45,14 @@ export class HttpClient implements ExchangeOwner {
   #reader: BodyReader | null = null;
   #resolve: (response: HttpResponse) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
+  /** The slowest request of the latest chain of redirects. */
+  #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
 
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
-    this.#history = RequestHistory.of(init.session);
+    this.history = RequestHistory.of(init.session);
+    this.history?.addTransport(init.transport);
     const { transport, user } = init;
     const userLink = init.userLink ?? (user && transport.link.userContextOf && settingsFor(transport.link, user));
     this.#connections =
@@ -99,7 +102,7 @@ export class HttpClient implements ExchangeOwner {
       exchange.generatedTraceparent = own === undefined ? exchange.traceparent : undefined;
     }
     const dispatcher = transport.connections.dispatcherOf(this.#connections, origin);
-    if (body === 'count' && this.#history?.keepsBodies) options.body = 'beginning';
+    if (body === 'count' && this.history?.keepsBodies) options.body = 'beginning';
     if (transport.trace !== undefined) {
       traceRequest(transport.trace, request, withTraceparent(headers, exchange.traceparent));
       // The trace shows every body. One that would only be counted is not subject to the limits of shared memory.
@@ -114,13 +117,14 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
     transport.sweeper.remove(exchange);
-    if (this.#history !== null) exchange.requestNumber = this.#history.add(exchange, options.isBodySecret);
+    if (this.history !== null) exchange.requestNumber = this.history.add(exchange, options.isBodySecret);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
     if (ended === 'answered') cookies?.store(request, exchange.headers, exchange.endMs);
     const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
+    if (next !== undefined || redirects > 0) this.#noteHop(exchange);
     const isRefused = next !== undefined && redirection === 'followed' && !transport.isAdmitted(next.origin);
     if (ended !== 'refused') observer?.onRequestEnd(exchange, isRefused ? 'refused' : redirection);
     // Deferred, because the connection may still be processing the bytes that ended this response.
@@ -129,6 +133,19 @@ export class HttpClient implements ExchangeOwner {
     this.#options = null;
     this.#reader = null;
     this.#resolve(exchange);
+  }
+
+  #noteHop({ redirects, requestNumber, dispatchedMs, endMs }: HttpExchange): void {
+    const durationMs = endMs - dispatchedMs;
+    if (redirects === 0 || durationMs > (this.#slowestHop?.durationMs ?? 0)) this.#slowestHop = { requestNumber, durationMs };
+  }
+
+  /** Offers the last request as one of the slowest. After redirects, its example identifies the hop that took longest. */
+  reportDuration(session: SessionHistory | undefined, name: string, durationMs: number): void {
+    const wasRedirected = this.#exchange.redirects > 0;
+    if (wasRedirected) this.history?.select(this.#slowestHop?.requestNumber);
+    session?.reportDuration?.(name, durationMs);
+    if (wasRedirected) this.selectInHistory();
   }
 
   /**
@@ -151,7 +168,7 @@ export class HttpClient implements ExchangeOwner {
 
   /** Makes the last request the subject of the error or duration that the session reports next. */
   selectInHistory(): void {
-    this.#history?.select(this.#exchange.requestNumber);
+    this.history?.select(this.#exchange.requestNumber);
   }
 
   /** Progress of the request in flight. */

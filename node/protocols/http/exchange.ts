@@ -53,6 +53,8 @@ export type ReadExchange = HttpResponse & Pick<HttpExchange, 'httpVersion' | 'is
 
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
+  /** The history that records the owner's requests. */
+  readonly history?: object | null;
   onExchangeEnd(exchange: HttpExchange): void;
   /** Whether the pending response is a stream without an end of its own that is still sending. */
   isStreaming?(nowMs: number): boolean;
@@ -245,6 +247,10 @@ export class HttpExchange implements HttpResponse {
   /** Whether the request was written to a connection. */
   get wasSent(): boolean {
     return !Number.isNaN(this.sentMs);
+  }
+
+  belongsTo(history: object): boolean {
+    return this.#owner.history === history;
   }
 
   get isLeaving(): boolean {

@@ -300,7 +300,7 @@ export class HttpSession implements RequestObserver {
     this.#account(this.#isExpected && content === 'right');
     this.#context.countAttempt?.('request', this.#hasLastFailed, response.route);
     // This follows the captures, so that an example masks the secret ones.
-    if (this.#stream === null) this.#context.reportDuration?.(compiled.name, response.endMs - response.chainDueMs);
+    if (this.#stream === null) this.#client.reportDuration(this.#context, compiled.name, response.endMs - response.chainDueMs);
     if (compiled.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
     return content !== 'incomplete' && this.#isExpected ? 'ok' : 'failed';
   }
@@ -345,7 +345,7 @@ export class HttpSession implements RequestObserver {
       recentMaxLatency.record(this.#stream === null ? waitedMs : response.firstByteMs - response.dispatchedMs, endMs);
     if (redirection === 'too-many') {
       const example = `${compiled.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
-      this.#context.fail('redirect-limit', example);
+      this.#context.fail('redirect-limit', example, { request: compiled.name, ...traceFields(response) });
     } else if (!this.#isExpected && redirection !== 'refused') this.#reportFailure(compiled, response);
   }
 
@@ -433,7 +433,7 @@ export class HttpSession implements RequestObserver {
     const example = `${name}: ${request.origin} is not among the run's targets`;
     if (redirects === 0) return this.#reportGeneratorError('target-refused', example);
     this.#account(false);
-    this.#context.fail('redirect-refused', example);
+    this.#context.fail('redirect-refused', example, { request: name });
   }
 
   /**
@@ -467,7 +467,11 @@ export class HttpSession implements RequestObserver {
     }
     if (!this.#reportEventChecks(compiled, response)) isRight = false;
     // The body could not be decoded, so failed body checks would be misleading.
-    if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
+    if (problem !== null)
+      this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`, {
+        request: name,
+        ...traceFields(response),
+      });
     let foundAll = true;
     for (const capture of compiled.stream === undefined ? captures : [...captures, ...compiled.stream.captures]) {
       const value = stream === null || captures.includes(capture) ? capture.extract(checked) : stream.found.get(capture);

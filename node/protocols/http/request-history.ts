@@ -12,6 +12,7 @@ import { bodyStart } from './response-body.ts';
 import { requestMessage, responseHead, responseHeaders, traceFailure } from './trace.ts';
 import { TRACEPARENT, withTraceparent } from './trace-context.ts';
 import { type ConnectionRoute, sessionAddressOf } from './transport/connection-route.ts';
+import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, RequestBody, RequestEnd } from './types.ts';
 
 /** Each record takes about 300 bytes in every session, and keeps its headers alive. */
@@ -130,6 +131,17 @@ export class RequestRecord {
     traceFailure(traceEnd, this);
   }
 
+  /** Writes what has happened so far to an exchange that has not ended. */
+  static writePending(writer: ExampleWriter, exchange: HttpExchange, nowMs: number): void {
+    const record = new RequestRecord().copy(exchange, false);
+    record.endMs = nowMs;
+    writer.traceAt(record.dispatchedMs)({ ...record.#sentMessage, bodyBytes: record.#sentBytes });
+    if (record.status === 0) return;
+    const head = responseHead(record);
+    const progress = { bodyBytes: record.#receivedBytes, timingsMs: record.#timings() };
+    writer.traceAt(nowMs)({ ...head, summary: `${head.summary} (still receiving)`, ...progress });
+  }
+
   #receivedBody(): string | Uint8Array | undefined {
     const bytes = this.#bodies?.received;
     if (bytes === undefined || bytes.length === 0) return undefined;
@@ -166,12 +178,15 @@ export class RequestHistory implements HistorySource {
   readonly #session: SessionHistory;
   readonly #records: (RequestRecord | undefined)[] = new Array(REQUESTS_MAX);
   #count = 0;
-  /** The number of the request that an example would be about. */
-  #subject = 0;
+  /** The number of the request that an example would be about, or the record of a stream. */
+  #subject: number | RequestRecord = -1;
+  /** They already list the requests in flight, so the start of a request costs nothing here. */
+  #transports: readonly HttpTransport[] = [];
 
   private constructor(session: SessionHistory) {
     this.#session = session;
     this.keepsBodies = session.keepsBodies === true;
+    session.addHistory?.(this);
   }
 
   /** Returns null if the session keeps no history. */
@@ -182,18 +197,28 @@ export class RequestHistory implements HistorySource {
     return history;
   }
 
+  addTransport(transport: HttpTransport): void {
+    if (!this.#transports.includes(transport)) this.#transports = this.#transports.concat(transport);
+  }
+
+  /** Returns a function that makes an open stream the subject of what the session reports next. */
+  selectorOf(stream: HttpExchange): () => void {
+    const record = Object.assign(new RequestRecord().copy(stream, false), { ended: 'answered' });
+    return () => this.select(record);
+  }
+
   /** Returns the number of the request. */
   add(exchange: HttpExchange, isBodySecret = false): number {
     const slot = this.#count % REQUESTS_MAX;
     this.#records[slot] ??= new RequestRecord();
     this.#records[slot].copy(exchange, this.keepsBodies && !isBodySecret);
-    this.select(this.#count++);
-    return this.#subject;
+    this.select(this.#count);
+    return this.#count++;
   }
 
   /** Makes a request the subject of what the session reports next. Parallel requests may have ended since. */
-  select(requestNumber = -1): void {
-    this.#subject = requestNumber;
+  select(subject: number | RequestRecord = -1): void {
+    this.#subject = subject;
     this.#session.addHistory?.(this);
   }
 
@@ -201,8 +226,14 @@ export class RequestHistory implements HistorySource {
     const first = Math.max(0, this.#count - REQUESTS_MAX);
     const recordOf = (requestNumber: number) => this.#records[requestNumber % REQUESTS_MAX] as RequestRecord;
     writer.omit(2 * first);
-    if (this.#subject < first) identifyExchange(writer, []);
-    else recordOf(this.#subject).identify(writer);
+    if (typeof this.#subject !== 'number') this.#subject.identify(writer);
+    else if (this.#subject >= first) recordOf(this.#subject).identify(writer);
+    else if (this.#count > 0) identifyExchange(writer, []);
     for (let requestNumber = first; requestNumber < this.#count; requestNumber++) recordOf(requestNumber).writeEvents(writer);
+    for (const { sweeper, clock } of this.#transports) {
+      const pending = sweeper.inFlight.filter((exchange) => exchange.belongsTo(this));
+      writer.omit(pending.splice(REQUESTS_MAX).length);
+      for (const exchange of pending) RequestRecord.writePending(writer, exchange, clock.nowMs());
+    }
   }
 }

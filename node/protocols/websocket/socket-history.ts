@@ -16,6 +16,11 @@ import type { ConnectionObserver, RejectedHandshake, WebSocketConnection, WebSoc
 const MESSAGES_MAX = { listener: 4, other: 16 } as const;
 /** Enough for all transports of a protocol to fail. */
 const EXCHANGES_MAX = 4;
+/** The packets with which Engine.IO opens a session, and with which Socket.IO (`40`) accepts a connection. */
+const GREETING = /^(?<type>0|40)(?:\/[^,]*,)?\{\s*"sid":\s*"(?<id>[^"]+)"/;
+/** Only the start of the first few messages is searched for them. */
+const GREETING_MESSAGES_MAX = 4;
+const GREETING_BYTES_MAX = 200;
 
 /** A substring would keep the whole response head alive. */
 const detached = (text: string): string => Buffer.from(text).toString();
@@ -70,6 +75,8 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
   #traceparent: string | undefined;
   #requestId: string | undefined;
   #sessionId: string | undefined;
+  /** The `socket.id` of Socket.IO, which applications log. Proxies log the session ID. */
+  #socketId: string | undefined;
   /** A ring with two numbers for each message: its time, and its size, which for a sent message is stored as -1 - size. */
   readonly #messages: number[];
   /** Null unless the scenario asks for bodies. */
@@ -127,6 +134,14 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     this.#messages[2 * slot] = atMs;
     this.#messages[2 * slot + 1] = direction === 'sent' ? -1 - Buffer.byteLength(data) : data.length;
     if (this.#bodies !== null) this.#bodies[slot] = copyBodyStart(data);
+    if (this.#count <= GREETING_MESSAGES_MAX && direction === 'received') this.#readGreeting(data);
+  }
+
+  #readGreeting(data: string | Buffer): void {
+    const { type, id } = GREETING.exec(data.toString('utf8', 0, GREETING_BYTES_MAX))?.groups ?? {};
+    if (id === undefined) return;
+    if (type === '0') this.#sessionId ??= detached(id);
+    else this.#socketId = detached(id);
   }
 
   /** Lets go of a connection that has ended, because the session keeps this history across reconnections. */
@@ -161,7 +176,7 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
       identifyExchange(writer, requestHeaders([TRACEPARENT, traceparent, REQUEST_ID_HEADERS[0], this.#requestId ?? '']));
       writer.address(sessionAddressOf(this.#url, server));
     } else subject.identify(writer);
-    if (this.#sessionId !== undefined) writer.identify('sessionId', this.#sessionId);
+    for (const id of [this.#socketId, this.#sessionId]) if (id !== undefined) writer.identify('sessionId', id);
   }
 
   #writeMessages(writer: ExampleWriter, protocol: TraceProtocol): void {

@@ -1,14 +1,17 @@
 // Tests the examples of the web endpoint types. The log of nginx is the reference for identifiers and addresses.
 
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Server as SocketIoServer } from 'socket.io';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { Example, ExampleMessage } from '../../../node/stats/examples/example-types.ts';
+import { exchangesOf } from '../../../node/stats/examples/har.ts';
 import { type RequestIdServer, startRequestIdServer } from '../../../tools/bench/shared/request-id-nginx.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { hasErrors, startWorkerHarness, type WorkerCondition } from '../../support/swarm/worker-harness.ts';
@@ -41,6 +44,12 @@ const messagesOf = ({ events }: Example): ExampleMessage[] => events.filter((eve
 function scriptOf(name: string, body: string): object {
   writeFileSync(join(folder, name), `export default async (user) => { ${body} };`);
   return { file: name };
+}
+
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
 const need = needs('nginx');
@@ -143,12 +152,6 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
 });
 
 describe.each([false, true])('a WebSocket (compression: %s)', (compression) => {
-  async function listen(server: Server): Promise<string> {
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void server.close());
-    return `ws://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  }
-
   it('has the trace ID of a handshake that times out', async () => {
     const server = createServer();
     const upgrade = once(server, 'upgrade');
@@ -173,6 +176,71 @@ describe.each([false, true])('a WebSocket (compression: %s)', (compression) => {
       { direction: 'received', bodyBytes: 7 },
     ]);
   });
+});
+
+describe('against a server whose request IDs are its paths', () => {
+  async function serve(): Promise<string> {
+    const released = Promise.withResolvers<void>();
+    const server = createServer(({ url = '' }, response) => {
+      response.setHeader('x-request-id', url.slice(0, 5));
+      if (url === '/free') released.resolve();
+      if (url === '/slow') setTimeout(() => response.writeHead(302, { location: '/last' }).end(), 500);
+      else if (url === '/loop') response.writeHead(302, { location: url }).end();
+      else if (url === '/feed') response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
+      else if (url === '/hang') void released.promise.then(() => response.end());
+      else response.writeHead(url.startsWith('/fail') ? 500 : 200).end(`{"token":"MARKER+${randomUUID()}"}`);
+    });
+    onTestFinished(() => server.closeAllConnections());
+    return (await listen(server)).replace('ws', 'http');
+  }
+
+  it('identifies the slowest hop of a redirect, and the request of a loop', async () => {
+    const requests = [{ url: '/slow' }, { url: '/loop' }];
+    const { failed, harness } = await run('http', { baseUrl: await serve(), repeat: 1, requests });
+    expect(failed.reason).toMatchObject({ cause: 'redirect-limit', request: 'GET /loop' });
+    const isSlow = ({ reason }: Example): boolean => reason.kind === 'slow' && reason.request === 'GET /slow';
+    const { examples } = await harness.waitForMessage('examples', (message) => message.examples.some(isSlow));
+    expect(idOf(examples.find(isSlow)!, 'requestId')).toBe('/slow');
+  });
+
+  it('shows the requests in flight, and identifies the stream of a checked event', async () => {
+    const baseUrl = await serve();
+    const body = `user.background(() => user.fetch('/hang')); const feed = await user.stream('/feed'); await user.fetch('/last');
+      for await (const event of feed) { user.check(event, { no: false }); feed.close(); }
+      await user.fetch('/free'); await user.sleep('1m');`;
+    const { failed } = await run('script', { baseUrl, ...scriptOf('feed.js', body) });
+    expect(idOf(failed, 'requestId')).toBe('/feed');
+    expect(Object.fromEntries(exchangesOf(failed).map(({ url, response }) => [url.slice(-4), response?.summary ?? null]))).toEqual({
+      hang: null,
+      feed: 'HTTP/1.1 200 OK (still receiving)',
+      last: 'HTTP/1.1 200 OK',
+    });
+  });
+
+  it('masks a token that a script sends after the worker has forgotten it', async () => {
+    const body = `const tokens = []; while (tokens.length < 1100) tokens.push((await user.fetch('/next')).json().token);
+      await user.fetch('/fail/' + encodeURIComponent(tokens[20]), { name: 'use', headers: { 'x-page': tokens[21] } });`;
+    const { failed } = await run('script', { baseUrl: await serve(), ...scriptOf('tokens.js', body) });
+    expect(messagesOf(failed).at(-2)?.summary).toContain('/fail/***');
+    expect(JSON.stringify(failed)).not.toContain('MARKER');
+  });
+});
+
+it.each([[undefined], [['polling']]])('has both IDs of a Socket.IO session that is lost (transports: %s)', async (transports) => {
+  const server = createServer();
+  const ids: string[] = [];
+  const io = new SocketIoServer(server);
+  io.on('connection', (socket) =>
+    socket.on('hello', () => {
+      ids.push(socket.id, socket.conn.transport.sid);
+      if (transports === undefined) socket.disconnect(true);
+      else socket.emit('poll again');
+    }),
+  );
+  io.engine.use((_: unknown, __: unknown, next: (error?: Error) => void) => next(ids.length > 0 ? new Error('lost') : undefined));
+  onTestFinished(() => void io.engine.close());
+  const { failed } = await run('websocket', { url: await listen(server), protocol: 'socket.io', transports, steps: [{ json: ['hello'] }] });
+  expect(failed.identifiers.flatMap(({ kind, value }) => (kind === 'sessionId' ? value : []))).toEqual(ids);
 });
 
 it('never keeps the body of an HLS key', async () => {

@@ -86,7 +86,7 @@ export class HttpChannel implements RequestObserver, Resource {
     if (ended !== 'refused') return this.error();
     this.#session.account(false, name);
     const example = `${name}: ${request.origin} is not among the run's targets`;
-    return redirects > 0 ? this.#session.fail('redirect-refused', example) : new Error(example);
+    return redirects > 0 ? this.#session.fail('redirect-refused', example, { request: name }) : new Error(example);
   }
 
   /** Returns the failure of the last request as an error. A status alone creates none, because a stack trace is expensive. */
@@ -116,7 +116,7 @@ export class HttpChannel implements RequestObserver, Resource {
       this.#session.context.countAttempt?.('request', false, response.route);
       // Streams and long polls are slow by design.
       if (this.#reader === null && prepared.allowedMs === 0)
-        this.#session.context.reportDuration?.(prepared.route.name, endMs - response.chainDueMs);
+        this.#client.reportDuration(this.#session.context, prepared.route.name, endMs - response.chainDueMs);
     }
   }
 

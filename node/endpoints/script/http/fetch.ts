@@ -81,6 +81,7 @@ export async function openStream(
     {
       onOpen(response) {
         session.resume();
+        queue.onOpen(response);
         opened.resolve(new ScriptStream(response, queue, reader));
       },
       onEvent: (event, atMs) => queue.add(event, atMs),

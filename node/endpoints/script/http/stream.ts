@@ -2,6 +2,8 @@
 // time that the script takes does not count against the target.
 
 import type { StreamEvent as ParsedEvent } from '../../../protocols/http/codec/event-stream.ts';
+import type { HttpExchange } from '../../../protocols/http/exchange.ts';
+import { RequestHistory } from '../../../protocols/http/request-history.ts';
 import type { StreamReader } from '../../../protocols/http/stream/reader.ts';
 import type { HttpResponse } from '../../../protocols/http/types.ts';
 import type { StreamEvent, StreamedResponse } from '../public.ts';
@@ -23,12 +25,19 @@ export class EventQueue {
   #unreadBytes = 0;
   #arrival: PromiseWithResolvers<void> | null = null;
   #hasEnded = false;
+  #selectInHistory: (() => void) | undefined;
   #error: Error | null = null;
 
   constructor(session: ScriptSession, dueMs: number, onOverflow: () => void) {
     this.#session = session;
     this.#dueMs = dueMs;
     this.#onOverflow = onOverflow;
+  }
+
+  /** A check that follows the opening or an event is about this stream, so its example identifies the stream's request. */
+  onOpen(response: HttpResponse): void {
+    this.#selectInHistory = RequestHistory.of(this.#session.context)?.selectorOf(response as HttpExchange);
+    this.#selectInHistory?.();
   }
 
   get ended(): Promise<void> {
@@ -66,6 +75,7 @@ export class EventQueue {
       for (const event of events) {
         this.#unreadBytes -= sizeOf(event);
         this.#session.resume();
+        this.#selectInHistory?.();
         yield event;
       }
     }

@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { HttpExchange } from '../exchange.ts';
 
 export interface DeadlineSweeper {
+  readonly inFlight: readonly HttpExchange[];
   readonly add: (exchange: HttpExchange) => void;
   readonly remove: (exchange: HttpExchange) => void;
   readonly close: () => void;
@@ -37,6 +38,7 @@ export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
     if (idlePeriods > IDLE_PERIODS_MAX) stop();
   };
   return {
+    inFlight,
     add(exchange) {
       if (exchange.sweeperIndex < 0) exchange.sweeperIndex = inFlight.push(exchange) - 1;
       if (timer !== null) return;

@@ -18,6 +18,7 @@ export const FLAG = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 
 export const ERROR = {
   none: 0,
   protocol: 1,
+  internal: 2,
   flowControl: 3,
   refused: 7,
   cancel: 8,
