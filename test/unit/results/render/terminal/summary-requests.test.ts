@@ -91,7 +91,8 @@ it('a metric with nine groups notes that one is only in summary.json', () => {
 it("never prints one group's error with the identifier of another", () => {
   const error = { ...sample.errors.causes[0]!, group: 'first' };
   const identified = { ...error, group: 'second', exampleId: 'a1', identifier: { kind: 'requestId', value: 'id-17' } } as const;
-  const textOf = (...causes: Summary['errors']['causes']) => renderSummary({ ...sample, errors: { ...sample.errors, causes } }, FORMAT);
+  const textOf = (...causes: Summary['errors']['causes']) =>
+    renderSummary({ ...sample, errors: { ...sample.errors, causes } }, FORMAT).join();
   expect(textOf(identified, error)).toContain('id-17');
   expect(textOf(error, identified)).not.toContain('id-17');
 });
