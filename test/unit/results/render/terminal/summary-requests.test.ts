@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderComparison } from '../../../../../node/results/render/terminal/comparison.ts';
 import { renderSummary } from '../../../../../node/results/render/terminal/summary.ts';
+import { renderCompactSummary } from '../../../../../node/results/render/terminal/summary-compact.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../../../../node/results/schemas/summary-types.ts';
 import { summarize } from '../../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleFacts } from '../../../../support/results/sample-run.ts';
@@ -92,7 +93,7 @@ it("never prints one group's error with the identifier of another", () => {
   const error = { ...sample.errors.causes[0]!, group: 'first' };
   const identified = { ...error, group: 'second', exampleId: 'a1', identifier: { kind: 'requestId', value: 'id-17' } } as const;
   const textOf = (...causes: Summary['errors']['causes']) =>
-    renderSummary({ ...sample, errors: { ...sample.errors, causes } }, FORMAT).join();
+    renderCompactSummary({ ...sample, errors: { ...sample.errors, causes } }, FORMAT).join();
   expect(textOf(identified, error)).toContain('id-17');
   expect(textOf(error, identified)).not.toContain('id-17');
 });
