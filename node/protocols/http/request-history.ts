@@ -59,6 +59,7 @@ export function copyBodyStart(body: RequestBody | Uint8Array): Uint8Array {
 
 /** What remains of an exchange that has ended. */
 export class RequestRecord {
+  requestNumber = 0;
   request!: HttpRequest;
   ended: RequestEnd = 'refused';
   status = 0;
@@ -105,6 +106,13 @@ export class RequestRecord {
 
   get headers(): IncomingHttpHeaders {
     return this.#lazyHeaders();
+  }
+
+  /** Returns true if the exchange sent the same request after this one had ended, and with the same outcome. */
+  isRepeatedBy({ request, status, ended, dispatchedMs }: HttpExchange): boolean {
+    const { path, method, origin } = this.request;
+    const isSameRequest = request.path === path && request.method === method && request.origin === origin;
+    return isSameRequest && request.body === undefined && status === this.status && ended === this.ended && dispatchedMs >= this.endMs;
   }
 
   get wasSent(): boolean {
@@ -178,6 +186,8 @@ export class RequestHistory implements HistorySource {
   readonly #session: SessionHistory;
   readonly #records: (RequestRecord | undefined)[] = new Array(REQUESTS_MAX);
   #count = 0;
+  #latestSlot = REQUESTS_MAX - 1;
+  #isLatestRepetition = false;
   /** The number of the request that an example would be about, or the record of a stream. */
   #subject: number | RequestRecord = -1;
   /** They already list the requests in flight, so the start of a request costs nothing here. */
@@ -207,11 +217,18 @@ export class RequestHistory implements HistorySource {
     return () => this.select(record);
   }
 
-  /** Returns the number of the request. */
+  /**
+   * Returns the number of the request. Of consecutive repetitions, only the first and the last stay. Polling thus does not
+   * displace what led to it, and a tight loop keeps fewer headers alive for the garbage collector to copy.
+   */
   add(exchange: HttpExchange, isBodySecret = false): number {
-    const slot = this.#count % REQUESTS_MAX;
+    const isRepetition = this.#records[this.#latestSlot]?.isRepeatedBy(exchange) === true;
+    const slot = isRepetition && this.#isLatestRepetition ? this.#latestSlot : (this.#latestSlot + 1) % REQUESTS_MAX;
+    this.#latestSlot = slot;
+    this.#isLatestRepetition = isRepetition;
     this.#records[slot] ??= new RequestRecord();
     this.#records[slot].copy(exchange, this.keepsBodies && !isBodySecret);
+    this.#records[slot].requestNumber = this.#count;
     this.select(this.#count);
     return this.#count++;
   }
@@ -223,13 +240,13 @@ export class RequestHistory implements HistorySource {
   }
 
   writeHistory(writer: ExampleWriter): void {
-    const first = Math.max(0, this.#count - REQUESTS_MAX);
-    const recordOf = (requestNumber: number) => this.#records[requestNumber % REQUESTS_MAX] as RequestRecord;
-    writer.omit(2 * first);
-    if (typeof this.#subject !== 'number') this.#subject.identify(writer);
-    else if (this.#subject >= first) recordOf(this.#subject).identify(writer);
+    const records = this.#records.filter((record) => record !== undefined).sort((left, right) => left.requestNumber - right.requestNumber);
+    const subject =
+      typeof this.#subject === 'number' ? records.find(({ requestNumber }) => requestNumber === this.#subject) : this.#subject;
+    writer.omit(2 * (this.#count - records.length));
+    if (subject !== undefined) subject.identify(writer);
     else if (this.#count > 0) identifyExchange(writer, []);
-    for (let requestNumber = first; requestNumber < this.#count; requestNumber++) recordOf(requestNumber).writeEvents(writer);
+    for (const record of records) record.writeEvents(writer);
     for (const { sweeper, clock } of this.#transports) {
       const pending = sweeper.inFlight.filter((exchange) => exchange.belongsTo(this));
       writer.omit(pending.splice(REQUESTS_MAX).length);

@@ -135,9 +135,22 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
     expect(failed.reason).toMatchObject({ text: expect.stringContaining(idOf(failed, 'requestId')!) });
   });
 
+  it.each([
+    [0, true],
+    [5, false],
+    [11, true],
+  ])('keeps the first and last of 12 repetitions, and never gives number %i the ID of another', async (index, isKept) => {
+    const body = `await user.fetch('${url}/job'); const polls = []; while (polls.length < 12) polls.push(await user.fetch('${url}/poll'));
+      user.check(polls[${index}], { no: false });`;
+    const { failed } = await run('script', scriptOf(`poll-${index}.js`, body));
+    expect(exchangesOf(failed).map((exchange) => exchange.url)).toEqual([`${url}/job`, `${url}/poll`, `${url}/poll`]);
+    expect(failed.omittedEvents).toBe(20);
+    expect(idOf(failed, 'requestId')).toBe(isKept ? /fine (\w+)/.exec(JSON.stringify(failed.reason))![1] : undefined);
+  });
+
   it('keeps the latest requests, with their own IDs and on request their bodies', async () => {
     const requests = [
-      { url, repeat: 10 },
+      ...Array.from({ length: 10 }, (_, index) => ({ url: `${url}/${index}` })),
       { url: `${url}/fail`, method: 'POST', text: 'order', headers: { 'X-Correlation-ID': 'order-17' } },
     ];
     const { failed } = await run('http', { repeat: 1, requests }, { examples: { bodies: true } });
