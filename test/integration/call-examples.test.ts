@@ -1,6 +1,8 @@
 // Takes examples of real calls, and lets tshark read their pcap export without any option for decoding.
 
 import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +16,7 @@ import type { AttemptLabel } from '../../node/stats/attempt-rows.ts';
 import type { Example } from '../../node/stats/examples/example-types.ts';
 import { hasSignaling, pcapOf } from '../../node/stats/examples/pcap.ts';
 import { startTarget, type Target } from '../../node/target/target.ts';
+import { freePort } from '../../tools/lab/ports.ts';
 import { selfSigned } from '../../tools/self-signed.ts';
 import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
 import { H323StackHarness } from '../support/h323/h323-stack-harness.ts';
@@ -140,4 +143,35 @@ it('names the messages of a signaling WebSocket, whose bodies are not kept', asy
   const example = await visit(webrtc, { custom: { ...custom, socket: { url: `${target.wsUrl}/sfu/a?name=ann` } } });
   expect(transcriptOf(example).join(', ')).toMatch(/^> GET, .*[<>] offer, .*[<>] answer/);
   expect(example.labels.filter(({ dimension }) => dimension === 'server')).toHaveLength(2);
+});
+
+it.each([
+  ['is malformed', ['Length: 0', 'Length: 99'], /malformed \(content-length: 99 declared/],
+  ['has a wrong branch', ['branch=', 'branch=x'], /match no open request/],
+  ['has a second Via', ['Content-', 'Via: SIP/2.0/UDP proxy\r\nContent-'], /more than one Via/],
+  ['is very long', ['Content-', `Subject: ${'long '.repeat(4000)}\r\nContent-`], /only the start/],
+] as const)('shows a SIP response that %s', async (_name, [original, replacement], remark) => {
+  const server = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  onTestFinished(closeAll);
+  server.once('message', (invite, { port, address }) => {
+    const headers = String(invite)
+      .match(/^(via|from|to|call-id|cseq):.*\r\n/gim)
+      ?.join('');
+    server.send(`SIP/2.0 100 Trying\r\n${headers}Content-Length: 0\r\n\r\n`.replace(original, replacement), port, address);
+  });
+  await once(server, 'listening');
+  const session = recordedSession();
+  (await startEndpoint({ transport: 'udp', agent: { session } })).invite(`sip:bob@127.0.0.1:${server.address().port}`);
+  await until('the example has the response', () => transcriptOf(session.example()).includes('< 100'));
+  expect(transcriptOf(session.example())).toContainEqual(expect.stringMatching(remark));
+});
+
+it('says that a SIP request without a connection was not sent', async () => {
+  onTestFinished(closeAll);
+  const session = recordedSession();
+  const caller = await startEndpoint({ transport: 'tcp', agent: { session } });
+  const call = caller.invite(`sip:bob@127.0.0.1:${await freePort()};transport=tcp`);
+  await until('the call has failed', () => call.state() === 'over');
+  expect(transcriptOf(session.example())).toEqual(['> INVITE', expect.stringContaining('not sent')]);
 });

@@ -49,6 +49,7 @@ function messageLines(message: PrintedMessage, style: Style): string[] {
   const arrow = direction === 'sent' ? '>' : '<';
   const timings = Object.entries(timingsMs).map(([phase, ms]) => `${phase} ${ms} ms`);
   const details = [...(peer === undefined ? [] : [`${direction === 'sent' ? 'to' : 'from'} ${peer}`]), ...timings];
+  if (message.retransmission) details.push('retransmitted');
   const start = `${arrow} ${style.bold(`${PREFIXES[protocol] ?? ''}${summary}`)}${details.length > 0 ? style.dim(`  (${details.join(', ')})`) : ''}`;
   const body = bodyLines(message);
   if (headers.length === 0 && body.length === 1) return [`${start}  ${body[0]}`];

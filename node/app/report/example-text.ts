@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { createPage } from '../../results/render/terminal/page.ts';
 import { tableLines } from '../../results/render/terminal/sections.ts';
 import { createStyle } from '../../results/render/terminal/style.ts';
-import { IDENTIFIER_LABELS, identifierText } from '../../results/render/view/identifiers.ts';
+import { IDENTIFIER_LABELS, identifierText, meetingText } from '../../results/render/view/identifiers.ts';
 import { buildTable } from '../../results/render/view/table.ts';
 import type { Example } from '../../stats/examples/example-types.ts';
 import { formatMs, plural } from '../../stats/units.ts';
@@ -17,6 +17,7 @@ const utcTimeOf = ({ startedAtUnixMs, atMs }: Example): string => new Date(start
 function reasonText({ reason }: Example): string {
   if (reason.kind === 'error') return `${reason.side === 'generator' ? 'generator ' : ''}error ${reason.cause}`;
   if (reason.kind === 'slow') return `slowest ${reason.request}, ${formatMs(reason.durationMs)}`;
+  if (reason.kind === 'quality' && reason.isSilent) return 'silent audio';
   return reason.kind === 'quality' ? `lowest ${reason.media} score, ${reason.score.toFixed(2)}` : 'healthy session';
 }
 
@@ -50,13 +51,14 @@ export function exampleLines(stored: Example, color: boolean): string[] {
     style.bold(`Example ${id}: ${reasonText(example)}`),
     ...fact('Time', utcTimeOf(example)),
     ...fact('Endpoint', `${group} #${endpointIndex} (${type}) on ${node}${region === undefined ? '' : ` in ${region}`}`),
-    ...fact('Meeting', meeting?.name),
+    ...fact('Meeting', meeting && meetingText(meeting)),
     ...identifiers.flatMap(({ kind, value }) => fact(IDENTIFIER_LABELS[kind], value)),
     ...addresses.flatMap(({ role, transport, local, remote }) =>
       fact('Address', `${local ? `${local} -> ` : ''}${remote} (${role}, ${transport})`),
     ),
     ...links.flatMap(({ name, url }) => fact(name, url)),
     ...fact('In the report', (['quality', 'hearing', 'audio', 'picture'] as const).filter((part) => part in example).join(', ')),
+    ...(example.mediaNotes ?? []).flatMap((note) => fact('Note', note)),
     ...fact('Not kept', omittedEvents > 0 ? plural(omittedEvents, 'event') : ''),
     '',
     ...events.flatMap((event) => render({ ...event, group: null })),

@@ -4,7 +4,7 @@
 import type { Trace } from './trace.ts';
 
 /** The identifiers that servers write to their logs, the most useful first. */
-export const IDENTIFIER_KINDS = ['traceId', 'requestId', 'callId', 'h323CallId', 'sessionId', 'iceUsername', 'ssrc'] as const;
+export const IDENTIFIER_KINDS = ['traceId', 'requestId', 'callId', 'h323CallId', 'h323Alias', 'sessionId', 'iceUsername', 'ssrc'] as const;
 export type IdentifierKind = (typeof IDENTIFIER_KINDS)[number];
 
 export interface SessionAddress {
@@ -50,6 +50,8 @@ export interface SessionHistory {
   readonly keepsBodies?: boolean;
   /** The session keeps its latest few sources, and asks them when it becomes an example. */
   addHistory?(source: HistorySource): void;
+  /** Tells which number, URI or room the session asks for. That is the name of its meeting in the server's log. */
+  nameRoom?(name: string): void;
   /** Offers a request or call setup that has just ended as one of the slowest. An ordinary duration costs one comparison. */
   reportDuration?(name: string, durationMs: number): void;
 }

@@ -138,6 +138,7 @@ export class RoomSystem implements CallSignaling<H323CallAdapter>, RegistrationB
     const serverAddress = serverFailover === undefined ? server.first : { ...server.first, host: serverFailover.address };
     const callee = call && this.#renderAndParse(call, (text) => parseCallee(text, configuredServer, serverAddress.host));
     if (callee === null) return null;
+    if (callee.to[0] !== undefined) this.#context.nameRoom?.(callee.to[0].text);
     const address = callee.address ?? (gatekeeper === null ? serverAddress : null);
     const isToServer = address?.host === serverAddress.host && address.port === serverAddress.port;
     const failover = isToServer && gatekeeper === null ? serverFailover : undefined;

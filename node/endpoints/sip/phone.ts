@@ -107,7 +107,9 @@ export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBind
   dial(dueMs: number): SipCallAdapter | null {
     const { call } = this.group.compiled;
     const target = call === null ? null : renderOrReport(call, this.context);
-    return target === null ? null : this.place(target, dueMs);
+    if (target === null) return null;
+    this.context.nameRoom?.(target);
+    return this.place(target, dueMs);
   }
 
   place(target: string, dueMs: number, transferHeaders: readonly HeaderPair[] = []): SipCallAdapter | null {

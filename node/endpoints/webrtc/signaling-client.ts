@@ -177,7 +177,10 @@ export class SignalingClient {
     const sentMs = clock.nowMs();
     const settle = (hasFailed: boolean): void => {
       clock.cancel(timeoutTimer);
-      if (this.#pending.delete(cancel) && !this.#isClosed) series.request(name, hasFailed ? null : clock.nowMs() - sentMs, hasFailed);
+      if (!this.#pending.delete(cancel) || this.#isClosed) return;
+      const durationMs = clock.nowMs() - sentMs;
+      series.request(name, hasFailed ? null : durationMs, hasFailed);
+      if (!hasFailed) this.#init.context.reportDuration?.(name, durationMs);
     };
     const rejectRequest = (error: VisitError): void => {
       settle(true);
@@ -218,6 +221,12 @@ export class SignalingClient {
     );
     const fields = isAnswered ? { ...requestError.fields, stage: 'signaling' as const } : requestError.fields;
     throw new VisitError({ ...requestError, fields, retryAfterMs: retryAfterMs(response.headers) });
+  }
+
+  /** Gives the name to the session's examples, and returns it. */
+  nameRoom(name: string): string {
+    this.#init.context.nameRoom?.(name);
+    return name;
   }
 
   /** Performs an HTTP call from the scenario. Resolves to the captured values. */

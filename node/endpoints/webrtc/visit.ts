@@ -357,7 +357,7 @@ export class Visit implements SignalingHost {
     this.#group.hasAnyJoined = true;
     series.outcomesOf(this.#transportTag).joinFailed.add(false);
     this.#init.context.joined();
-    this.context.reportDuration?.('join', clock.nowMs() - this.#init.dueMs);
+    this.context.reportDuration?.('call setup', clock.nowMs() - this.#init.dueMs);
     this.#init.context.session?.('up');
     const { expectations } = this.#init;
     this.#measureData();

@@ -118,6 +118,7 @@ export class RegistrationManager implements CallRegistration {
     const { series, clock } = this.#group;
     series.registerDuration.record(responseMs);
     series.registerFailed.add(false);
+    this.#context.reportDuration?.('registration', responseMs);
     if (this.#lostAtMs !== null) series.registerRecovery.record(atMs - this.#lostAtMs);
     this.#failures = 0;
     this.#lostAtMs = null;

@@ -6,7 +6,9 @@ import { addressText } from '../../base/host-port.ts';
 import { MessageLog } from '../../base/trace/message-log.ts';
 import type { ExampleWriter, HistorySource, SessionAddress } from '../../base/trace/session-history.ts';
 import type { TraceDirection } from '../../base/trace/trace.ts';
-import { type H323Address, hexOf } from './addresses.ts';
+import { type H323Address, type H323Alias, hexOf } from './addresses.ts';
+import { decodePer } from './codec/per/codec.ts';
+import { RasMessage } from './codec/ras.ts';
 import { traceH245, traceQ931, traceRas } from './trace.ts';
 
 const CONVERTERS = { q931: traceQ931, h245: traceH245, ras: traceRas };
@@ -14,6 +16,15 @@ const CONVERTERS = { q931: traceQ931, h245: traceH245, ras: traceRas };
 const CALL_PACKETS = 14;
 /** Discovery, registration, admission and disengagement. */
 const RAS_MESSAGES = 8;
+
+/** When one of these is the latest message, the gatekeeper has not answered, has refused, or has ended the registration. */
+const REGISTRATION_TROUBLE =
+  /^(?:\w+ (?:gatekeeper|registration)(?:Request|Reject)|received unregistrationRequest|sent unregistrationConfirm)$/;
+
+interface RecordedTerminal {
+  readonly init: { readonly aliases: readonly H323Alias[] };
+  readonly calls: ReadonlySet<unknown>;
+}
 
 export interface H323Path {
   readonly protocol: keyof typeof CONVERTERS;
@@ -34,6 +45,11 @@ export class H323History implements HistorySource {
   dialed: H323Address | null = null;
   #callLog = new MessageLog<H323Path>(CALL_PACKETS, CALL_PACKETS);
   readonly #rasLog = new MessageLog<H323Path>(0, RAS_MESSAGES);
+  readonly #terminal: RecordedTerminal;
+
+  constructor(terminal: RecordedTerminal) {
+    this.#terminal = terminal;
+  }
 
   /** Forgets the previous call. */
   beginCall(): void {
@@ -47,9 +63,19 @@ export class H323History implements HistorySource {
     log.add(atMs, direction, bufferOf(bytes).toString('latin1'), path);
   }
 
+  #isRegistrationFailing(): boolean {
+    const last = this.#rasLog.entries.at(-1);
+    if (last === undefined || last.atMs < (this.#callLog.entries.at(-1)?.atMs ?? 0)) return false;
+    const decoded = decodePer(RasMessage, Buffer.from(last.text, 'latin1'));
+    return decoded.ok && REGISTRATION_TROUBLE.test(`${last.direction} ${Object.keys(decoded.value)[0]}`);
+  }
+
   writeHistory(writer: ExampleWriter): void {
-    if (this.call !== null) writer.identify('h323CallId', hexOf(this.call.callId));
-    if (this.dialed !== null && this.#callLog.messages.length === 0)
+    const { init, calls } = this.#terminal;
+    const isRegistrationFailing = this.#isRegistrationFailing();
+    if (isRegistrationFailing) for (const { text } of init.aliases) writer.identify('h323Alias', text);
+    if (this.call !== null && (calls.size > 0 || !isRegistrationFailing)) writer.identify('h323CallId', hexOf(this.call.callId));
+    if (this.dialed !== null && this.#callLog.entries.length === 0)
       writer.address(sessionAddressOf({ protocol: 'q931', remote: this.dialed }));
     for (const log of [this.#callLog, this.#rasLog])
       log.write(writer, sessionAddressOf, (trace, { direction, text, path }) =>

@@ -2,6 +2,7 @@
 // would not work, because PER packs digits into bits, and the result must remain a valid message.
 
 import { bufferOf } from '../../base/byte-source.ts';
+import { isRemovedH323Field, isSecretH323Field } from '../../base/trace/h323-secrets.ts';
 import { H323UserInformation } from './codec/h225.ts';
 import { MultimediaSystemControlMessage } from './codec/h245.ts';
 import { OpenLogicalChannel } from './codec/h245-channels.ts';
@@ -11,10 +12,6 @@ import { encodeQ931, type Q931Message } from './codec/q931.ts';
 
 type IsSecret = (text: string) => boolean;
 
-/** The fields of H.235, and the undecoded parts that could contain them. */
-const REMOVED_FIELD = /^(tokens|cryptoTokens|integrityCheckValue|encryptionSync|alternateEndpoints|otherVersion|others)$/;
-/** Key presses may be a PIN. A message that was not understood is returned with its tokens. */
-const OVERWRITTEN_FIELD = /^(password|alphanumeric|signalType|keypad|messageNotUnderstood|returnedFunction)$/;
 /** Every string type of H.323 permits it, including dialed digits. */
 const MASK_CHARACTER = '*';
 /** The octet strings that hold another encoded value. */
@@ -31,14 +28,14 @@ function maskBytes(name: string, bytes: Uint8Array, isSecret: IsSecret): Uint8Ar
     const decoded = decodePer(type, bytes);
     return decoded.ok ? maskedPer(type, decoded.value, isSecret) : undefined;
   }
-  if (OVERWRITTEN_FIELD.test(name)) return Buffer.alloc(bytes.length, MASK_CHARACTER);
+  if (isSecretH323Field(name)) return Buffer.alloc(bytes.length, MASK_CHARACTER);
   // Without its zeros, a BMPString reads as text.
   return isSecret(bufferOf(bytes).toString().replaceAll('\0', '')) ? undefined : bytes;
 }
 
 function maskValue(name: string, value: unknown, isSecret: IsSecret): unknown {
-  if (REMOVED_FIELD.test(name)) return undefined;
-  if (typeof value === 'string') return OVERWRITTEN_FIELD.test(name) || isSecret(value) ? MASK_CHARACTER.repeat(value.length) : value;
+  if (isRemovedH323Field(name)) return undefined;
+  if (typeof value === 'string') return isSecretH323Field(name) || isSecret(value) ? MASK_CHARACTER.repeat(value.length) : value;
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Uint8Array) return maskBytes(name, value, isSecret);
   if (Array.isArray(value)) return value.map((item) => maskValue(name, item, isSecret)).filter((item) => item !== undefined);

@@ -47,7 +47,7 @@ export class StackTerminal implements H323Terminal, TerminalContext, TpktConnect
     this.endpointType = endpointType;
     this.#rasComponents = rasComponents;
     if (init.session?.addHistory !== undefined) {
-      this.history = new H323History();
+      this.history = new H323History(this);
       init.session.addHistory(this.history);
     }
     this.#callReference = Math.floor(core.init.random() * CALL_REFERENCE_MAX);

@@ -112,6 +112,13 @@ export class Hearing {
     };
   }
 
+  /** Whether any member hears another badly, or nothing proves that this listener heard the others. */
+  isDoubtful(isListening: boolean): boolean {
+    const heard = this.grid()?.heard.flat();
+    if (heard === undefined) return false;
+    return (isListening && this.#marks.size === 0) || heard.some((fraction) => fraction !== null && 100 * fraction < POOR_PERCENT_BELOW);
+  }
+
   #percentOf(speaker: MemberId): number | undefined {
     const marks = this.#marks.get(speaker);
     return marks && Math.floor((100 * marks.heard) / marks.total);

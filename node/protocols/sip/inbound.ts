@@ -9,6 +9,7 @@ import { parseUri } from './codec/uri.ts';
 import { isMisrouted, responseTarget } from './codec/via.ts';
 import { writeResponse } from './codec/write.ts';
 import type { SipCore, StackAgent } from './core.ts';
+import { wireTextOf } from './history.ts';
 import { SUPPORTED_SIP_METHODS } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';
 import type { SipPath } from './path.ts';
@@ -26,15 +27,34 @@ const capabilities: ServerCapabilities = {
 
 const notifyCapabilities: ServerCapabilities = { ...capabilities, contentTypes: [SIPFRAG_TYPE] };
 
+const BRANCH_OR_TAG = /;[ \t]*(?:branch|tag)=([\w.-]+)/gi;
+
+/** Adds a message to the example of the transaction or call that it names, which would otherwise seem to have no answer. */
+function recordDiscarded(core: SipCore, text: string, reason: string, path: SipPath): void {
+  for (const [, id = ''] of text.matchAll(BRANCH_OR_TAG)) {
+    const recorder = core.clients.recorderOf(id) ?? core.calls.get(id)?.identity?.history?.call;
+    if (recorder !== undefined) return recorder.discarded(text, reason, path, core.clock.nowMs());
+  }
+}
+
+function discardResponse(core: SipCore, response: SipMessage, reason: string, path: SipPath): void {
+  core.count('stray-response', 1);
+  recordDiscarded(core, wireTextOf(response), reason, path);
+}
+
 export function handleMalformedMessage(core: SipCore, failure: SipParseFailure, path: SipPath): void {
   core.count(`malformed-${failure.kind}`, 1);
-  const { partial, responseStatus } = failure;
+  const { kind, detail, text = '', partial, responseStatus } = failure;
+  // A shortened excerpt may end within a secret, and the example shows the whole message anyway.
+  const problem = detail.includes('..."') ? kind : `${kind}: ${detail}`;
+  recordDiscarded(core, text, `it is malformed (${problem})`, path);
   if (partial !== null && responseStatus !== null && partial.method !== 'ACK') respondStatelessly(core, partial, path, responseStatus);
 }
 
 export function dispatchSipMessage(core: SipCore, message: SipMessage, path: SipPath, atMs: number): void {
   if (message.kind === 'response') {
-    if (isMisrouted(message) || !core.clients.receive(message, atMs)) core.count('stray-response', 1);
+    if (isMisrouted(message)) discardResponse(core, message, 'it has more than one Via', path);
+    else if (!core.clients.receive(message, atMs)) discardResponse(core, message, 'its Via branch and CSeq match no open request', path);
     return;
   }
   if (core.servers.absorb(message, atMs)) return;

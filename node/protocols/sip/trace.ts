@@ -13,8 +13,8 @@ const peerText = ({ transport, remote }: Peer): string => `${transport}://${uriH
 export function traceSipText(trace: Trace, direction: TraceDirection, message: string | Uint8Array, peer?: Peer): void {
   const text = typeof message === 'string' ? message : new TextDecoder().decode(message);
   if (text.trim() === '' || (direction === 'sent' && text.startsWith('\0'))) return;
-  const [head = '', ...body] = text.split('\r\n\r\n');
-  const [summary = '', ...lines] = head.split(/\r\n(?![ \t])/);
+  const [head = '', ...body] = text.split(/\r?\n\r?\n/);
+  const [summary = '', ...lines] = head.split(/\r?\n(?![ \t])/);
   const headers = lines.map((line): TraceHeader => {
     const [name = '', ...value] = line.split(':');
     return [name.trim(), value.join(':').trim()];

@@ -2,6 +2,7 @@
 // identifiers that the server knows. A full history keeps its start and its end.
 
 import type { Clock } from '../../base/clock.ts';
+import { BoundedLog } from '../../base/trace/bounded-log.ts';
 import type { ExampleWriter, HistorySource, IdentifierKind, SessionAddress } from '../../base/trace/session-history.ts';
 import type { TraceDirection, TraceEvent } from '../../base/trace/trace.ts';
 import { identifyExchange } from '../http/request-history.ts';
@@ -16,11 +17,10 @@ const DESCRIPTION_BYTES_MAX = 8_192;
 
 export class WebrtcHistory implements HistorySource {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  readonly #events: { readonly atMs: number; readonly event: TraceEvent | (() => TraceEvent) }[] = [];
+  readonly #events = new BoundedLog<{ readonly atMs: number; readonly event: TraceEvent | (() => TraceEvent) }>(FIRST_EVENTS, LAST_EVENTS);
   readonly #identifiers = new Map<string, IdentifierKind>();
   readonly #addresses: SessionAddress[] = [];
   #descriptionCount = 0;
-  #omittedCount = 0;
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -28,9 +28,7 @@ export class WebrtcHistory implements HistorySource {
 
   /** A function is called only if the session becomes an example. */
   add(event: TraceEvent | (() => TraceEvent)): void {
-    if (this.#events.push({ atMs: this.#clock.nowMs(), event }) <= FIRST_EVENTS + LAST_EVENTS) return;
-    this.#events.splice(FIRST_EVENTS, 1);
-    this.#omittedCount++;
+    this.#events.push({ atMs: this.#clock.nowMs(), event });
   }
 
   addDescription(direction: TraceDirection, sdp: string): void {
@@ -51,10 +49,10 @@ export class WebrtcHistory implements HistorySource {
   writeHistory(writer: ExampleWriter): void {
     for (const [value, kind] of this.#identifiers) writer.identify(kind, value);
     for (const address of this.#addresses) writer.address(address);
-    const events = this.#events.map(({ atMs, event }) => ({ atMs, event: typeof event === 'function' ? event() : event }));
+    const events = this.#events.entries.map(({ atMs, event }) => ({ atMs, event: typeof event === 'function' ? event() : event }));
     for (const { atMs, event } of events) writer.traceAt(atMs)(event);
     const [upgrade, response] = events.flatMap(({ event }) => (event.kind === 'message' && event.headers ? [event.headers] : []));
     if (upgrade !== undefined && response !== undefined) identifyExchange(writer, [...upgrade, ...response]);
-    writer.omit(this.#omittedCount);
+    writer.omit(this.#events.omittedCount);
   }
 }

@@ -132,6 +132,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   #earlierSources: HistorySource[] | null = null;
   #requestCount = 0;
   #hasPoorScore = false;
+  #room: string | undefined;
   #isJoined = false;
   #hasFailed = false;
   #hasEnded = false;
@@ -233,7 +234,11 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   get secrets(): SessionSecrets[] {
     return [this.#secrets ?? [], this.#scope.user?.secrets ?? []].flat();
   }
+  get meetingName(): string | undefined {
+    return this.#room ?? this.#values?.['meeting.id'] ?? this.#values?.['meeting.room'];
+  }
   get isHealthy(): boolean {
+    if (this.mediaHistory?.isDoubtful) return false;
     return this.#isJoined && !this.#hasFailed && !this.#hasPoorScore && !this.#abandoned?.length;
   }
   get fail(): EndpointContext['fail'] {
@@ -360,6 +365,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   #offerScore(media: ScoredMedia, score: number): void {
     this.#hasPoorScore ||= score < HEALTHY_SCORE_MIN;
     this.#scope.group.sampler?.offerScore(this, media, score);
+  }
+
+  nameRoom(name: string): void {
+    if (this.planned.meetingIndex >= 0) this.#room = name;
   }
 
   attendMeeting(call: MeetingCall): MeetingMember | null {

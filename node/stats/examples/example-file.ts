@@ -104,6 +104,7 @@ const example = objectOf(
     hearing: objectOf({ participants: listOf(text), heard: listOf(listOf(nullOr(numberShape))) }),
     audio: objectOf({ atMs: time, mediaType: oneOf('audio/wav', 'audio/ogg'), base64 }),
     picture: objectOf({ atMs: time, mediaType: oneOf('image/png', 'image/jpeg'), base64 }),
+    mediaNotes: listOf(text),
     links: listOf(objectOf({ name: text, url: matching(/^https?:\/\//i) })),
   },
 );

@@ -40,7 +40,7 @@ const isWithinLimit = (example: Example): boolean =>
 export function subjectOf(reason: ExampleReason): string {
   if (reason.kind === 'error') return `error ${reason.side} ${reason.cause}`;
   if (reason.kind === 'slow') return `slow ${reason.request}`;
-  return reason.kind === 'quality' ? `quality ${reason.media}` : reason.kind;
+  return reason.kind === 'quality' ? `quality ${reason.isSilent ? 'silence' : reason.media}` : reason.kind;
 }
 
 /** Lower is better. Of errors, the earliest are kept, so a run in which everything fails soon stops sending any. */

@@ -15,7 +15,13 @@ export type ExampleReason =
       readonly isTraced?: true;
     }
   | { readonly kind: 'slow'; readonly request: string; readonly durationMs: number }
-  | { readonly kind: 'quality'; readonly media: 'audio' | 'video'; readonly score: number }
+  | {
+      readonly kind: 'quality';
+      readonly media: 'audio' | 'video';
+      readonly score: number;
+      /** The session was kept because its packets carried only silence, which does not lower a score. */
+      readonly isSilent?: true;
+    }
   | { readonly kind: 'healthy'; readonly hasSampledVideo?: true };
 
 export interface ExampleMessage extends Omit<TraceMessage, 'body' | 'maskedWire'> {
@@ -75,6 +81,8 @@ export interface Example {
   readonly hearing?: HearingGrid;
   readonly audio?: ExampleMedia;
   readonly picture?: ExampleMedia;
+  /** Sentences that explain the requested audio and picture, or why they are missing. */
+  readonly mediaNotes?: readonly string[];
   /** From the scenario's URL templates. Only http and https URLs occur. */
   readonly links?: readonly { readonly name: string; readonly url: string }[];
 }

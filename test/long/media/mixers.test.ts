@@ -5,7 +5,11 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
+import { readWav } from '../../../node/protocols/media/codec/wav.ts';
+import { sampleLevel } from '../../../node/protocols/media/marks/level.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { exampleFilesIn, readExampleFiles } from '../../../node/runtime/examples/read-examples.ts';
+import type { Example } from '../../../node/stats/examples/example-types.ts';
 import { SPEAKERS_STREAM } from '../../../node/stats/metrics/meeting-metrics.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
 import { type MixerLab, startMixerLab } from '../../../tools/lab/mixers/lab.ts';
@@ -40,6 +44,23 @@ function targetScenario({ url, wsUrl, sipPort, h323Port }: Target): object {
 
 const speakersRowsOf = ({ delivery = [] }: Summary) => delivery.filter(({ stream }) => stream === SPEAKERS_STREAM);
 
+/** Returns null without a clip. */
+function hasSound(example: Example | undefined): boolean | null {
+  const wav = readWav(Buffer.from(example?.audio?.base64 ?? '', 'base64'));
+  return wav.ok ? sampleLevel(wav.samples, wav.samples.length) !== 'silent' : null;
+}
+
+function expectMutedRoomSystem(examples: readonly Example[], index: number): void {
+  const { hearing } =
+    examples.find(({ group, meeting, reason }) => group === 'phones' && meeting?.index === index && reason.kind === 'error') ?? {};
+  expect(hearing?.participants).toEqual(['phones', 'softphones', 'rooms'].map((group) => `${group}-${index}`));
+  expect(hearing?.heard.map((row) => row.map((fraction) => fraction && Math.ceil(fraction)))).toEqual([
+    [null, 1, 0],
+    [1, null, 0],
+    [1, 1, null],
+  ]);
+}
+
 describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWARM_TIMEOUT_MS }, () => {
   let harness: SwarmHarness;
   let lab: MixerLab;
@@ -51,7 +72,7 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
 
   async function run(scenario: object) {
     const folder = mkdtempSync(join(harness.folder, 'run-'));
-    writeFileSync(`${folder}.yaml`, JSON.stringify(scenario));
+    writeFileSync(`${folder}.yaml`, JSON.stringify({ ...scenario, examples: { audio: true } }));
     const { code, out, err } = await harness.run(
       'run',
       `${folder}.yaml`,
@@ -64,14 +85,17 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
       '--json',
     );
     expect(out(), err()).toContain('"verdict"');
-    return { code, json: out(), summary: JSON.parse(out()) as Summary };
+    const { examples } = readExampleFiles(exampleFilesIn(join(folder, 'latest')));
+    return { code, examples, json: out(), summary: JSON.parse(out()) as Summary };
   }
 
   async function expectAllHeard(scenario: object): Promise<void> {
-    const { code, json, summary } = await run(scenario);
+    const { code, json, summary, examples } = await run(scenario);
     expect(summary.errors.causes).toEqual([]);
     expectPassed(code, json);
     expect(speakersRowsOf(summary).map(({ delivered }) => delivered)).toEqual(summary.load.groups.map(({ livesDue }) => livesDue));
+    const audible = examples.filter((example) => example.quality?.length && hasSound(example));
+    expect(new Set(audible.map(({ group }) => group)).size).toBe(summary.load.groups.length);
   }
 
   describe('pass', () => {
@@ -88,7 +112,7 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
       const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
       // Marks that leave late prove nothing, so the largest run needs spare ones on a slow machine.
       const talkSeconds = name === 'ConfBridge' ? 32 : undefined;
-      const { code, json, summary } = await run(await lab.scenario(states, harness.folder, talkSeconds));
+      const { code, json, summary, examples } = await run(await lab.scenario(states, harness.folder, talkSeconds));
       // Every meeting has one phone, and every state affects what that phone hears.
       const errors = summary.errors.causes.filter(({ group }) => group === 'phones');
       const explanation = JSON.stringify([summary.errors.causes, speakersRowsOf(summary)], null, 1);
@@ -98,6 +122,16 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
       }
       expect(speakersRowsOf(summary).find(({ group }) => group === 'phones')?.delivered, explanation).toBe(0);
       expect(code).toBe(exitCodeFor(json, EXIT.thresholdFailed, ['stream-lost']));
+      for (const { meeting } of examples) expect(meeting?.name).toMatch(/2\d{3}(@127.0.0.1)?$/);
+      if (name === 'ConfBridge')
+        expectMutedRoomSystem(
+          examples,
+          statesByMeeting(states).findIndex(({ h323Mode }) => h323Mode === 'muted'),
+        );
+      if (name === 'AudioBridge')
+        expect(hasSound(examples.find(({ reason, audio }) => reason.kind === 'error' && reason.cause === 'audio-silent' && audio))).toBe(
+          false,
+        );
     });
   });
 });

@@ -98,6 +98,7 @@ it.skipIf(need.isMissing)(need.title('a healthy example shows the picture that i
   const input = Buffer.from(example?.picture?.base64 ?? '', 'base64');
   const thumbnail = execFileSync('ffmpeg', '-v error -f mjpeg -i - -s 64x36 -pix_fmt gray -f rawvideo -'.split(' '), { input });
   expect([thumbnail.length, contentOf({ thumbnails: [thumbnail], errors: 0 }, 1)]).toEqual([64 * 36, 'gray']);
+  expect(example?.mediaNotes).toEqual([expect.stringContaining('without a video file')]);
   expect(example?.quality?.[0]).toMatchObject({ media: 'video', lossFraction: 0 });
 });
 

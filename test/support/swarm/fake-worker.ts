@@ -109,6 +109,8 @@ export async function startFakeWorker(
     workerIndex: 0,
   });
   await vi.advanceTimersByTimeAsync(0);
+  // A worker that records audio first loads its decoders.
+  while (sent.length === 0) await vi.advanceTimersByTimeAsync(0);
   if (sent[0]?.type !== 'ready') throw new Error(JSON.stringify(sent));
   return {
     sent,

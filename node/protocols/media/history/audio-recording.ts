@@ -41,6 +41,9 @@ const NO_LISTENER: AudioListener = { decodes: () => false, onSound() {}, onMark(
 let opusDecoder: OpusStreamDecoder | null | undefined;
 
 export class AudioRecording {
+  hasSound = false;
+  /** A received codec that cannot be recorded. */
+  unsupportedCodec: string | undefined;
   readonly #chunks: Chunk[] = [];
   #streamCount = 0;
 
@@ -48,8 +51,14 @@ export class AudioRecording {
   wrap(listener: AudioListener = NO_LISTENER): AudioListener {
     return {
       ...(listener.decodeBatch && { decodeBatch: listener.decodeBatch }),
-      decodes: (codec) => listener.decodes(codec),
-      onSound: (atMs) => listener.onSound(atMs),
+      decodes: (codec) => {
+        if (!CODECS.includes(codec as MarkCodec)) this.unsupportedCodec = codec;
+        return listener.decodes(codec);
+      },
+      onSound: (atMs) => {
+        this.hasSound = true;
+        listener.onSound(atMs);
+      },
       onMark: (mark) => listener.onMark(mark),
       onUndecodable: () => listener.onUndecodable?.(),
       record: (codec) => this.#record(codec),

@@ -4,6 +4,7 @@
 import type { EndpointContext } from '../../../api/endpoint.ts';
 import type { IntervalQuality, QualityPoint } from '../../../base/trace/session-history.ts';
 import type { Example, ExampleMedia, HearingGrid } from '../../../stats/examples/example-types.ts';
+import type { PictureContent } from '../../../stats/metrics/picture-metrics.ts';
 import type { AudioListener } from '../marks/audio-tap.ts';
 import { type AudioClip, AudioRecording, renderClip } from './audio-recording.ts';
 import { QualityTimeline, rankOf } from './quality-timeline.ts';
@@ -36,15 +37,23 @@ export interface Picture {
   readonly atMs: number;
   readonly jpeg: Buffer;
   readonly isFaulty: boolean;
+  readonly content: PictureContent;
 }
+
+const PICTURE_NOTES: Partial<Record<PictureContent, string>> = {
+  gray: 'The sampled video was plain gray, which is what endpoints without a video file send. For motion, give the senders "file: builtin".',
+  black: 'The sampled video was black.',
+  still: 'The sampled video did not move.',
+  undecodable: 'Most frames of the sampled video could not be decoded.',
+};
 
 export class MediaHistory {
   /** Set by the session's latest call in a verified meeting. */
-  hearing: { grid(): HearingGrid | undefined } | undefined;
+  hearing: { grid(): HearingGrid | undefined; isDoubtful(isListening: boolean): boolean } | undefined;
   readonly recording: AudioRecording | undefined;
   readonly #init: MediaHistoryInit;
   readonly #timelines: { [M in Medium]?: QualityTimeline } = {};
-  #worstAudio: { readonly rank: number; readonly clip: AudioClip } | undefined;
+  #worstAudio: { readonly rank: number; readonly score: IntervalQuality['score']; readonly clip: AudioClip } | undefined;
   #picture: Picture | undefined;
 
   constructor(init: MediaHistoryInit) {
@@ -59,7 +68,7 @@ export class MediaHistory {
     const rank = rankOf(interval);
     if (media !== 'audio' || rank >= (this.#worstAudio?.rank ?? Number.POSITIVE_INFINITY)) return;
     const clip = this.recentAudio();
-    if (clip) this.#worstAudio = { rank, clip };
+    if (clip) this.#worstAudio = { rank, score: interval.score, clip };
   }
 
   recentAudio(): AudioClip | null {
@@ -80,8 +89,32 @@ export class MediaHistory {
     return this.#picture !== undefined;
   }
 
+  /** The lowest score of a recorded session that received packets for a whole interval, but never any sound. */
+  get scoreOfSilence(): number | undefined {
+    return this.recording?.hasSound === false && this.#worstAudio?.score ? this.#worstAudio.score : undefined;
+  }
+
+  /** Whether the session must not stand for a healthy one, even without an error and with good scores. */
+  get isDoubtful(): boolean {
+    return this.scoreOfSilence !== undefined || this.hearing?.isDoubtful(this.#timelines.audio !== undefined) === true;
+  }
+
+  #audioNote(hasClip: boolean): string | undefined {
+    const { hasSound, unsupportedCodec } = this.recording ?? {};
+    if (hasClip) return hasSound ? undefined : 'All audio packets that this session received carried silence.';
+    return unsupportedCodec && `There is no audio clip, because ${unsupportedCodec} cannot be decoded. Clips need G.711, G.722 or Opus.`;
+  }
+
+  #pictureNote(): string | undefined {
+    if (this.#picture !== undefined) return PICTURE_NOTES[this.#picture.content];
+    const isMissing = this.#init.pictures && this.#timelines.video !== undefined;
+    return isMissing
+      ? 'There is no picture, because no video of this session was decoded. Only a sample is, and only with ffmpeg.'
+      : undefined;
+  }
+
   /** Returns the fields of an example, with times relative to the clock time `startMs`. */
-  describe(startMs: number, preferredClip?: AudioClip | null): Pick<Example, 'quality' | 'hearing' | 'audio' | 'picture'> {
+  describe(startMs: number, preferredClip?: AudioClip | null): Pick<Example, 'quality' | 'hearing' | 'audio' | 'picture' | 'mediaNotes'> {
     const relative = (atMs: number): number => Math.round(atMs - startMs);
     const fileOf = (mediaType: ExampleMedia['mediaType'], bytes: Buffer, atMs: number): ExampleMedia => ({
       atMs: relative(atMs),
@@ -94,7 +127,9 @@ export class MediaHistory {
     const hearing = this.hearing?.grid();
     const clip = preferredClip ?? this.#worstAudio?.clip ?? this.recentAudio();
     const wav = clip && renderClip(clip);
+    const mediaNotes = [this.#pictureNote(), this.#audioNote(clip !== null)].filter((note) => note !== undefined);
     return {
+      ...(mediaNotes.length > 0 && { mediaNotes }),
       ...(quality.length > 0 && { quality: quality.sort((one, other) => one.atMs - other.atMs) }),
       ...(hearing && { hearing }),
       ...(wav && { audio: fileOf('audio/wav', wav, clip.startMs) }),

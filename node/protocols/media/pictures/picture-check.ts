@@ -109,19 +109,20 @@ export class PictureCheck {
       this.#idleUntilMs = nowMs() + PAUSE_MS.long;
       return;
     }
-    this.#report(contentOf(result, frames.length));
+    const content = contentOf(result, frames.length);
+    this.#report(content);
     const pauseMs = required || this.isFaulty ? PAUSE_MS.short : PAUSE_MS.long;
     this.#idleUntilMs = nowMs() + (this.#isSuspect() ? 0 : pauseMs);
-    if (result.thumbnails.length > 0 && !this.#isSuspect()) await this.#keepPicture(frames, recordedMs);
+    if (result.thumbnails.length > 0 && !this.#isSuspect()) await this.#keepPicture(frames, content, recordedMs);
   }
 
-  async #keepPicture(frames: readonly Uint8Array[], atMs: number): Promise<void> {
+  async #keepPicture(frames: readonly Uint8Array[], content: PictureContent, atMs: number): Promise<void> {
     const { codec, queue, viewer } = this.#init;
     const { isFaulty } = this;
     const history = mediaHistoryOf(viewer);
     if (!history?.wantsPicture(isFaulty)) return;
     const jpeg = await queue.enqueue(() => extractJpeg(codec, frames, this.#closing.signal));
-    if (jpeg !== null) history.addPicture({ atMs, jpeg, isFaulty });
+    if (jpeg !== null) history.addPicture({ atMs, jpeg, isFaulty, content });
   }
 
   #report(content: PictureContent): void {

@@ -17,6 +17,7 @@ const CONTENT_LENGTH_MAX = 2 ** 31 - 1;
 export type SipHeadProblem = Pick<SipParseFailure, 'kind' | 'detail' | 'responseStatus'>;
 
 export interface SipHead {
+  readonly text: string;
   /** Empty for a response. */
   method: string;
   uri: string;
@@ -54,6 +55,7 @@ const noFields = new IndexedFields('', [], false);
 /** `text` runs from the start line to just before the empty line. For garbage, only the problem is set. */
 export function readSipHead(text: string): SipHead {
   const head: SipHead = {
+    text,
     method: '',
     uri: '',
     status: 0,

@@ -77,6 +77,8 @@ export interface SipParseFailure {
     | 'content-length'
     | 'too-large';
   readonly detail: string;
+  /** The message as it arrived. It is absent if its headers exceed the limit. */
+  readonly text?: string;
   readonly responseStatus: 400 | 413 | 416 | 505 | null;
   /** The parts that could be parsed, for addressing the response. Null if they are insufficient. */
   readonly partial: SipRequest | null;

@@ -55,7 +55,7 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
 
 /** Parses the mandatory fields and builds the message or the failure. */
 export function finishMessage(head: SipHead, body: Uint8Array): SipParseResult {
-  if (head.problem?.kind === 'garbage') return { ok: false, failure: { ...head.problem, partial: null } };
+  if (head.problem?.kind === 'garbage') return { ok: false, failure: { ...head.problem, text: head.text, partial: null } };
   checkMandatoryFields(head);
   const message = head.status === 0 ? new ParsedRequest(head, body) : new ParsedResponse(head, body);
   const via = head.via === null ? null : readVia(head, head.via);
@@ -66,7 +66,8 @@ export function finishMessage(head: SipHead, body: Uint8Array): SipParseResult {
   const { problem } = head;
   if (problem === null) return { ok: true, message };
   const partial = message.kind === 'request' && via !== null ? message : null;
-  return { ok: false, failure: { ...problem, responseStatus: partial === null ? null : problem.responseStatus, partial } };
+  const text = `${head.text}\r\n\r\n${message.bodyText}`;
+  return { ok: false, failure: { ...problem, text, responseStatus: partial === null ? null : problem.responseStatus, partial } };
 }
 
 function readVia(head: SipHead, value: string): Via | null {

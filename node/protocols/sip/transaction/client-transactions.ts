@@ -157,6 +157,10 @@ export class ClientTransactions {
     return transaction;
   }
 
+  recorderOf(branch: string): SipRecorder | undefined {
+    return this.#byKey.get(branch)?.recorder;
+  }
+
   /** Returns false if no transaction matches. */
   receive(response: SipResponse, atMs: number): boolean {
     const transaction = this.#byKey.get(keyOf(response.branch, response.cseqMethod));

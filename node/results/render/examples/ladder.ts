@@ -1,6 +1,7 @@
 // Draws the messages of a session as a ladder diagram, with one lifeline for the endpoint and one for each peer. A message
 // expands to its full text.
 
+import { hostOf } from '../../../base/host-port.ts';
 import type { Example } from '../../../stats/examples/example-types.ts';
 import { formatMs } from '../../../stats/units.ts';
 import { element, percent, type ViewElement } from './element.ts';
@@ -14,10 +15,17 @@ function peerOf({ peer, summary }: TimedMessage): string | undefined {
   return /^(?:\w+ )?(?:http|ws)s?:\/\/([^/?\s]+)/.exec(peer ?? summary)?.[1] ?? peer;
 }
 
-function labelOf({ protocol, summary, body = '' }: TimedMessage): string {
+/** Returns why an H.323 call was released, or a RAS request rejected. */
+function h323ReasonOf(fields: unknown): string | undefined {
+  const { cause, rejectReason } = (fields ?? {}) as { cause?: { value?: number }; rejectReason?: object };
+  return cause?.value === undefined ? Object.keys(rejectReason ?? {})[0] : `cause ${cause.value}`;
+}
+
+function labelOf({ protocol, summary, fields, body = '', retransmission }: TimedMessage): string {
   const name = protocol === 'sip' ? summary.replace(/^SIP\/2\.0 | \S+ SIP\/2\.0$/, '') : summary.replace(/ \w+:\/\/[^/\s]+/, ' ');
   const prefix = protocol === 'h245' ? 'H.245 ' : protocol === 'ras' ? 'RAS ' : '';
-  return `${prefix}${name}${body.startsWith('v=0') ? ' (SDP)' : ''}`;
+  const detail = body.startsWith('v=0') ? 'SDP' : h323ReasonOf(fields);
+  return `${prefix}${name}${detail === undefined ? '' : ` (${detail})`}${retransmission ? ', retransmitted' : ''}`;
 }
 
 /** A message that names no peer, such as a WebSocket frame, continues the conversation of its protocol. */
@@ -26,7 +34,10 @@ function peersByMessage(messages: readonly TimedMessage[], defaultPeer: string):
   const peers = new Map<TimedMessage, string>();
   let previous = messages.map(peerOf).find(Boolean) ?? defaultPeer;
   for (const message of messages) {
-    previous = peerOf(message) ?? latest.get(message.protocol) ?? previous;
+    // A separate H.245 connection shares the lifeline of its call, which leaves room for the labels.
+    const callPeer = latest.get('q931') ?? '';
+    const isWithCall = message.protocol === 'h245' && hostOf(message.peer ?? callPeer) === hostOf(callPeer);
+    previous = isWithCall ? callPeer : (peerOf(message) ?? latest.get(message.protocol) ?? previous);
     latest.set(message.protocol, previous);
     peers.set(message, previous);
   }
@@ -45,7 +56,10 @@ export function ladder({ events, addresses }: Example): ViewElement {
     const previous = events[index - 1];
     const arrow = element(
       'span',
-      { class: `ex-arrow ex-${event.direction} ${toneOf(event)}`, style: `width:${percent(lane / lanes.length)}` },
+      {
+        class: `ex-arrow ex-${event.direction} ${event.retransmission ? 'ex-warn' : toneOf(event)}`,
+        style: `width:${percent(lane / lanes.length)}`,
+      },
       element('span', 'ex-spoken', `${event.direction} `),
       element('span', 'ex-clip', labelOf(event)),
     );

@@ -77,13 +77,14 @@ export function hearingGrid({ participants, heard, isPartial }: HearingGrid): Vi
 
 const dataUrl = ({ mediaType, base64 }: ExampleMedia): string => `data:${mediaType};base64,${base64}`;
 
-export const recordings = ({ audio, picture }: Example): ViewContent => [
+export const recordings = ({ audio, picture, mediaNotes = [] }: Example): ViewContent => [
   audio && [
     element('h4', '', `Received audio, at ${formatClock(audio.atMs)}`),
-    element('audio', { controls: true, preload: 'none', 'aria-label': 'Received audio', src: dataUrl(audio) }),
+    element('audio', { controls: true, preload: 'metadata', 'aria-label': 'Received audio', src: dataUrl(audio) }),
   ],
   picture && [
     element('h4', '', `Received picture, at ${formatClock(picture.atMs)}`),
     element('img', { alt: 'A picture from the received video', src: dataUrl(picture) }),
   ],
+  mediaNotes.map((note) => remark(note)),
 ];

@@ -6,7 +6,7 @@ import { harOf, hasRequests } from '../../../stats/examples/har.ts';
 import { hasSignaling, pcapOf } from '../../../stats/examples/pcap.ts';
 import { formatCount, plural } from '../../../stats/units.ts';
 import { displayText } from '../view/display-text.ts';
-import { IDENTIFIER_LABELS } from '../view/identifiers.ts';
+import { IDENTIFIER_LABELS, meetingText } from '../view/identifiers.ts';
 import { element, remark, type ViewContent, type ViewElement } from './element.ts';
 import { ladder } from './ladder.ts';
 import { hearingGrid, qualityCharts, recordings } from './media.ts';
@@ -45,7 +45,7 @@ function facts(example: Example): ViewElement {
     identifierFacts,
     fact('Time (UTC)', copyable(utcTime(startedAtUnixMs + atMs)), ` ${(atMs / 1000).toFixed(3)} s into the session`),
     fact('Endpoint', `${group} #${endpointIndex} (${type}) on ${node}`, region && ` in ${region}`),
-    meeting && fact('Meeting', meeting.name),
+    meeting && fact('Meeting', meetingText(meeting)),
     addresses.map(({ role, transport, local, remote }) =>
       fact(ADDRESS_LABELS[role], local && [copyable(local), ' → '], copyable(remote), ` ${transport}`),
     ),

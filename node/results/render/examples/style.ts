@@ -69,7 +69,7 @@ button.ex-link:hover { text-decoration-style: solid; }
   position: relative; display: block; padding: 0 12px 7px; font-weight: 600;
   background: linear-gradient(currentColor 0 0) left 4px bottom 4px / calc(100% - 8px) 2px no-repeat, var(--head) / 11px 10px no-repeat;
 }
-.ex-arrow .ex-clip { width: fit-content; max-width: 100%; margin: auto; padding: 0 4px; background: var(--card); }
+.ex-arrow .ex-clip { max-height: 3lh; white-space: normal; width: fit-content; max-width: 100%; margin: auto; padding: 0 4px; background: var(--card); }
 .ex-sent { --head: conic-gradient(from 245deg at right, currentColor 50deg, transparent 0) right bottom; }
 .ex-received { --head: conic-gradient(from 65deg at left, currentColor 50deg, transparent 0) left bottom; }
 .ex-waterfall .ex-row { grid-template-columns: 9ch minmax(0, 4fr) 6ch 8ch 8ch minmax(0, 5fr); }

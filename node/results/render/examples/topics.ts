@@ -17,6 +17,8 @@ export interface ExampleTopic {
 }
 
 const NAMES_SHOWN = 5;
+/** Below that of every score, so that the lowest score of a table leads to its own call. */
+const SILENCE_SEVERITY = -6;
 const KIND_ORDER = ['error', 'quality', 'slow', 'healthy'];
 
 /** A higher severity is worse. It is comparable only within one kind. */
@@ -27,6 +29,7 @@ export function describeReason(reason: ExampleReason): { title: string; detail: 
     case 'slow':
       return { title: reason.request, detail: formatMs(reason.durationMs), severity: reason.durationMs };
     case 'quality':
+      if (reason.isSilent) return { title: 'silent audio', detail: 'packets arrived, but no sound', severity: SILENCE_SEVERITY };
       return { title: `${reason.media} quality`, detail: `score ${reason.score.toFixed(2)}`, severity: -reason.score };
     default:
       return { title: 'healthy session', detail: 'no errors', severity: 0 };

@@ -14,8 +14,9 @@ export function conversationTable({ conversation, errors }: Pick<Summary, 'conve
     (field: Exclude<keyof Row, 'group'>, format: (value: number) => string, ...causes: MeetingCause[]) =>
     (row: Row): TableCell => {
       const value = row[field];
-      const isBad = causes.some((cause) => errors.causes.some((error) => error.cause === cause && error.group === row.group));
-      return { text: value === null ? EMPTY_CELL : format(value), tone: isBad ? 'bad' : undefined };
+      const cause = causes.find((each) => errors.causes.some((error) => error.cause === each && error.group === row.group));
+      const text = value === null ? EMPTY_CELL : format(value);
+      return cause === undefined ? { text } : { text, tone: 'bad', examples: { kind: 'error', cause, group: row.group } };
     };
   const verifiedCell = ({ verified, listeners }: Row): TableCell => ({
     text: `${formatCount(verified)} of ${formatCount(listeners)}`,

@@ -3,18 +3,20 @@
 import { formatCount, formatPercent } from '../../../stats/units.ts';
 import type { StreamDelivery } from '../../schemas/summary-types.ts';
 import { deliveredRatio, isStreamDegraded, isStreamLost, streamCount } from '../../verdict/delivery.ts';
-import { buildTable, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
+import { buildTable, EMPTY_CELL, failureCountCell, type TableCell, type TableSection } from './table.ts';
+
+/** The streams whose loss lowers a score. */
+const SCORED_MEDIA = new Map(Object.entries({ 'audio-in': 'audio', 'video-in': 'video', pictures: 'video' }));
 
 function deliveredCell(row: StreamDelivery): TableCell {
   const ratio = deliveredRatio(row);
+  const media = SCORED_MEDIA.get(row.stream);
   return {
     text: ratio === null ? EMPTY_CELL : formatPercent(ratio),
     tone: isStreamLost(row) ? 'bad' : isStreamDegraded(row) ? 'warn' : undefined,
-    examples: { kind: 'quality', group: row.group, media: row.stream },
+    examples: ratio === 1 && !isStreamLost(row) ? undefined : { kind: media === undefined ? 'error' : 'quality', group: row.group, media },
   };
 }
-
-const lossCell = (count: number): TableCell => ({ text: formatCount(count), tone: count > 0 ? 'bad' : 'dim' });
 
 export const deliveryTable = (rows: readonly StreamDelivery[] = []): TableSection => ({
   title: 'Delivery',
@@ -24,7 +26,7 @@ export const deliveryTable = (rows: readonly StreamDelivery[] = []): TableSectio
     { title: 'stream', kind: 'text', cell: ({ stream }) => stream },
     { title: 'delivered', isBold: true, cell: deliveredCell },
     { title: 'streams', optional: 1, tone: 'dim', cell: (row) => formatCount(streamCount(row)) },
-    { title: 'never usable', cell: ({ never }) => lossCell(never) },
-    { title: 'stopped', cell: ({ stopped }) => lossCell(stopped) },
+    { title: 'never usable', cell: ({ never, group }) => failureCountCell(never, { group }) },
+    { title: 'stopped', cell: ({ stopped, group }) => failureCountCell(stopped, { group }) },
   ]),
 });

@@ -7,6 +7,7 @@ export const IDENTIFIER_LABELS: Readonly<Record<IdentifierKind, string>> = {
   requestId: 'Request ID',
   callId: 'Call-ID',
   h323CallId: 'H.323 call ID',
+  h323Alias: 'H.323 alias',
   sessionId: 'Session ID',
   iceUsername: 'ICE username',
   ssrc: 'SSRC',
@@ -14,3 +15,7 @@ export const IDENTIFIER_LABELS: Readonly<Record<IdentifierKind, string>> = {
 
 export const identifierText = (identifier?: { readonly kind: IdentifierKind; readonly value: string }): string =>
   identifier === undefined ? '' : `${IDENTIFIER_LABELS[identifier.kind]} ${identifier.value}`;
+
+/** The tables of a report know a meeting by its index. */
+export const meetingText = ({ index, name }: { readonly index: number; readonly name: string }): string =>
+  name === String(index) ? name : `${name} (meeting ${index})`;

@@ -4,7 +4,7 @@
 import { seriesLabel } from '../../../stats/series.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
 import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type ColumnDefinition, EMPTY_CELL, type Table, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, failureCountCell, type Table, type TableCell, type TableSection } from './table.ts';
 
 type Trend = Extract<MetricValues, { kind: 'trend' }>;
 
@@ -58,7 +58,7 @@ const typeOf = (metric: string): string | undefined => metric.split('_')[0];
 
 function highestCell({ metric, tags, unit, values }: MetricRow): TableCell {
   const text = values?.kind === 'trend' ? formatValue(values.max, unit) : '';
-  const isCallSetup = metric.endsWith('_call_setup') && Object.keys(tags).length === 0;
+  const isCallSetup = (metric.endsWith('_call_setup') || metric === 'webrtc_join') && Object.keys(tags).length === 0;
   return isCallSetup ? { text, examples: { kind: 'slow', type: typeOf(metric), request: 'call setup' } } : { text };
 }
 
@@ -154,7 +154,7 @@ export function browserTable({ webrtc }: Summary): TableSection {
 }
 
 const measured = (value: number | null, unit: MetricSummary['unit']): string => (value === null ? EMPTY_CELL : formatValue(value, unit));
-const failureCell = (count: number): TableCell => ({ text: formatCount(count), tone: count > 0 ? 'bad' : 'dim' });
+const failureCell = (count: number): TableCell => failureCountCell(count, { type: 'webrtc' });
 
 export const transportTable = ({ webrtc }: Summary): TableSection => ({
   title: 'Quality by transport',

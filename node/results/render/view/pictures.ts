@@ -19,8 +19,13 @@ function findingsCell(row: GroupPictures): TableCell {
     const subject = row.excerpts === 0 ? '' : `${plural(streams, 'stream')} `;
     return `${subject}not checked (${UNCHECKED_TEXTS[reason]})`;
   });
+  const isFaulty = row.black + row.undecodable > 0;
   const isDoubtful = row.moving + row.gray === 0;
-  return { text: [...found, ...unchecked].join(', '), tone: row.black + row.undecodable > 0 ? 'bad' : isDoubtful ? 'warn' : undefined };
+  return {
+    text: [...found, ...unchecked].join(', '),
+    tone: isFaulty ? 'bad' : isDoubtful ? 'warn' : undefined,
+    examples: isFaulty ? { kind: 'quality', group: row.group, media: 'video' } : undefined,
+  };
 }
 
 export const pictureTable = (rows: readonly GroupPictures[] = []): TableSection => ({

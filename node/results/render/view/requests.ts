@@ -2,7 +2,7 @@
 
 import { formatCount, formatMs, formatPercent, formatRate } from '../../../stats/units.ts';
 import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import { buildTable, type ColumnDefinition, EMPTY_CELL, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type ColumnDefinition, EMPTY_CELL, type ExampleQuery, type TableCell, type TableSection } from './table.ts';
 
 /** Returns null if the endpoint type does not report whether these requests failed. */
 export const failureRate = ({ failed, count, judged = count }: Pick<RequestSummary, 'failed' | 'count' | 'judged'>): number | null =>
@@ -14,12 +14,25 @@ export const overallRequests = ({ requests }: Pick<Summary, 'requests'>): Reques
 
 export const latencyText = (ms: number | null): string => (ms === null ? EMPTY_CELL : formatMs(ms));
 
-const scopeOf = ({ name, group }: RequestSummary) => ({ request: name, group: group ?? undefined });
+/** The errors of these types belong to a call and name no request, so a row offers all of them. */
+const CALL_TYPES = ['sip', 'h323', 'webrtc', 'sipp'];
+/** The examples of all call protocols use the same names for these requests. */
+const CALL_PHASES = new Map(Object.entries({ INVITE: 'call setup', Setup: 'call setup', REGISTER: 'registration', RRQ: 'registration' }));
+
+export function requestExamples(
+  kind: 'error' | 'slow',
+  row: Pick<RequestSummary, 'name' | 'type'> & { readonly group?: string | null },
+): ExampleQuery {
+  const { name, type } = row;
+  const group = row.group ?? undefined;
+  if (!CALL_TYPES.includes(type)) return { kind, group, request: name };
+  return kind === 'error' ? { kind, group, type } : { kind, group, type, request: CALL_PHASES.get(name) ?? name };
+}
 
 function failureCell(request: RequestSummary, format: (rate: number) => string, unknown: string): TableCell {
   const rate = failureRate(request);
   const text = rate === null ? unknown : format(rate);
-  return request.failed > 0 ? { text, tone: 'bad', examples: { kind: 'error', ...scopeOf(request) } } : { text, tone: 'dim' };
+  return request.failed > 0 ? { text, tone: 'bad', examples: requestExamples('error', request) } : { text, tone: 'dim' };
 }
 
 /** In the terminal, the row of a group is indented below its request. A row without a type sums up several requests. */
@@ -38,7 +51,7 @@ const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
   { title: 'p50', cell: ({ p50 }) => latencyText(p50) },
   { title: 'p95', isBold: true, cell: ({ p95 }) => latencyText(p95) },
   { title: 'p99', optional: 1, cell: ({ p99 }) => latencyText(p99) },
-  { title: 'max', optional: 2, tone: 'dim', cell: (row) => ({ text: latencyText(row.max), examples: { kind: 'slow', ...scopeOf(row) } }) },
+  { title: 'max', optional: 2, tone: 'dim', cell: (row) => ({ text: latencyText(row.max), examples: requestExamples('slow', row) }) },
 ];
 
 export const requestTable = (requests: readonly RequestSummary[]): TableSection => ({

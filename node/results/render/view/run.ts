@@ -14,7 +14,7 @@ import {
 import type { ArtifactsSummary, ErrorsSummary, EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import type { KeyMetric } from '../../summary/key-metrics.ts';
 import { latencyText } from './requests.ts';
-import { buildTable, type CellTone, type TableCell, type TableSection } from './table.ts';
+import { buildTable, type CellTone, failureCountCell, type TableCell, type TableSection } from './table.ts';
 
 export const THRESHOLD_STATES = {
   pass: { text: 'met', short: '✓' },
@@ -83,7 +83,7 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
       { title: 'started', cell: (group) => countCell(group.started, hasMissedStarts(group)) },
       { title: 'of planned', isNote: true, optional: 4, cell: startedRatio },
       { title: 'finished', only: 'document', cell: ({ finished }) => formatCount(finished) },
-      { title: 'failed', cell: ({ failed }) => ({ text: formatCount(failed), tone: failed > 0 ? 'bad' : 'dim' }) },
+      { title: 'failed', cell: (row) => failureCountCell(row.failed, row === total ? {} : { group: row.group }) },
       { title: 'peak planned', optional: 1, cell: ({ activePeakPlanned }) => formatCount(activePeakPlanned) },
       { title: 'peak assigned', short: 'assigned', optional: 2, cell: ({ ownedPeak }) => formatCount(ownedPeak) },
       { title: 'peak active', short: 'active', cell: (group) => countCell(group.activePeak, hasLowPeak(group)) },

@@ -2,6 +2,8 @@
 // decide every title, value and tone; a renderer only chooses how many rows to show and how to draw them. Texts can
 // come from users and targets, so each renderer must clean or escape them.
 
+import { formatCount } from '../../../stats/units.ts';
+
 /** The text of a value that was not measured. */
 export const EMPTY_CELL = '-';
 
@@ -95,3 +97,7 @@ export function webTable(table: Table): { readonly columns: readonly TableColumn
   };
   return { columns: shown.map(([, column]) => column), rows: rows.map((row) => shown.map(([index]) => cellAt(row, index))) };
 }
+
+/** A number of failures, which leads to the errors in its scope. */
+export const failureCountCell = (count: number, scope: Omit<ExampleQuery, 'kind'>): TableCell =>
+  count > 0 ? { text: formatCount(count), tone: 'bad', examples: { kind: 'error', ...scope } } : { text: '0', tone: 'dim' };

@@ -135,7 +135,7 @@ export function* buildExample(
   context: ExampleContext,
 ): Generator<void, Example> {
   const { group, type, options } = context;
-  const { planned, dueMs } = draft.session;
+  const { planned, dueMs, meetingName = String(planned.meetingIndex) } = draft.session;
   const learning = yield* redactorFor(draft, context.redactor);
   const redactor = { ...learning, text: memoized(learning.text), field: memoized(learning.field) };
   const maskName = (name: string): string => sanitizeLine(shorten(redactor.name(name), NAME_LENGTH_MAX));
@@ -157,7 +157,7 @@ export function* buildExample(
     type,
     endpointIndex: planned.endpointIndex,
     node: '',
-    ...(planned.meetingIndex >= 0 && { meeting: { index: planned.meetingIndex, name: String(planned.meetingIndex) } }),
+    ...(planned.meetingIndex >= 0 && { meeting: { index: planned.meetingIndex, name: maskName(redactor.text(meetingName)) } }),
     startedAtUnixMs,
     atMs,
     addresses: distinct(draft.addresses).map((address) => ({ ...address, remote: maskName(address.remote) })),

@@ -17,6 +17,7 @@ export interface SampledSession {
   /** Its own, and those of the user that started it. */
   readonly secrets: readonly SessionSecrets[];
   readonly isHealthy: boolean;
+  readonly meetingName?: string | undefined;
   readonly mediaHistory?: MediaHistory | undefined;
 }
 

@@ -119,8 +119,16 @@ export class GroupSampler {
 
   onEnd(session: SampledSession): void {
     this.offerHealthy(session);
+    this.#offerSilence(session);
     for (const { places } of this.#worst.values())
       for (const { planned, serial } of places) if (planned === session.planned) this.#queue.onSessionEnd(serial, session);
+  }
+
+  #offerSilence(session: SampledSession): void {
+    const score = session.mediaHistory?.scoreOfSilence;
+    if (score === undefined) return;
+    const ranking = rankingOf(this.#worst, 'silence', EXAMPLES_PER_SUBJECT.quality);
+    if (ranking?.accepts(session.planned, 0)) this.#choose(ranking, session, 0, { kind: 'quality', media: 'audio', score, isSilent: true });
   }
 
   #choose(ranking: Ranking, session: SampledSession, weight: number, reason: ExampleReason): void {

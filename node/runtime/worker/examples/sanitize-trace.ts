@@ -5,6 +5,7 @@ import { isUtf8 } from 'node:buffer';
 import { NO_REDACTION, type Redactor } from '../../../base/redactor.ts';
 import { sanitizeLine, showStompTerminator } from '../../../base/sanitize-text.ts';
 import { credentialsIn, credentialsOfHeader, TRACE_MASK } from '../../../base/secrets.ts';
+import { isSecretH323Field } from '../../../base/trace/h323-secrets.ts';
 import type { TraceEvent, TraceMessage } from '../../../base/trace/trace.ts';
 import { secretsSent } from '../../../protocols/http/excerpt.ts';
 import type { ExampleMessage } from '../../../stats/examples/example-types.ts';
@@ -21,8 +22,6 @@ const SCANNED_CHARACTERS_MAX = 32_768;
 
 /** The target chooses some values, and a field such as `"session": "active"` must not hide a common word everywhere. */
 const OBSERVED_LENGTH_MIN = 12;
-/** Fields of H.235 and key presses, which may be a PIN. These are ASN.1 names: callSignalAddress and sessionID are public. */
-const H323_SECRET_FIELD = /token|password|encryptionSync|h235Key|alphanumeric|signalType|keypad/i;
 
 type Body = Pick<ExampleMessage, 'body' | 'bodyBytes' | 'bodyHex' | 'bodyTruncated'>;
 
@@ -74,7 +73,7 @@ function fieldsOf(fields: unknown, redactor: Redactor): unknown {
     return /^[ -~]{3,}$/.test(text) ? redactor.text(text) : `0x${hexOf(bytes)}${bytes.length > HEX_BYTES_MAX ? '...' : ''}`;
   };
   const convert = (name: string, original: unknown): unknown => {
-    const value = redactor !== NO_REDACTION && H323_SECRET_FIELD.test(name) ? TRACE_MASK : original;
+    const value = redactor !== NO_REDACTION && isSecretH323Field(name) ? TRACE_MASK : original;
     count++;
     if (value instanceof Uint8Array) return shorten(bytesText(name, value), FOUND_CHARACTERS_MAX);
     if (typeof value === 'string') return sanitizeLine(shorten(redactor.text(value), FOUND_CHARACTERS_MAX));

@@ -231,6 +231,17 @@ describe('who heard whom', () => {
     for (const grid of await gridsOf(1, 30, options)) expect(grid).toEqual({ participants: ['phones-1', 'phones-0', 'phones-2'], heard });
   });
 
+  it.each<[string, MeetingOptions, boolean]>([
+    ['a working meeting', {}, false],
+    ['a member that hears all, but that nobody hears', { route: withoutFirst }, true],
+    ['a member that could not be verified', { codec: 'G729' }, true],
+  ])('decides whether %s gives a healthy example', async (_name, options, isDoubtful) => {
+    for (const { histories } of await simulate(30, { meetings: 1, ...options })) {
+      histories[0]?.addQuality('audio', { atMs: 0, score: 4.4 });
+      expect(histories[0]?.isDoubtful).toBe(isDoubtful);
+    }
+  });
+
   it('is unknown in a codec without marks, and absent in a meeting that is not verified', async () => {
     for (const grid of await gridsOf(0, 15, { codec: 'G729' })) expect(grid?.heard.flat()).toEqual(Array(9).fill(null));
     for (const grid of await gridsOf(0, 15, { verify: false })) expect(grid).toBeUndefined();

@@ -4,6 +4,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { EndpointContext } from '../../../../node/api/endpoint.ts';
 import { createRedactor } from '../../../../node/base/redactor.ts';
 import type { TraceMessage } from '../../../../node/base/trace/trace.ts';
+import { audioListenerOf, mediaHistoryOf } from '../../../../node/protocols/media/history/media-history.ts';
+import { AudioTap } from '../../../../node/protocols/media/marks/audio-tap.ts';
 import { Draft } from '../../../../node/runtime/worker/examples/draft.ts';
 import { SessionSecrets } from '../../../../node/runtime/worker/session-secrets.ts';
 import { ExampleSet } from '../../../../node/stats/examples/example-set.ts';
@@ -53,6 +55,18 @@ const failingAfter = (messages: readonly Partial<TraceMessage>[]) => (context: E
   context.fail('refused', 'refused cookie-value-123');
   ring.length = 0;
 };
+
+it('keeps a call that carried only silence, and says why another has no clip', async () => {
+  const receive = (context: EndpointContext): void => {
+    const tap = new AudioTap(audioListenerOf(context, null)!, context.endpointIndex === 0 ? 'PCMU' : 'G729');
+    tap.packet(Buffer.alloc(160, 0xff), 0, 160, 1, 0, context.dueMs - 20);
+    mediaHistoryOf(context)?.addQuality('audio', { atMs: context.dueMs, score: 4.4 });
+  };
+  expect((await run(receive, { audio: true })).all).toMatchObject([
+    { endpointIndex: 0, reason: { isSilent: true, score: 4.4 }, mediaNotes: [expect.stringContaining('carried silence')] },
+    { endpointIndex: 1, reason: { kind: 'healthy' }, mediaNotes: [expect.stringContaining('G729 cannot be decoded')] },
+  ]);
+});
 
 it('keeps errors, the slowest, the worst and a healthy one of sessions that run until the end', async () => {
   const { chosen, early, all } = await run((context) => {

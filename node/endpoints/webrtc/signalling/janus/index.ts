@@ -29,7 +29,14 @@ function prepare(options: JanusOptions, group: SignalingGroup): SignalingSession
     return {
       async join() {
         await gateway.open(client.render(url), { token: render(token), apisecret: render(apiSecret) });
-        restartIce = await plugins[plugin]({ host, group, gateway, plugin, room: idOf(render(room)), pin: render(pin) });
+        restartIce = await plugins[plugin]({
+          host,
+          group,
+          gateway,
+          plugin,
+          room: idOf(room && client.nameRoom(client.render(room))),
+          pin: render(pin),
+        });
       },
       restartIce: async () => void (await restartIce?.()),
       leave: () => gateway.close(),

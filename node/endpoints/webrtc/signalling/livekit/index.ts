@@ -56,7 +56,7 @@ function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }
       {
         apiKey: client.render(key),
         apiSecret: client.render(secret),
-        room: client.render(room),
+        room: client.nameRoom(client.render(room)),
         identity: identity === null ? name : client.render(identity),
         canSubscribe,
       },

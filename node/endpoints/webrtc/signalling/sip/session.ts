@@ -55,7 +55,7 @@ export class SipSession implements SignalingSession {
       await this.#registered.promise;
     }
     this.#call = new WebrtcSipCall(this.#group, this.#host, url);
-    await this.#call.dial(agent, renderUri(this.#group.target));
+    await this.#call.dial(agent, client.nameRoom(renderUri(this.#group.target)));
   }
 
   #createAgent(url: string, aor: string): SipAgent {

@@ -3,7 +3,9 @@
 import { expect, it } from 'vitest';
 import { choicesOf, findTopic, panelIdOf, topicsOf } from '../../../../../node/results/render/examples/topics.ts';
 import { reportPage } from '../../../../../node/results/render/html/report-page.ts';
+import { deliveryTable } from '../../../../../node/results/render/view/delivery.ts';
 import { metricTables } from '../../../../../node/results/render/view/metrics.ts';
+import { requestExamples } from '../../../../../node/results/render/view/requests.ts';
 import type { MetricSummary } from '../../../../../node/results/schemas/summary-types.ts';
 import type { Example } from '../../../../../node/stats/examples/example-types.ts';
 import { analysisOf } from '../../../../support/console/page-analysis.ts';
@@ -27,6 +29,19 @@ it.each([
   const cells = Object.values(metricTables([summary])).flatMap(({ rows }) => rows.flat());
   const topics = topicsOf(demoExamples());
   expect(cells.flatMap(({ examples }) => findTopic(topics, examples)?.examples[0]?.id ?? [])).toEqual(expected);
+});
+
+it('leads from the requests and streams of calls to their examples', () => {
+  const call = demoExamples().find(({ id }) => id === 'rejected1')!;
+  const topics = topicsOf([...demoExamples(), { ...call, id: 'late1', reason: { kind: 'slow', request: 'call setup', durationMs: 900 } }]);
+  const account = { group: call.group, expectedMs: 100, deliveredMs: 50, delivered: 1, waiting: 0, stopped: 0, never: 1 };
+  const queries = [
+    ...(['error', 'slow'] as const).map((kind) => requestExamples(kind, { name: 'INVITE', type: 'sip' })),
+    ...deliveryTable([{ ...account, stream: 'audio-in' }])
+      .rows.flat()
+      .flatMap(({ examples }) => examples ?? []),
+  ];
+  expect(queries.map((query) => findTopic(topics, query)?.examples[0]?.id)).toEqual(['rejected1', 'late1', 'poor1', 'rejected1']);
 });
 
 it('shortens think times, so that the bars stay visible', () => {
