@@ -73,7 +73,7 @@ export class H323History implements HistorySource {
   writeHistory(writer: ExampleWriter): void {
     const { init, calls } = this.#terminal;
     const isRegistrationFailing = this.#isRegistrationFailing();
-    if (isRegistrationFailing) for (const { text } of init.aliases) writer.identify('h323Alias', text);
+    if (isRegistrationFailing || this.call === null) for (const { text } of init.aliases) writer.identify('h323Alias', text);
     if (this.call !== null && (calls.size > 0 || !isRegistrationFailing)) writer.identify('h323CallId', hexOf(this.call.callId));
     if (this.dialed !== null && this.#callLog.entries.length === 0)
       writer.address(sessionAddressOf({ protocol: 'q931', remote: this.dialed }));

@@ -28,7 +28,7 @@ export function loadSection(view: ReportContext): HtmlContent {
   const groupCharts = gallery(byGroup, (entry) => timeChart(view, entry.group, 'count', loadLines(view, [entry])), byGroup.length);
   return [
     timeChart(view, 'Responses per second', 'count', rates),
-    foldedIfFine(section),
+    foldedIfFine(section, undefined, view.topics),
     section.note !== '' && note(section.note),
     collapsible('Virtual users by group', groupCharts),
   ];

@@ -26,7 +26,7 @@ export function conversationSection(view: ReportContext): HtmlContent {
   const explanation = `The members of a meeting take turns to send a short mark, which the others must hear. Results are ${groups.note}.`;
   return (
     groups.rows.length > 0 && [
-      foldedIfFine(groups, 20),
+      foldedIfFine(groups, 20, view.topics),
       note(explanation),
       titled(problems.title, modelTable(problems, 12, view.topics)),
       gallery(view.metrics.filter(isConversationMetric), (metricSummary) => qualityChart(view, metricSummary)),
@@ -56,8 +56,8 @@ export function mediaSection(view: ReportContext): HtmlContent {
   const transports = transportTable(view.summary);
   const pictures = pictureTable(view.summary.pictures);
   return [
-    titled(`${pictures.title} ${pictures.note}`, foldedIfFine(pictures)),
-    titled(transports.title, modelTable(transports)),
+    titled(`${pictures.title} ${pictures.note}`, foldedIfFine(pictures, undefined, view.topics)),
+    titled(transports.title, modelTable(transports, undefined, view.topics)),
     gallery(media, (metricSummary) => qualityChart(view, metricSummary)),
     metricsContent(view, media),
     collapsible(`${streams.title}: ${streams.note}`, modelTable(streams, undefined, view.topics)),

@@ -10,7 +10,8 @@ const SCORED_MEDIA = new Map(Object.entries({ 'audio-in': 'audio', 'video-in': '
 
 function deliveredCell(row: StreamDelivery): TableCell {
   const ratio = deliveredRatio(row);
-  const media = SCORED_MEDIA.get(row.stream);
+  // A stream that never began may have no score.
+  const media = ratio === 0 ? undefined : SCORED_MEDIA.get(row.stream);
   return {
     text: ratio === null ? EMPTY_CELL : formatPercent(ratio),
     tone: isStreamLost(row) ? 'bad' : isStreamDegraded(row) ? 'warn' : undefined,
