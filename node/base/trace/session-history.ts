@@ -54,6 +54,8 @@ export interface SessionHistory {
   nameRoom?(name: string): void;
   /** Offers a request or call setup that has just ended as one of the slowest. An ordinary duration costs one comparison. */
   reportDuration?(name: string, durationMs: number): void;
+  /** Rules the session out as the healthy example, for something that is not an error, such as a stall. */
+  reportDegraded?(): void;
 }
 
 /** Gives identifiers to the example of the error that `report` counts, and to no later one. It is for external programs. */

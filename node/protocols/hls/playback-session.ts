@@ -226,7 +226,10 @@ export class PlaybackSession {
     this.#totals.playedMs += playedMs;
     this.#totals.stalledMs += stalledMs;
     if (playedMs >= 1) stalled.add(false, Math.round(playedMs));
-    if (stalledMs >= 1) stalled.add(true, Math.round(stalledMs));
+    if (stalledMs >= 1) {
+      stalled.add(true, Math.round(stalledMs));
+      this.#init.context.reportDegraded?.();
+    }
     if (!this.#hasStarted || nowMs <= this.#accountedMs) return;
     this.#playback.measure(playedMs / (nowMs - this.#accountedMs));
     this.#accountedMs = nowMs;
@@ -242,6 +245,7 @@ export class PlaybackSession {
 
   #recordStall(forMs: number): void {
     this.#totals.stalls++;
+    this.#init.context.reportDegraded?.();
     this.#group.init.series.stallDuration.record(forMs);
   }
 

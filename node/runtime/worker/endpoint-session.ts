@@ -131,7 +131,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   #latestSource: HistorySource | null = null;
   #earlierSources: HistorySource[] | null = null;
   #requestCount = 0;
-  #hasPoorScore = false;
+  #isDegraded = false;
   #room: string | undefined;
   #isJoined = false;
   #hasFailed = false;
@@ -239,7 +239,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
   get isHealthy(): boolean {
     if (this.mediaHistory?.isDoubtful) return false;
-    return this.#isJoined && !this.#hasFailed && !this.#hasPoorScore && !this.#abandoned?.length;
+    return this.#isJoined && !this.#hasFailed && !this.#isDegraded && !this.#abandoned?.length;
   }
   get fail(): EndpointContext['fail'] {
     return (cause, example, fields) => {
@@ -287,6 +287,10 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
       if (this.#earlierSources.length > EARLIER_SOURCES_MAX) this.#earlierSources.splice(-2, 1);
     }
     this.#latestSource = source;
+  }
+
+  reportDegraded(): void {
+    this.#isDegraded = true;
   }
 
   reportDuration(name: string, durationMs: number): void {
@@ -363,7 +367,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
   }
 
   #offerScore(media: ScoredMedia, score: number): void {
-    this.#hasPoorScore ||= score < HEALTHY_SCORE_MIN;
+    this.#isDegraded ||= score < HEALTHY_SCORE_MIN;
     this.#scope.group.sampler?.offerScore(this, media, score);
   }
 

@@ -90,6 +90,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
     rng: createRng(1),
     fail,
     reportGeneratorError: fail,
+    reportDegraded: vi.fn(),
     leaving: null as string | null,
   };
   const session = new PlaybackSession(viewerGroup, { context: context as unknown as EndpointContext, login, cookies: null });
@@ -111,6 +112,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, overrides: M
     end,
     playback: `${Math.round(deliveredMs / 1000)} of ${Math.round(expectedMs / 1000)} s, ${outcomes.join()}`,
     asked: requests,
+    isDegraded: context.reportDegraded.mock.calls.length > 0,
     failures,
     causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],
     paths: (pattern: RegExp) => requests.map(({ path }) => path).filter((path) => pattern.test(path)),

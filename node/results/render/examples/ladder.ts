@@ -3,12 +3,13 @@
 
 import { hostOf } from '../../../base/host-port.ts';
 import type { Example } from '../../../stats/examples/example-types.ts';
-import { formatMs } from '../../../stats/units.ts';
+import { formatBytes, formatMs } from '../../../stats/units.ts';
 import { element, percent, type ViewElement } from './element.ts';
 import { eventRow, messageText, type TimedMessage, timeCell, toneOf } from './events.ts';
 
 /** More lifelines leave no room for labels, so further peers share the last one. */
 const PEERS_MAX = 3;
+const LABEL_LENGTH_MAX = 120;
 
 /** Returns the host and port that a message names. */
 function peerOf({ peer, summary }: TimedMessage): string | undefined {
@@ -21,7 +22,9 @@ function h323ReasonOf(fields: unknown): string | undefined {
   return cause?.value === undefined ? Object.keys(rejectReason ?? {})[0] : `cause ${cause.value}`;
 }
 
-function labelOf({ protocol, summary, fields, body = '', retransmission }: TimedMessage): string {
+function labelOf({ protocol, summary, fields, body = '', bodyBytes = 0, retransmission }: TimedMessage): string {
+  // The messages of a socket have no names.
+  if (summary === 'message') return body.slice(0, LABEL_LENGTH_MAX).toWellFormed() || `message (${formatBytes(bodyBytes)})`;
   const name = protocol === 'sip' ? summary.replace(/^SIP\/2\.0 | \S+ SIP\/2\.0$/, '') : summary.replace(/ \w+:\/\/[^/\s]+/, ' ');
   const prefix = protocol === 'h245' ? 'H.245 ' : protocol === 'ras' ? 'RAS ' : '';
   const detail = body.startsWith('v=0') ? 'SDP' : h323ReasonOf(fields);

@@ -51,7 +51,7 @@ describe('an origin that fails', () => {
     ],
     ['ranges that are ignored', (path) => recording(path, '~BYTERANGE:10@0'), ['range-ignored'], 0],
   ])('with %s', async (_, origin, causes, stalledS) => {
-    expect(await watch(origin, 20)).toMatchObject({ causes, stoodS: stalledS });
+    expect(await watch(origin, 20)).toMatchObject({ causes, stoodS: stalledS, isDegraded: stalledS > 0 });
   });
 
   it.each<[string, MockHlsOrigin, string]>([

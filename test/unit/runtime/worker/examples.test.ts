@@ -114,6 +114,11 @@ it('does not call a journey healthy whose latest request is about to fail', asyn
   expect(chosen.filter((name) => name.startsWith('healthy'))).toEqual(['healthy 9']);
 });
 
+it('does not call a degraded session healthy', async () => {
+  const { chosen } = await run((context) => context.endpointIndex === 7 || context.reportDegraded?.());
+  expect(chosen).toEqual(['healthy 7']);
+});
+
 it('reads few histories when every request fails and is the slowest so far', async () => {
   const writeHistory = vi.fn();
   let durationMs = 0;

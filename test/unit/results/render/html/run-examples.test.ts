@@ -51,6 +51,13 @@ it('shortens think times, so that the bars stay visible', () => {
   expect(page).toContain('margin-left:55.56%;width:44.44%');
 });
 
+it("labels a socket's message with its text, or else its size", () => {
+  const message = { kind: 'message', protocol: 'websocket', direction: 'sent', summary: 'message', atMs: 0, bodyBytes: 7 } as const;
+  const page = pageOf({ ...journey, events: [message, { ...message, body: '<hello>' }] });
+  expect(page).toContain('>message (7 B)</span>');
+  expect(page).toContain('>&lt;hello&gt;</span>');
+});
+
 it('links only to web addresses', () => {
   expect(pageOf({ ...journey, links: [{ name: 'Logs', url: 'javascript:void(0)' }] })).not.toContain('javascript:');
 });
