@@ -23,9 +23,14 @@ const KINDS =
   header basic userInfo body cookie sessionId sip h323 turn liveKit execEnvironment execOwn outputHeader
   scriptSource scriptSetup scriptLogin scriptMarked sdpKey icePassword control`.split(/\s+/);
 
-/** Each half is searched for on its own, so that a marker that was cut in two is found. */
+/**
+ * Each half is searched for on its own, so that a marker that was cut in two is found. Its shortest spelling covers six
+ * characters, and the `x` keeps these from matching a random hexadecimal ID in the report's base64 downloads.
+ */
 const halvesOf = (kind: string): string[] =>
-  ['first', 'second'].map((half) => `Z${createHash('sha256').update(`${kind} ${half}`).digest('hex').slice(0, 9)}`);
+  ['first', 'second'].map((half) =>
+    `Z${createHash('sha256').update(`${kind} ${half}`).digest('hex').slice(0, 9)}`.replace(/(?<=^.{4})./, 'x'),
+  );
 /** A marker that is valid in a URL and a header. */
 const plain = (kind: string): string => halvesOf(kind).join('-');
 /** A marker that every encoding changes. */
