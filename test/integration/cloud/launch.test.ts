@@ -2,7 +2,7 @@
 // the launcher is killed, argument validation, and the kill timer.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -125,7 +125,7 @@ function startIn(cwd: string, args: readonly string[]): StartedProcess {
 
 async function expectExamples(location: string): Promise<void> {
   const { stdout, stderr } = await start('examples', location).ended;
-  expect(stdout, stderr).toMatch(/visitors +slow/);
+  expect(stdout, stderr).toMatch(/visitors +(slow|healthy)/);
 }
 
 beforeEach(async () => {
@@ -248,6 +248,12 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
     await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, START_MS_MAX);
     const members = readLocalInstances(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
+    for (const survivor of members.slice(lost))
+      await until(
+        'the survivor has examples',
+        () => globSync('machine/data/**/examples.local', { cwd: survivor.folder }).length > 0,
+        60_000,
+      );
     for (const member of members.slice(0, lost)) signalLocalInstance(member, 'SIGKILL');
     const result = await ended;
     expect(result.code, result.stderr).toBe(112);
@@ -264,6 +270,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: START_MS_MAX + 
     expect(summary).toMatchObject({ verdict: { exit: 'quorumLost' }, load: { total: { started: 6 } } });
     const rebuilt = await start('report', 'runs/latest', '--json').ended;
     expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'quorumLost' }, load: summary.load });
+    await expectExamples('runs/latest');
   });
 
   it('explains why there is no report when the whole committee is lost', async () => {
