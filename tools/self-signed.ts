@@ -1,4 +1,4 @@
-// A self-signed certificate for servers on this computer, for tests and benchmarks. It is encoded here (RFC 5280,
+// Certificates for servers on this computer, for tests and benchmarks. They are encoded here (RFC 5280,
 // section 4.1) because Node cannot create certificates, and the tests must not need the openssl program.
 
 import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
@@ -26,21 +26,41 @@ const IS_AUTHORITY = extension('551d13', sequence(der(0x01, hex('ff'))));
 const altName = (host: string): Buffer =>
   isIPv4(host) ? der(0x87, Buffer.from(host.split('.').map(Number))) : der(0x82, Buffer.from(host));
 
-/** Returns a PEM key and certificate for names or IPv4 addresses. The certificate is its own CA, and is valid for two days. */
-export function selfSigned(host = '127.0.0.1', ...otherHosts: string[]): { readonly key: string; readonly cert: string } {
+const nameOf = (commonName: string): Buffer => sequence(der(0x31, sequence(der(0x06, hex('550403')), der(0x0c, Buffer.from(commonName)))));
+
+/** Both are in PEM format. */
+export interface KeyPair {
+  readonly key: string;
+  readonly cert: string;
+}
+
+interface CertificateOptions {
+  /** Without one, the certificate signs itself. */
+  readonly issuer?: KeyPair;
+  /** The period of validity, relative to now. */
+  readonly fromMs?: number;
+  readonly untilMs?: number;
+}
+
+/** Returns a key and a certificate for names or IPv4 addresses. The certificate is its own CA, and is valid for two days. */
+export const selfSigned = (host = '127.0.0.1', ...otherHosts: string[]): KeyPair => issueCertificate([host, ...otherHosts]);
+
+/** The result can issue further certificates. */
+export function issueCertificate(hosts: readonly [string, ...string[]], options: CertificateOptions = {}): KeyPair {
+  const { issuer, fromMs = -DAY_MS, untilMs = 2 * DAY_MS } = options;
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const name = sequence(der(0x31, sequence(der(0x06, hex('550403')), der(0x0c, Buffer.from(host)))));
+  const name = nameOf(hosts[0]);
   const nowMs = wallNowMs();
   const body = sequence(
     VERSION_3,
     der(0x02, hex('01'), randomBytes(8)),
     ECDSA_WITH_SHA256,
-    name,
-    sequence(utcTime(nowMs - DAY_MS), utcTime(nowMs + 2 * DAY_MS)),
+    issuer === undefined ? name : nameOf(new X509Certificate(issuer.cert).subject.slice('CN='.length)),
+    sequence(utcTime(nowMs + fromMs), utcTime(nowMs + untilMs)),
     name,
     publicKey.export({ type: 'spki', format: 'der' }),
-    der(0xa3, sequence(IS_AUTHORITY, extension('551d11', sequence(...[host, ...otherHosts].map(altName))))),
+    der(0xa3, sequence(IS_AUTHORITY, extension('551d11', sequence(...hosts.map(altName))))),
   );
-  const certificate = sequence(body, ECDSA_WITH_SHA256, der(0x03, hex('00'), sign('sha256', body, privateKey)));
+  const certificate = sequence(body, ECDSA_WITH_SHA256, der(0x03, hex('00'), sign('sha256', body, issuer?.key ?? privateKey)));
   return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: new X509Certificate(certificate).toString() };
 }

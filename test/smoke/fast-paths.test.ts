@@ -56,7 +56,8 @@ describe.skipIf(linux.isMissing)(linux.title('the self-tests'), () => {
     ['DTLS_set_timer_cb', 'missing', ['dtls']],
     ['SSL_set_tlsext_use_srtp', 0, ['dtls']],
     ['BIO_write', 0, ['dtls']],
-    ['SSL_CTX_get_timeout', 7200, ['tls-auth']],
+    ['SSL_CTX_get_timeout', 7200, ['tls', 'tls-auth']],
+    ['BIO_set_flags', 0, ['tls']],
     ['getnameinfo', 0, ['dns']],
   ] as const)('notice that %s is %s', async (name, result, fallbacks) => {
     damageFunction(name, result);

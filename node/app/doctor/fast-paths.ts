@@ -15,6 +15,7 @@ import { postHandshakeAuthFastPath } from '../../protocols/http/transport/post-h
 import { dtlsFastPath } from '../../protocols/media/openssl.ts';
 import { srtpFastPath } from '../../protocols/media/openssl-ciphers.ts';
 import { systemCallsFastPath } from '../../protocols/media/udp/linux-calls.ts';
+import { tlsFastPath } from '../../protocols/tls/native-context.ts';
 
 interface FastPathRow {
   readonly path: FastPath<unknown>;
@@ -42,6 +43,11 @@ const ROWS: Readonly<Record<FastPathName, FastPathRow>> = {
     path: dtlsFastPath,
     fast: "DTLS handshakes from Node's OpenSSL",
     fallback: 'WebRTC uses node-datachannel, which needs three to seven times as much CPU',
+  },
+  tls: {
+    path: tlsFastPath,
+    fast: "TLS connections from Node's OpenSSL",
+    fallback: 'HTTPS and secure WebSockets use node:tls, which needs more CPU and memory',
   },
   'tls-auth': {
     path: postHandshakeAuthFastPath,

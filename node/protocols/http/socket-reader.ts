@@ -20,13 +20,26 @@ export class SocketReader {
     this.#buffer = bytesMax === sharedBuffer.length ? sharedBuffer : sharedBuffer.subarray(0, bytesMax);
   }
 
+  /** True if the size of a read is limited, which needs one of Node's sockets. */
+  get isLimited(): boolean {
+    return this.#buffer !== sharedBuffer;
+  }
+
+  /** Returns the function to which a socket that is about to be created passes its data. */
+  receiver(): (bytes: Buffer) => void {
+    this.#usesOnRead = true;
+    return (bytes) => {
+      if (this.#listener === null) this.#pendingChunks.push(Buffer.from(bytes));
+      else this.#listener(bytes);
+    };
+  }
+
   /** Returns the `onread` option for a socket that is about to be created. */
   options(): OnReadOpts {
-    this.#usesOnRead = true;
+    const receive = this.receiver();
     const callback = (length: number): true => {
       if (lastView.length !== length) lastView = sharedBuffer.subarray(0, length);
-      if (this.#listener === null) this.#pendingChunks.push(Buffer.from(lastView));
-      else this.#listener(lastView);
+      receive(lastView);
       return true;
     };
     return { buffer: this.#buffer, callback };

@@ -105,6 +105,14 @@ export function bindOpenSsl<Declared extends Signatures>(signatures: Declared): 
 /** Valid while `bytes` is referenced, because an ArrayBuffer's memory does not move. */
 export const addressOf = (bytes: Uint8Array): number => Number(koffi.address(bytes.buffer)) + bytes.byteOffset;
 
+/** Returns the address of a C function that returns an int. It is never released. */
+export const registerCallback = (parameters: string[], callback: (first: number, second: number) => number): number =>
+  Number(koffi.address(koffi.register(callback, koffi.pointer(koffi.proto('int', parameters)))));
+
+/** Binds the C function at this address, which returns an int. */
+export const functionAt = (address: bigint, parameters: string[]): ((...values: number[]) => number) =>
+  koffi.decode(address, koffi.proto('int', parameters));
+
 export function takeError(): string {
   const reason = errors.ERR_reason_error_string(errors.ERR_get_error());
   errors.ERR_clear_error();

@@ -6,7 +6,7 @@ import type Koffi from 'koffi';
 import { assert } from '../../base/assert.ts';
 import { defineFastPath } from '../../base/fast-paths/fast-path.ts';
 import type { CipherFactory, SrtpSuite } from './codec/srtp-cipher.ts';
-import { addressOf, bindOpenSsl, checkResult, DTLS_SIGNATURES, type OpenSslCalls, takeError } from './openssl-calls.ts';
+import { addressOf, bindOpenSsl, checkResult, DTLS_SIGNATURES, type OpenSslCalls, registerCallback, takeError } from './openssl-calls.ts';
 import { srtpFastPath } from './openssl-ciphers.ts';
 import { loadKoffi } from './udp/linux-calls.ts';
 
@@ -141,9 +141,6 @@ function derOf(certificate: number): Uint8Array {
   if (bytes.length > 0) c.i2d_X509(certificate, cursorAt(bytes));
   return bytes;
 }
-
-const registerCallback = (parameters: string[], callback: (first: number, second: number) => number): number =>
-  Number(koffi.address(koffi.register(callback, koffi.pointer(koffi.proto('int', parameters)))));
 
 function createIdentity(): Identity {
   const keyBytes = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'der' });

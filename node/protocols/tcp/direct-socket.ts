@@ -8,7 +8,7 @@ import { descriptorFastPath, descriptorOf } from '../../base/fast-paths/socket-h
 import { createArena } from '../media/udp/arena.ts';
 import { Epoll } from '../media/udp/epoll.ts';
 import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
-import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLIN, MSG_DONTWAIT, MSG_NOSIGNAL, MSG_TRUNC } from '../media/udp/linux-layout.ts';
+import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLIN, EPOLLOUT, MSG_DONTWAIT, MSG_NOSIGNAL, MSG_TRUNC } from '../media/udp/linux-layout.ts';
 
 export interface DirectSocketListener {
   /** The bytes are valid only during the call. */
@@ -19,17 +19,21 @@ export interface DirectSocketListener {
   onPeerEnd(socket: Socket): void;
 }
 
+export interface PolledSocket {
+  onReady(): void;
+}
+
 /** As many as libuv handles in one call, so that reading keeps up with the timers that send. */
 const EVENTS_MAX = 1024;
-const READ_BYTES_MAX = 256 * 1024;
+export const READ_BYTES_MAX = 256 * 1024;
 /** Per socket and turn of the event loop, as in libuv. With fewer, a busy loop prolongs responses; with more, other sockets starve. */
-const READS_MAX = 32;
+export const READS_MAX = 32;
 /** The first read after a write is short, so that the listener can tell from it whether the rest is needed. */
 const FIRST_READ_BYTES_MAX = 8 * 1024;
 /** Longer texts are left to Node. */
 const WRITE_BYTES_MAX = 16 * 1024;
 
-export class DirectSocket {
+export class DirectSocket implements PolledSocket {
   readonly #poller: SocketPoller;
   readonly #socket: Socket;
   readonly #fd: number;
@@ -80,7 +84,7 @@ export class DirectSocket {
     this.#socket.resume();
   }
 
-  onReadable(): void {
+  onReady(): void {
     for (let reads = 0; reads < READS_MAX; reads++) if (!this.#read()) return;
   }
 
@@ -103,12 +107,11 @@ export class DirectSocket {
     return length === bytesMax;
   }
 
-  /** Destroys the socket with the error that Node would report for the last call. Returns false if the call can be repeated. */
+  /** Destroys the socket with the error of the last call. Returns false if the call can be repeated. */
   #failUnlessBusy(syscall: 'read' | 'write'): boolean {
-    const code = this.#poller.calls.errnoName();
-    if (code === 'EAGAIN' || code === 'EWOULDBLOCK' || code === 'EINTR') return false;
-    this.#socket.destroy(Object.assign(new Error(`${syscall} ${code}`), { code, syscall }));
-    return true;
+    const error = this.#poller.lastError(syscall);
+    if (error !== null) this.#socket.destroy(error);
+    return error !== null;
   }
 }
 
@@ -121,7 +124,7 @@ export class SocketPoller {
   readonly #inAddress: number;
   readonly #outAddress: number;
   /** Indexed by file descriptor. */
-  readonly #sockets: (DirectSocket | undefined)[] = [];
+  readonly #sockets: (PolledSocket | undefined)[] = [];
   #openCount = 0;
   #handle: PollHandle | null = null;
   /** Consecutive reads often have the same length, and consecutive writes the same text. */
@@ -141,10 +144,15 @@ export class SocketPoller {
 
   /** Call this from the socket's 'connect' listener. Returns null, and leaves the socket to Node, if the kernel cannot watch it. */
   takeOver(socket: Socket, listener: DirectSocketListener): DirectSocket | null {
+    const direct = new DirectSocket(this, socket, descriptorOf(socket), listener);
+    return this.watch(socket, direct) ? direct : null;
+  }
+
+  /** Like `takeOver`, for a caller that makes the system calls itself. */
+  watch(socket: Socket, direct: PolledSocket): boolean {
     const fd = descriptorOf(socket);
-    if (this.#epoll.control(EPOLL_CTL_ADD, fd, EPOLLIN) !== null) return null;
+    if (this.#epoll.control(EPOLL_CTL_ADD, fd, EPOLLIN) !== null) return false;
     socket.pause();
-    const direct = new DirectSocket(this, socket, fd, listener);
     this.#sockets[fd] = direct;
     this.#handle ??= this.calls.poll(this.#epoll.fd, () => this.#readAll());
     if (this.#openCount++ === 0) this.#handle.start();
@@ -154,7 +162,20 @@ export class SocketPoller {
       // An active handle would keep the process from exiting.
       if (--this.#openCount === 0) this.#handle?.stop();
     });
-    return direct;
+    return true;
+  }
+
+  /** A descriptor without any interest leaves the epoll instance, which would otherwise keep reporting its errors. */
+  setInterest(fd: number, isReading: boolean, isWriting: boolean): void {
+    this.unwatch(fd);
+    if (isReading || isWriting) this.#epoll.control(EPOLL_CTL_ADD, fd, (isReading ? EPOLLIN : 0) | (isWriting ? EPOLLOUT : 0));
+  }
+
+  /** Returns the error that Node would report for the call that has just failed, or null if the call can be repeated. */
+  lastError(syscall: string): Error | null {
+    const code = this.calls.errnoName();
+    if (code === 'EAGAIN' || code === 'EWOULDBLOCK' || code === 'EINTR') return null;
+    return Object.assign(new Error(`${syscall} ${code}`), { code, syscall });
   }
 
   unwatch(fd: number): void {
@@ -164,7 +185,11 @@ export class SocketPoller {
   send(fd: number, text: string): number {
     if (text !== this.#lastSent) this.#out.write(text, 'latin1');
     this.#lastSent = text;
-    return this.calls.send(fd, this.#outAddress, text.length, MSG_DONTWAIT | MSG_NOSIGNAL);
+    return this.sendFrom(fd, this.#outAddress, text.length);
+  }
+
+  sendFrom(fd: number, address: number, length: number): number {
+    return this.calls.send(fd, address, length, MSG_DONTWAIT | MSG_NOSIGNAL);
   }
 
   receive(fd: number, bytesMax: number, flags: number): number {
@@ -179,7 +204,7 @@ export class SocketPoller {
 
   #readAll(): void {
     const ready = this.#epoll.findReady();
-    for (let index = 0; index < ready; index++) this.#sockets[this.#epoll.idAt(index)]?.onReadable();
+    for (let index = 0; index < ready; index++) this.#sockets[this.#epoll.idAt(index)]?.onReady();
   }
 }
 

@@ -3,20 +3,13 @@
 // unavailable, such a server needs `maxVersion: TLSv1.2`.
 
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { inspect } from 'node:util';
 import { assert } from '../../../base/assert.ts';
 import { defineFastPath } from '../../../base/fast-paths/fast-path.ts';
 import { loadKoffi } from '../../media/udp/linux-calls.ts';
+import { contextAddressOf } from '../../tls/tls-calls.ts';
 
 /** Any value other than OpenSSL's default. */
 const SELF_TEST_TIMEOUT_S = 4321;
-
-/** Node exposes the SSL_CTX for native addons. koffi accepts only its own pointer objects, so it gets the address. */
-function addressOf({ context }: SecureContext): bigint {
-  const hex = /^\[External: ([1-9a-f][\da-f]*)\]$/.exec(inspect(context._external, { colors: false }))?.[1];
-  assert(hex !== undefined, 'this Node does not expose the address of a TLS context');
-  return BigInt(`0x${hex}`);
-}
 
 export const postHandshakeAuthFastPath = defineFastPath('tls-auth', () => {
   const binary = loadKoffi().load(null);
@@ -24,8 +17,8 @@ export const postHandshakeAuthFastPath = defineFastPath('tls-auth', () => {
   const setPostHandshakeAuth = binary.func('void SSL_CTX_set_post_handshake_auth(uint64_t, int)');
   // The empty list saves loading the root certificates.
   const sample = createSecureContext({ ca: [], sessionTimeout: SELF_TEST_TIMEOUT_S });
-  assert(sessionTimeoutOf(addressOf(sample)) === SELF_TEST_TIMEOUT_S, 'the address of a TLS context is not that of an SSL_CTX');
-  return (context: SecureContext): void => setPostHandshakeAuth(addressOf(context), 1);
+  assert(sessionTimeoutOf(contextAddressOf(sample)) === SELF_TEST_TIMEOUT_S, 'the address of a TLS context is not that of an SSL_CTX');
+  return (context: SecureContext): void => setPostHandshakeAuth(contextAddressOf(context), 1);
 });
 
 export const offerPostHandshakeAuth = (context: SecureContext): void => postHandshakeAuthFastPath.get()?.(context);
