@@ -158,6 +158,11 @@ const certificateSchema = z
   .string()
   .regex(/^\.{1,2}\/.|^\$\{\s*data\./, 'expected ./file, relative to the scenario, or a column such as ${data.cert}');
 const tlsVersionSchema = z.enum(['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']);
+/** The key exchange groups, in the order in which they are offered by default. The first four are a browser's. */
+export const TLS_GROUPS = [
+  ...(['X25519MLKEM768', 'X25519', 'P-256', 'P-384'] as const),
+  ...(['P-521', 'X448', 'SecP256r1MLKEM768', 'SecP384r1MLKEM1024', 'ffdhe2048', 'ffdhe3072', 'ffdhe4096'] as const),
+] as const;
 
 /** Connection options, shared by all endpoint types that connect to a target. */
 export const linkFields = {
@@ -183,12 +188,24 @@ export const linkFields = {
         .describe(
           'The only cipher suites to offer, by their OpenSSL names, such as TLS_AES_128_GCM_SHA256 or ECDHE-RSA-AES128-GCM-SHA256.',
         ),
+      groups: z
+        .array(z.enum(TLS_GROUPS))
+        .min(1)
+        .optional()
+        .describe("The only key exchange groups to offer, in order of preference. Default: all, beginning with a browser's."),
+      resumption: z
+        .boolean()
+        .optional()
+        .describe(
+          "With `false`, every connection makes a full handshake. By default, a user's new HTTP connection resumes its previous " +
+            'TLS session. Shared, WebSocket and SIP connections never resume.',
+        ),
       serverName: z.string().min(1).optional().describe('Name to send in SNI and to verify, instead of the host in the URL.'),
     })
     .refine((tls) => 'cert' in tls === 'key' in tls, { message: 'cert and key must be given together' })
     .refine((tls) => !('pfx' in tls && 'cert' in tls), { message: 'give the client certificate either as pfx or as cert and key' })
     .optional()
-    .describe('A private CA and a client certificate. Paths are relative to the scenario.'),
+    .describe('A private CA, a client certificate, and what handshakes offer. Paths are relative to the scenario.'),
   proxy: z
     .string()
     .refine((url) => url.includes('${') || /^https?:$/.test(URL.parse(url)?.protocol ?? ''), {

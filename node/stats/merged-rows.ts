@@ -4,6 +4,7 @@
 
 import { ATTEMPT_ROW } from './attempt-rows.ts';
 import { isMachineRow } from './machine-rows.ts';
+import { METRIC } from './metrics/builtin-metrics.ts';
 import { SESSION_ROW } from './session-rows.ts';
 import type { Series, Window } from './stats-types.ts';
 
@@ -31,6 +32,9 @@ export function groupPositionOf({ series: [first] }: Window): GroupPosition | nu
 
 export const isMerged = (window: Window): boolean => groupPositionOf(window) !== null;
 
+/** The summary compares the nodes by these. */
+const PER_NODE_METRICS: ReadonlySet<string> = new Set([SESSION_ROW.meetings, ATTEMPT_ROW.all, METRIC.handshakes]);
+
 /** In a merged window, an additive series is the sum over the group and does not describe the window's own node. */
 export const isAdditive = (series: Series): boolean =>
-  series.data.kind !== 'gauge' && !isMachineRow(series) && series.metric !== SESSION_ROW.meetings && series.metric !== ATTEMPT_ROW.all;
+  series.data.kind !== 'gauge' && !isMachineRow(series) && !PER_NODE_METRICS.has(series.metric);

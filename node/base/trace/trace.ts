@@ -2,6 +2,7 @@
 // writes `trace?.({ ... })` and builds nothing. Events carry raw data: the receiver masks, shortens and escapes it.
 
 export type TraceProtocol =
+  | 'tls'
   | 'http'
   | 'websocket'
   | 'sockjs'

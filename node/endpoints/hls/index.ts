@@ -114,7 +114,7 @@ async function prepare({
     wallNowMs,
     admitTarget,
     trace,
-    link: loadConnectionSettings(options, readFile, traceContext),
+    link: loadConnectionSettings(options, readFile, { traceContext, recorder, trace }),
   });
   const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {

@@ -80,7 +80,7 @@ async function prepare({
   if (options.proxy !== undefined) admitTarget(options.proxy);
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
   const socketMetrics = createSocketMetrics(recorder);
-  const connectionSettings = loadConnectionSettings(options, readFile, traceContext);
+  const connectionSettings = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
   const transport = createHttpTransport({
     clock,
     admitTarget,

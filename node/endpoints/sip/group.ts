@@ -1,16 +1,19 @@
 // Resources shared by a group's SIP participants in one worker: the SIP stack and its sockets, the packet engine with
 // the group's media, and the templates. They are created before the run and closed after it.
 
+import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { join } from 'node:path';
 import type { GroupContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../protocols/calls/conversation.ts';
 import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
+import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
-import type { SipStack } from '../../protocols/sip/types.ts';
+import type { SipStack, SipTls } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
 import type { SipOptions } from './options.ts';
@@ -25,6 +28,11 @@ export interface SipGroup extends CallGroup<SipCallAdapter> {
   readonly serverUri: string;
   readonly flush: () => void;
   readonly close: () => Promise<void>;
+}
+
+function loadTls({ options, recorder, trace, scenarioFolder }: GroupContext<SipOptions>, host: string): SipTls {
+  const settings = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { recorder, trace });
+  return { ...settings, serverName: settings.serverName ?? (isIP(host) === 0 ? host : '') };
 }
 
 export async function prepareSipGroup(context: GroupContext<SipOptions>): Promise<SipGroup> {
@@ -45,9 +53,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       random: media.random,
       network: media.engine.network,
       local: { host: media.host, transport: server.transport },
-      ...(server.transport === 'tls'
-        ? { tls: { isVerified: !options.insecureTls, ...(isIP(server.host) === 0 ? { serverName: server.host } : {}) } }
-        : {}),
+      ...(server.transport === 'tls' && { tls: loadTls(context, server.host) }),
       timers: { t1Ms: options.t1 },
       // The server was checked above. Redirects, routes and contacts are checked against the allowed targets at each hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),

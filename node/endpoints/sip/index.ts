@@ -10,6 +10,7 @@ import { callMediaWarnings, callMillicores, callUplinkBps, checkCallMedia, resol
 import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import type { ClientFactory, PhoneControls } from '../../protocols/clients/types.ts';
+import { connectionSettingsProblems } from '../../protocols/http/transport/connection-settings.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { codecsOf } from '../../protocols/media/stream-scripts.ts';
 import { uriProblems } from '../../protocols/sip/endpoint/account.ts';
@@ -32,6 +33,7 @@ function check(options: SipOptions, environment: ValidationEnvironment): Problem
     'transfer' in step ? [[`do[${index}].transfer.to`, step.transfer.to] as const] : [],
   );
   problems.push(...uriProblems({ call, from, 'register.registrar': register?.registrar, ...Object.fromEntries(transfers) }));
+  problems.push(...connectionSettingsProblems(options, environment));
   return [...problems, ...checkCombinations(options), ...checkCallMedia(media, environment, 'QUILT_SIP_MEDIA')];
 }
 
@@ -42,6 +44,9 @@ function checkCombinations(options: SipOptions): Problem[] {
     void problems.push({ code: 'QUILT_SIP_OPTIONS', message, key, hint });
   if (register?.keepAlive?.method === 'stun' && (parseServer(server)?.transport ?? 'udp') !== 'udp')
     addProblem('register.keepAlive.method', 'STUN keep-alives need UDP', 'use crlf or options');
+  if (options.tls !== undefined && (parseServer(server)?.transport ?? 'tls') !== 'tls')
+    addProblem('tls', 'the server is not reached over TLS', 'add ;transport=tls to server');
+  if (options.tls?.resumption === true) addProblem('tls.resumption', 'SIP connections always make a full handshake', 'remove it');
   if (reject !== undefined && call !== undefined)
     addProblem('reject', 'a phone that places calls does not take incoming ones', 'move reject to a group without call');
   if (expectRejections !== undefined && call === undefined)

@@ -2,6 +2,7 @@
 // and most of `media:` are common to all calling types.
 
 import { z } from 'zod';
+import { linkFields } from '../../plan/http-call-schema.ts';
 import { durationSchema, percentageSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
@@ -118,6 +119,7 @@ export const optionsSchema = z.strictObject({
     .default('shared')
     .describe('Whether the SIP socket or connection is shared within a worker or dedicated to each endpoint.'),
   insecureTls: z.boolean().default(false).describe('Skips certificate verification.'),
+  tls: linkFields.tls,
   t1: durationSchema
     .default(500)
     .describe(

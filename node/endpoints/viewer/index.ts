@@ -93,14 +93,14 @@ async function prepare({
     ...shared,
     options: stream,
     series: createHlsSeries(recorder),
-    link: loadConnectionSettings(stream, readFile, traceContext),
+    link: loadConnectionSettings(stream, readFile, { traceContext, recorder, trace }),
   });
   const group: ViewerGroup = {
     hlsGroup,
     socketGroup:
       socket === undefined
         ? null
-        : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile, traceContext) }),
+        : createSocketGroup(socket, { ...shared, plan, link: loadConnectionSettings(socket, readFile, { traceContext, recorder, trace }) }),
     before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
     after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };

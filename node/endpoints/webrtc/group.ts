@@ -65,7 +65,7 @@ export async function prepareWebrtcGroup(
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of webrtcTargetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile, traceContext);
+  const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
   const metricsOf = (name: string): RequestMetrics => ({
     add({ ended, dueMs, endMs }, isExpected) {
       if (ended !== 'interrupted') series.request(name, ended === 'answered' ? endMs - dueMs : null, isExpected === false);

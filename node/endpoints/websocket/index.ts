@@ -56,7 +56,7 @@ async function prepare({
   plan,
 }: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadConnectionSettings(options, readFile, traceContext);
+  const link = loadConnectionSettings(options, readFile, { traceContext, recorder, trace });
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const transport = createHttpTransport({
     clock,

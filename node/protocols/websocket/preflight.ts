@@ -81,6 +81,10 @@ function transportProblems(options: SocketOptions): Problem[] {
 export function socketProblems(options: SocketOptions): Problem[] {
   const { send, protocol, steps, replies = [] } = options;
   const problems = [...urlProblems(options), ...transportProblems(options)];
+  if (options.tls?.resumption === true) {
+    const message = 'WebSocket connections always make a full handshake';
+    problems.push({ code: 'QUILT_TLS_OPTIONS', message, hint: 'remove it', key: 'tls.resumption' });
+  }
   if (send?.size !== undefined && !JSON.stringify(send.json ?? send.text ?? '').includes('${message.padding}')) {
     const hint = 'add ${message.padding} to the message, or remove size';
     problems.push({ code: 'QUILT_WEBSOCKET_SIZE', message: 'size needs a padding placeholder in the message', hint, key: 'send.size' });

@@ -9,6 +9,7 @@ import type { Clock } from '../../base/clock.ts';
 import { connectByName } from '../dns/connect-by-name.ts';
 import { type Resolver, resolverOf } from '../dns/resolver.ts';
 import { tlsOptionsFor } from '../http/transport/dial.ts';
+import { reportHandshake } from '../http/transport/tls-handshakes.ts';
 import type { LinuxDialer } from './dial-linux.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
@@ -44,6 +45,7 @@ export class NodeStreams implements ByteStreamFactory {
     }
     const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: [...alpn] };
     const socket = connectByName(this.#resolver, { host, port }, (to) => connectSafely({ ...to, ...reading, ...tlsOptions }), stream);
+    reportHandshake(link, socket);
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {
       // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
@@ -54,7 +56,11 @@ export class NodeStreams implements ByteStreamFactory {
   }
 
   /** `host` is an IP literal. */
-  async #openFromOtherSource(stream: NodeStream, { host, port, first }: ByteStreamInit, tlsOptions: ConnectionOptions): Promise<void> {
+  async #openFromOtherSource(
+    stream: NodeStream,
+    { host, port, link, first }: ByteStreamInit,
+    tlsOptions: ConnectionOptions,
+  ): Promise<void> {
     if (this.#dialer === null) return;
     stream.detachSocket();
     await this.#dialer.findSources(host, port);
@@ -63,6 +69,7 @@ export class NodeStreams implements ByteStreamFactory {
     if (dialed instanceof Error) return stream.end();
     // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
     const socket = connectSafely({ ...tlsOptions, socket: new Socket({ fd: dialed.fd }) });
+    if (link !== null) reportHandshake(link, socket);
     socket.once('close', () => dialed.sources.release(dialed.source));
     socket.on('data', (bytes: Buffer) => stream.deliver(bytes, bytes.length, this.#nowMs()));
     stream.begin(socket, 'secureConnect', first);

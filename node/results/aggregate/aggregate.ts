@@ -68,7 +68,8 @@ export interface GaugeReading {
 
 export type SeriesTotals = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'trend'; readonly histogram: Histogram }
-  | { readonly kind: 'counter'; sum: number }
+  /** Only TLS handshakes are also summed by node. */
+  | { readonly kind: 'counter'; sum: number; sumsByNode?: Map<NodeId, number> }
   | { readonly kind: 'rate'; pass: number; total: number }
   /** The value of a gauge is the sum of the last value from each node. `min` and `max` are those of single nodes. */
   | { readonly kind: 'gauge'; readonly byNode: Map<NodeId, GaugeReading>; min: number; max: number }
@@ -299,8 +300,12 @@ function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: S
 
 function addToTotals(totals: SeriesTotals, node: NodeId, window: Window, { data }: Series): void {
   if (totals.kind === 'trend' && data.kind === 'trend') mergeEncoded(totals.histogram, data.histogram, data);
-  else if (totals.kind === 'counter' && data.kind === 'counter') totals.sum += data.sum;
-  else if (totals.kind === 'rate' && data.kind === 'rate') {
+  else if (totals.kind === 'counter' && data.kind === 'counter') {
+    totals.sum += data.sum;
+    if (totals.metric !== METRIC.handshakes) return;
+    totals.sumsByNode ??= new Map();
+    totals.sumsByNode.set(node, (totals.sumsByNode.get(node) ?? 0) + data.sum);
+  } else if (totals.kind === 'rate' && data.kind === 'rate') {
     totals.pass += data.pass;
     totals.total += data.total;
   } else if (totals.kind === 'gauge' && data.kind === 'gauge') {

@@ -237,3 +237,19 @@ export const requestsSummarySchema = z
     sent: requestSummarySchema.optional().describe('The rest of `total`. Absent without `received`, or if there is no rest.'),
   })
   .describe('Statistics by request. Absent if no endpoint made requests, and in runs of earlier releases.');
+
+export const tlsSummarySchema = rows('TLS handshakes with the target, by group and negotiated parameters. Absent if there were none.', {
+  group: text('Group name.'),
+  version: text('TLS version.'),
+  cipher: text('OpenSSL name of the cipher suite.'),
+  keyExchange: text('Key exchange group, or none.'),
+  alpn: text('Application protocol that the server chose, or none.'),
+  full: count('Full handshakes.'),
+  resumed: count('Handshakes that resumed a session.'),
+  nodes: count('Nodes that negotiated these parameters.'),
+  nodesTotal: count('Nodes that made any handshake for the group.'),
+  absentFrom: z
+    .strictObject({ nodes: count('Number of nodes.'), names: texts('Names of the first three.') })
+    .optional()
+    .describe('Nodes that never negotiated these parameters, although they made too many handshakes for that to be chance.'),
+});

@@ -21,6 +21,7 @@ export type RequestSummary = RequestsSummary['rows'][number];
 export type StreamDelivery = NonNullable<Summary['delivery']>[number];
 export type ConversationSummary = NonNullable<Summary['conversation']>;
 export type GroupPictures = NonNullable<Summary['pictures']>[number];
+export type TlsSummary = NonNullable<Summary['tls']>[number];
 export type WebrtcSummary = NonNullable<Summary['webrtc']>;
 export type BrowserComparison = WebrtcSummary['besideBrowsers'][number];
 export type CategorySummary = Summary['categories'][number];

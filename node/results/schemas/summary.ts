@@ -19,6 +19,7 @@ import {
   locationSummarySchema,
   nodeSummarySchema,
   requestsSummarySchema,
+  tlsSummarySchema,
   webrtcSummarySchema,
 } from './summary-sections.ts';
 import { TAINT_CAUSE_NAMES } from './taint-causes.ts';
@@ -205,6 +206,7 @@ export const summarySchema = named(
     webrtc: webrtcSummarySchema.optional(),
     conversation: conversationSummarySchema.optional(),
     pictures: picturesSummarySchema.optional(),
+    tls: tlsSummarySchema.optional(),
     faults: faultsSummarySchema.optional(),
     hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),
   }),

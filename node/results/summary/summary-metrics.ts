@@ -26,6 +26,7 @@ export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.partial,
   METRIC.failingRows,
   METRIC.restartWork,
+  METRIC.handshakes,
   METRIC.delivered,
   METRIC.streams,
   METRIC.errors,

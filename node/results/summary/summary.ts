@@ -52,6 +52,7 @@ import { hostsSummary, proxyErrorsText } from './summary-hosts.ts';
 import { locationsSummary } from './summary-locations.ts';
 import { categoriesOf } from './summary-metrics.ts';
 import { picturesSummary } from './summary-pictures.ts';
+import { tlsNotes, tlsSummary } from './summary-tls.ts';
 import { browserNotes, lostTransportTexts, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { warmUpNotes } from './warm-up.ts';
@@ -288,17 +289,19 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): WindowGap[] {
   );
 }
 
-function mediaSections(
+function protocolSections(
   aggregate: Aggregate,
-  { groups }: SummaryFacts,
+  { groups, nodes }: SummaryFacts,
   webrtc: ReturnType<typeof webrtcSummary>,
-): Pick<Summary, 'webrtc' | 'conversation' | 'pictures'> {
+): Pick<Summary, 'webrtc' | 'conversation' | 'pictures' | 'tls'> {
+  const tls = tlsSummary(aggregate, nodes);
   const conversation = conversationSummary(aggregate, groups);
   const pictures = picturesSummary(aggregate, groups);
   return {
     ...(webrtc === null ? {} : { webrtc }),
     ...(conversation === null ? {} : { conversation }),
     ...(pictures.length === 0 ? {} : { pictures }),
+    ...(tls.length === 0 ? {} : { tls }),
   };
 }
 
@@ -402,6 +405,7 @@ const notesOf = (aggregate: Aggregate, facts: SummaryFacts, webrtc: ReturnType<t
   ...browserNotes(webrtc),
   ...listenerNotes(aggregate),
   ...lookupNotes(aggregate),
+  ...tlsNotes(tlsSummary(aggregate, facts.nodes)),
   ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds),
 ];
 
@@ -507,7 +511,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockPro
     ...(requests === null ? {} : { requests }),
     ...(delivery.length === 0 ? {} : { delivery }),
     ...warmUpSummary(aggregate, facts),
-    ...mediaSections(aggregate, facts, webrtc),
+    ...protocolSections(aggregate, facts, webrtc),
     ...(faults === null ? {} : { faults }),
     ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
   };

@@ -146,7 +146,7 @@ function createCaller(init: ProvisionInit, options: MeetingCall): Caller {
   // An empty `json:` means no body here.
   const call = compileRequest({ ...options, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
-  const link = loadConnectionSettings(options, readFile, init.traceContext);
+  const link = loadConnectionSettings(options, readFile, { traceContext: init.traceContext });
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link } as const;
   const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, metrics: null, trace: init.trace });
   let nextAtMs = 0;

@@ -4,7 +4,8 @@
 import type { Problem } from '../../base/errors.ts';
 import type { DataTable } from '../../plan/scenario-types.ts';
 import { type ScenarioFileAccess, tlsFileProblems } from '../../protocols/http/transport/connection-settings.ts';
-import { compileUserCertificate, hasUserCertificates, isPemText, type TlsOptions } from '../../protocols/http/transport/secure-context.ts';
+import { compileUserCertificate, hasUserCertificates, isPemText } from '../../protocols/http/transport/secure-context.ts';
+import type { TlsOptions } from '../../protocols/http/transport/tls-offer.ts';
 import { mappingOf } from './schema.ts';
 
 /** Every worker validates the scenario again, and parsing a key takes about a millisecond. Later rows are parsed on first use. */

@@ -22,6 +22,7 @@ export const METRIC = {
   lookupDuration: 'dns_lookup_duration',
   lookupFailed: 'dns_lookup_failed',
   failovers: 'dns_failovers',
+  handshakes: 'ep_tls_handshakes',
   seriesOverflow: 'stats_series_overflow',
   errorOverflow: 'stats_error_overflow',
   outOfRange: 'stats_out_of_range',
@@ -141,6 +142,14 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     unit: 'count',
     help: 'attempts that gave up on one address of a host name and tried another',
     tags: ['address'],
+  },
+  {
+    name: METRIC.handshakes,
+    kind: 'counter',
+    unit: 'count',
+    help: 'successful TLS handshakes with the target, by what they negotiated',
+    tags: ['tls_version', 'cipher', 'key_exchange', 'alpn', 'handshake'],
+    tagValues: { handshake: ['full', 'resumed'] },
   },
   {
     name: METRIC.active,

@@ -104,12 +104,17 @@ describe.skipIf(softphones.isMissing).concurrent(softphones.title('telephones'),
     writeFileSync(file, key + cert);
     const phone = await stopAfterTest(test, startBaresip({ account: ['mediaenc=srtp'], config: [`sip_certificate ${file}`] }));
     const server = `sip:127.0.0.1:${phone.port + 1};transport=tls`;
-    const harness = await startHarness(test, callTo(phone, { server, insecureTls: true, media: { video: 'video-150k', srtp: 'sdes' } }));
+    const tls = { groups: ['P-256'] };
+    const harness = await startHarness(
+      test,
+      callTo(phone, { server, insecureTls: true, tls, media: { video: 'video-150k', srtp: 'sdes' } }),
+    );
     await harness.runUntil(() => packetsOf(harness, 'received', 'audio') > 50 && packetsOf(harness, 'received', 'video') > 20);
     expect(harness.errors()).toEqual([]);
     expect(packetsOf(harness, 'received', 'audio')).toBeGreaterThan(50);
     expect(packetsOf(harness, 'received', 'video')).toBeGreaterThan(20);
     expect(phone.output()).toContain('video: SRTP is Enabled');
+    expect(harness.metric('ep_tls_handshakes', { key_exchange: 'P-256', handshake: 'full' })).toMatchObject({ sum: 1 });
   });
 
   it('receive the requested packet time in the negotiated codec', async (test) => {

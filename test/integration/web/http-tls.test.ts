@@ -1,4 +1,4 @@
-// Tests client certificates for each user, TLS versions and ciphers, by what a server sees of the handshake.
+// Tests client certificates for each user, TLS versions, ciphers, groups and resumption, by what a server sees of the handshake.
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { createSecureServer } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, type TLSSocket } from 'node:tls';
+import { connect, type TLSSocket, type TlsOptions } from 'node:tls';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { secureContextOf } from '../../../node/protocols/http/transport/secure-context.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
@@ -23,8 +23,8 @@ write('ca.pem', serverPair.cert);
 write('devices.csv', ['name,cert,key', ...devices.map(({ name, cert, key }) => `${name},"${cert}","${key}"`)].join('\n'));
 for (const { name, cert, key } of devices) write(`${name}.pem`, cert + key);
 
-async function handshakes(tls: object, options: object = {}) {
-  const seen: { name: unknown; version: string | null; cipher: string }[] = [];
+async function handshakes(tls: object, options: object = {}, serverOptions: TlsOptions = {}) {
+  const seen: { name: unknown; version: string | null; cipher: string; isResumed: boolean }[] = [];
   const accepted = {
     allowHTTP1: true,
     requestCert: true,
@@ -32,9 +32,14 @@ async function handshakes(tls: object, options: object = {}) {
     minVersion: 'TLSv1',
     ciphers: 'DEFAULT:@SECLEVEL=0',
   } as const;
-  const server = createSecureServer({ ...serverPair, ...accepted }, (request, response) => {
+  const server = createSecureServer({ ...serverPair, ...accepted, ...serverOptions }, (request, response) => {
     const socket = request.socket as TLSSocket;
-    seen.push({ name: socket.getPeerCertificate().subject?.CN, version: socket.getProtocol(), cipher: socket.getCipher().name });
+    seen.push({
+      name: socket.getPeerCertificate().subject?.CN,
+      version: socket.getProtocol(),
+      cipher: socket.getCipher().name,
+      isResumed: socket.isSessionReused(),
+    });
     response.end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -46,6 +51,16 @@ async function handshakes(tls: object, options: object = {}) {
   const worker = await startWorkerHarness({ scenario, targets: [target], scenarioFolder });
   onTestFinished(() => worker.close());
   await worker.runAll();
+  for (const { version, cipher, isResumed } of seen) {
+    const { ecdhCurve } = serverOptions;
+    const tags = {
+      tls_version: version ?? '',
+      cipher,
+      handshake: isResumed ? 'resumed' : 'full',
+      ...(ecdhCurve && { key_exchange: ecdhCurve }),
+    };
+    expect(worker.metric('ep_tls_handshakes', tags)).toMatchObject({ sum: seen.filter((each) => each.isResumed === isResumed).length });
+  }
   return seen;
 }
 
@@ -74,15 +89,48 @@ it.each([
   expect(await handshakes(tls)).toMatchObject([expected, expected]);
 });
 
-it.skipIf(linux.isMissing)(linux.title('offers post-handshake authentication with a client certificate'), async () => {
+it.each(['P-521', 'X448', 'ffdhe3072', 'SecP384r1MLKEM1024'])('reaches a server that accepts only %s', async (ecdhCurve) => {
+  expect(await handshakes({}, {}, { ecdhCurve })).toHaveLength(2);
+});
+
+it("prefers a browser's cipher, and reaches a server that has none of them", async () => {
+  const [usual] = await handshakes({}, {}, { honorCipherOrder: false });
+  const [unusual] = await handshakes({}, {}, { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-ECDSA-AES256-CCM' });
+  expect([usual?.cipher, unusual?.cipher]).toEqual(['TLS_AES_128_GCM_SHA256', 'ECDHE-ECDSA-AES256-CCM']);
+});
+
+it.each([
+  [{}, {}, 4],
+  [{ resumption: false }, {}, 0],
+  [{ resumption: false }, { http2: true }, 0],
+  [{}, { connections: 'shared', connectionsMax: 1 }, 0],
+])("resumes only a user's own sessions with %j and %j", async (tls, options, resumed) => {
+  const seen = await handshakes(tls, { keepAlive: false, repeat: 3, ...options });
+  expect([seen.length, seen.filter(({ isResumed }) => isResumed).length]).toEqual([6, resumed]);
+});
+
+async function clientHelloOf(tls: Parameters<typeof secureContextOf>[0]): Promise<Buffer> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const secureContext = secureContextOf(serverPair, () => expect.unreachable());
+  const secureContext = secureContextOf(tls, () => expect.unreachable());
   const client = connect({ host: '127.0.0.1', port: (server.address() as AddressInfo).port, secureContext });
   const [socket] = await once(server, 'connection');
   const [clientHello] = await once(socket, 'data');
   client.destroy();
   server.close();
+  return clientHello;
+}
+
+it("offers a browser's groups and key shares, or the chosen ones", async () => {
+  // Extension 000a lists the groups, and 0033 the key shares. X25519MLKEM768 is 11ec, X25519 001d, P-256 0017 and P-384 0018.
+  const usual = (await clientHelloOf({})).toString('hex');
+  expect(usual).toMatch(/000a.{8}11ec001d00170018.*003304ea04e811ec04c0.{2432}001d0020/);
+  const chosen = (await clientHelloOf({ groups: ['P-384', 'X25519'] })).toString('hex');
+  expect(chosen).toMatch(/000a000600040018001d.*00330067006500180061/);
+});
+
+it.skipIf(linux.isMissing)(linux.title('offers post-handshake authentication with a client certificate'), async () => {
+  const clientHello = await clientHelloOf(serverPair);
   // The extension has the number 49 and no content.
   expect(clientHello.includes(Buffer.from([0, 49, 0, 0]))).toBe(true);
 });

@@ -44,4 +44,5 @@ it.each<[string, string, (host: string) => object]>([
   onTestFinished(harness.close);
   await harness.runAll();
   expect([seen.sort(), harness.errors()]).toEqual([['device-1 TLSv1.2', 'device-2 TLSv1.2'], []]);
+  expect(harness.metric('ep_tls_handshakes', { tls_version: 'TLSv1.2', handshake: 'full' })).toMatchObject({ sum: 2 });
 });

@@ -45,7 +45,7 @@ export class HttpService {
     const { options, recorder, clock, admitTarget, scenarioFolder, trace, traceContext } = group.context;
     const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
     if (options.proxy !== undefined) admitTarget(options.proxy);
-    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), traceContext);
+    const link = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { traceContext, recorder, trace });
     const metrics = createSocketMetrics(recorder);
     this.transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, metrics, trace });
     this.routes = new Routes(group, (tagged, name, method) => ({

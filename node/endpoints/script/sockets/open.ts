@@ -31,9 +31,9 @@ const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 /** More are a sign that each iteration opens a socket and none closes it. */
 const OPEN_SOCKETS_MAX = 100;
 
-const createSocketService = ({ context: { recorder, options, scenarioFolder, traceContext } }: ScriptGroup) => ({
+const createSocketService = ({ context: { recorder, options, scenarioFolder, trace, traceContext } }: ScriptGroup) => ({
   series: createWebsocketSeries(recorder),
-  link: loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), traceContext),
+  link: loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { traceContext, recorder, trace }),
   users: new WeakMap<ScriptSession, UserSockets>(),
 });
 

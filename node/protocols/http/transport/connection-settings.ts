@@ -3,18 +3,15 @@
 
 import { getCiphers, type SecureContext } from 'node:tls';
 import type { Problem, Result } from '../../../base/errors.ts';
+import type { Trace } from '../../../base/trace/trace.ts';
 import type { LinkOptions } from '../../../plan/http-call-schema.ts';
 import type { TraceContextOptions } from '../../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
+import type { Recorder } from '../../../stats/stats-types.ts';
 import type { FileReader } from '../request-body.ts';
-import {
-  compileUserCertificate,
-  hasUserCertificates,
-  isTls13Cipher,
-  secureContextOf,
-  sharedTlsOptions,
-  type TlsOptions,
-} from './secure-context.ts';
+import { compileUserCertificate, hasUserCertificates, secureContextOf, sharedTlsOptions } from './secure-context.ts';
+import { type HandshakeObserver, handshakeCounter } from './tls-handshakes.ts';
+import { HAS_OPENSSL_3_5, isHybridGroup, isTls13Cipher, isTls13Group, type TlsOptions } from './tls-offer.ts';
 
 export interface ForwardProxy {
   readonly origin: string;
@@ -25,9 +22,11 @@ export interface ForwardProxy {
   readonly authorization: string | undefined;
 }
 
-export interface ConnectionSettings {
+export interface ConnectionSettings extends HandshakeObserver {
   readonly isVerified: boolean;
   readonly secureContext: SecureContext;
+  /** Whether a connection may resume the TLS session of the same user's previous one. */
+  readonly resumesSessions: boolean;
   /** Overrides the URL's host for SNI and certificate verification. */
   readonly serverName: string | undefined;
   readonly proxy: ForwardProxy | null;
@@ -74,13 +73,21 @@ function userContexts(tls: TlsOptions, readFile: FileReader): NonNullable<Connec
   };
 }
 
+interface Instrumentation extends Pick<ConnectionSettings, 'traceContext'> {
+  /** Without it, handshakes are not reported. */
+  readonly recorder?: Recorder;
+  readonly trace?: Trace | undefined;
+}
+
 export function loadConnectionSettings(
   { insecureTls = false, tls = {}, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
   readFile: FileReader,
-  traceContext?: TraceContextOptions,
+  { traceContext, recorder, trace }: Instrumentation = {},
 ): ConnectionSettings {
   return {
     traceContext,
+    onHandshake: recorder && handshakeCounter(recorder, trace),
+    resumesSessions: tls.resumption ?? true,
     isVerified: !insecureTls,
     secureContext: secureContextOf(sharedTlsOptions(tls), readFile),
     ...(hasUserCertificates(tls) && { userContextOf: userContexts(tls, readFile) }),
@@ -104,22 +111,41 @@ function parseProxy(url: string): ForwardProxy {
 }
 
 /** Reports TLS files that are missing or invalid. `keyPrefix` locates the options in messages. */
-export function connectionSettingsProblems({ tls }: LinkOptions, fileAccess: ScenarioFileAccess, keyPrefix = ''): Problem[] {
+export function connectionSettingsProblems(
+  { tls, connections }: LinkOptions & { readonly connections?: string },
+  fileAccess: ScenarioFileAccess,
+  keyPrefix = '',
+): Problem[] {
   if (tls === undefined) return [];
   const shared = sharedTlsOptions(tls);
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
     const path = shared[name];
     return path === undefined ? [] : [{ key: `${keyPrefix}tls.${name}`, path }];
   });
-  const problems = [...missingFiles(files, fileAccess), ...negotiationProblems(tls, keyPrefix)];
+  const optionProblems = [...negotiationProblems(tls), ...groupProblems(tls)];
+  if (tls.resumption === true && connections === 'shared')
+    optionProblems.push(...problem('resumption', 'shared connections would resume the sessions of other users', 'remove one of them'));
+  const problems = [...missingFiles(files, fileAccess), ...optionProblems.map((each) => ({ ...each, key: `${keyPrefix}${each.key}` }))];
   return problems.length > 0 || shared.pfx !== undefined ? problems : tlsFileProblems(shared, fileAccess, keyPrefix);
 }
 
+const problem = (key: string, message: string, hint: string): Problem[] => [
+  { code: 'QUILT_TLS_OPTIONS', key: `tls.${key}`, message, hint },
+];
+
+function groupProblems({ groups, maxVersion = 'TLSv1.3', ciphers }: TlsOptions): Problem[] {
+  if (groups === undefined) return [];
+  if (new Set(groups).size < groups.length) return problem('groups', 'lists a group twice', 'remove the repetition');
+  if (!HAS_OPENSSL_3_5 && groups.some(isHybridGroup))
+    return problem('groups', `OpenSSL ${process.versions.openssl} has no ML-KEM`, 'use a build of Node from nodejs.org');
+  const offersTls13 = maxVersion === 'TLSv1.3' && (ciphers?.some(isTls13Cipher) ?? true);
+  return offersTls13 || !groups.every(isTls13Group)
+    ? []
+    : problem('groups', 'has only groups for TLSv1.3, which maxVersion or ciphers excludes', 'add X25519 and P-256');
+}
+
 /** Reports versions and ciphers with which no handshake can succeed, and unknown ciphers, which OpenSSL would skip silently. */
-function negotiationProblems({ minVersion = 'TLSv1', maxVersion = 'TLSv1.3', ciphers }: TlsOptions, keyPrefix: string): Problem[] {
-  const problem = (key: string, message: string, hint: string): Problem[] => [
-    { code: 'QUILT_TLS_OPTIONS', key: `${keyPrefix}tls.${key}`, message, hint },
-  ];
+function negotiationProblems({ minVersion = 'TLSv1', maxVersion = 'TLSv1.3', ciphers }: TlsOptions): Problem[] {
   if (minVersion > maxVersion) return problem('minVersion', `is higher than maxVersion ${maxVersion}`, 'swap them');
   if (ciphers === undefined) return [];
   const unknown = ciphers.find((name) => !getCiphers().includes(name.toLowerCase()));

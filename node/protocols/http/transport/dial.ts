@@ -10,6 +10,7 @@ import { connectImpaired } from '../../tcp/impaired-socket.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import type { ConnectionRoute } from './connection-route.ts';
 import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
+import { reportHandshake } from './tls-handshakes.ts';
 
 export interface DialInit {
   readonly link: ConnectionSettings;
@@ -57,7 +58,7 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
     const options = {
       ...tlsOptionsFor(settings, host),
       ALPNProtocols: [...protocols],
-      ...(session === undefined ? {} : { session }),
+      ...(session === undefined || !settings.resumesSessions ? {} : { session }),
       // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
       ...(reader === undefined || socket !== null ? {} : { onread: reader.options() }),
     };
@@ -66,6 +67,7 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
         ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }), route)
         : connectSafely({ socket, host, ...options });
     currentSocket = tlsSocket;
+    reportHandshake(settings, tlsSocket);
     tlsSocket.once('connect', () => {
       if (route !== undefined) route.tlsStartMs = resolver.nowMs();
     });

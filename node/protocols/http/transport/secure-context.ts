@@ -1,14 +1,12 @@
-// Creates TLS contexts from the `tls` options: trusted certificates, the client certificate, versions and ciphers. With
+// Creates TLS contexts from the `tls` options: trusted certificates, the client certificate and the offer. With
 // placeholders, the client certificate comes from each user's data row, which names its files or holds their PEM text.
 
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { decodeText, withLineFeeds } from '../../../base/decode-text.ts';
-import type { LinkOptions } from '../../../plan/http-call-schema.ts';
 import { compileTemplate, type TemplateValues } from '../../../plan/template.ts';
 import type { FileReader } from '../request-body.ts';
 import { offerPostHandshakeAuth } from './post-handshake-auth.ts';
-
-export type TlsOptions = NonNullable<LinkOptions['tls']>;
+import { type TlsOptions, tlsOfferOf } from './tls-offer.ts';
 
 const CERTIFICATE_KEYS = ['cert', 'key', 'pfx', 'passphrase'] as const;
 export type ClientCertificate = Pick<TlsOptions, (typeof CERTIFICATE_KEYS)[number]>;
@@ -34,30 +32,19 @@ export function compileUserCertificate(tls: TlsOptions): (values: TemplateValues
 
 /** Throws if a file or a cipher cannot be used. */
 export function secureContextOf(tls: TlsOptions, readFile: FileReader): SecureContext {
-  const { ca, cert, key, pfx, passphrase, minVersion, maxVersion, ciphers } = tls;
+  const { ca, cert, key, pfx, passphrase } = tls;
   const pemOf = (source: string): string | Buffer => normalizePem(isPemText(source) ? Buffer.from(source) : readFile(source));
-  // Node's default minimum would leave no version below a lower maximum.
-  const lowestVersion = minVersion ?? (isLegacy(maxVersion) ? maxVersion : undefined);
-  const cipherList = ciphers?.join(':');
   const secureContext = createSecureContext({
     ...(cert !== undefined && key !== undefined && { cert: pemOf(cert), key: pemOf(key) }),
     ...(pfx !== undefined && { pfx: readFile(pfx) }),
     passphrase,
-    minVersion: lowestVersion,
-    // Without a suite of its own in the list, TLS 1.3 would be negotiated with a cipher that was not chosen.
-    maxVersion: ciphers !== undefined && !ciphers.some(isTls13Cipher) && !isLegacy(maxVersion) ? 'TLSv1.2' : maxVersion,
-    // OpenSSL 3 allows the signatures of the old versions only at its lowest security level.
-    ciphers: isLegacy(lowestVersion) ? `${cipherList ?? 'DEFAULT'}:@SECLEVEL=0` : cipherList,
+    ...tlsOfferOf(tls),
   });
   // The option `ca` would replace the system's certificates, and parsing those again would take too long for each user.
   if (ca !== undefined) secureContext.context.addCACert(requireCertificates(pemOf(ca)));
   if (cert !== undefined || pfx !== undefined) offerPostHandshakeAuth(secureContext);
   return secureContext;
 }
-
-const isLegacy = (version: TlsOptions['minVersion']): boolean => version === 'TLSv1' || version === 'TLSv1.1';
-
-export const isTls13Cipher = (name: string): boolean => name.startsWith('TLS_');
 
 /** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */
 function normalizePem(bytes: Buffer): string | Buffer {

@@ -41,7 +41,9 @@ const CONNECT_TIMEOUT_MS_MAX = 60_000;
 const ORIGINS_MAX = 1000;
 
 export function createHttpTransport(init: HttpTransportInit): HttpTransport {
-  const { clock, admitTarget, timeoutMs, link, metrics } = init;
+  const { clock, admitTarget, timeoutMs, metrics } = init;
+  // The next connection of a shared pool may serve another user.
+  const link = init.connections === 'shared' ? { ...init.link, resumesSessions: false } : init.link;
   const sockets = createHttpSockets({
     metrics,
     clock,

@@ -6,6 +6,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
+import { reportHandshake } from '../../http/transport/tls-handshakes.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from '../types.ts';
 import { SipConnection } from './connection.ts';
@@ -83,10 +84,7 @@ export class SipConnectionPool {
     const { tls, limits, clock } = this.#init;
     const usesAdvertisedPort = transport === 'tls' && tls?.cert === undefined && !this.#isPortBusy;
     const options = { host, port, localAddress: this.#init.host, ...(usesAdvertisedPort ? { localPort: owner.local.port } : {}) };
-    const socket =
-      transport === 'tcp'
-        ? connect(options)
-        : connectTls({ ...options, ca: tls?.ca, rejectUnauthorized: tls?.isVerified ?? true, servername: tls?.serverName ?? '' });
+    const socket = transport === 'tcp' ? connect(options) : connectSecurely(options, tls);
     socket.once('error', ({ code }: Error & { code?: string }) => {
       this.#isPortBusy = code === 'EADDRINUSE' || code === 'EADDRNOTAVAIL';
     });
@@ -197,6 +195,13 @@ export class SipConnectionPool {
     const server = this.#server;
     if (server !== null) await new Promise<void>((resolve) => server.close(() => resolve()));
   }
+}
+
+function connectSecurely(address: { readonly host: string; readonly port: number }, tls: SipTls = { isVerified: true }): Socket {
+  const { secureContext, isVerified, serverName = '' } = tls;
+  const socket = connectTls({ ...address, secureContext, rejectUnauthorized: isVerified, servername: serverName });
+  reportHandshake(tls, socket);
+  return socket;
 }
 
 const keyOf = (transport: StreamTransport, host: string, port: number): string => `${transport} ${host} ${port}`;

@@ -5,6 +5,7 @@ import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { read16 } from '../../../base/binary/big-endian.ts';
 import type { ConnectionSettings } from '../../http/transport/connection-settings.ts';
+import { tlsOfferOf } from '../../http/transport/tls-offer.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
 import type { AdmittedServer } from './address-gate.ts';
 import { FramedStream, type FramedStreamListener, type Framing, type StreamContext } from './framed-stream.ts';
@@ -42,11 +43,12 @@ export const TURN_FRAMING: Framing = {
 };
 
 function tlsSettingsOf({ host, serverName }: AdmittedServer, tls: LinkInit['tls']): ConnectionSettings {
-  if (tls === undefined) defaultContext ??= createSecureContext();
+  if (tls === undefined) defaultContext ??= createSecureContext(tlsOfferOf({}));
   return {
     isVerified: tls?.isVerified ?? true,
     secureContext: tls?.secureContext ?? (defaultContext as SecureContext),
     serverName: serverName ?? (isIP(host) === 0 ? host : undefined),
+    resumesSessions: false,
     proxy: null,
     http2: false,
   };

@@ -1,8 +1,9 @@
-// The load section of the report: the rate of responses, and the planned and delivered load of each group.
+// The load section of the report: the rate of responses, the planned and delivered load of each group, and its TLS handshakes.
 
 import { loadTable } from '../view/run.ts';
+import { tlsTable } from '../view/tls.ts';
 import type { ChartLine } from './chart.ts';
-import { collapsible, foldedIfFine, note } from './components.ts';
+import { collapsible, foldedIfFine, modelTable, note, titled } from './components.ts';
 import type { HtmlContent } from './html.ts';
 import { gallery, type ReportContext, sumColumns, timeChart } from './report-context.ts';
 import { responseLatencies } from './run-latency.ts';
@@ -21,6 +22,7 @@ export function loadLines(view: ReportContext, groups: ReportContext['timeline']
 
 export function loadSection(view: ReportContext): HtmlContent {
   const section = loadTable(view.summary);
+  const handshakes = tlsTable(view.summary);
   const rates = responseLatencies(view).map(({ metric }) =>
     view.line(metric, sumColumns(view.timeline.metrics.filter((column) => column.metric === metric).map(({ perS }) => perS))),
   );
@@ -31,5 +33,6 @@ export function loadSection(view: ReportContext): HtmlContent {
     foldedIfFine(section, undefined, view.topics),
     section.note !== '' && note(section.note),
     collapsible('Virtual users by group', groupCharts),
+    titled(handshakes.title, modelTable(handshakes)),
   ];
 }

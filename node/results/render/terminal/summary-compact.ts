@@ -12,6 +12,7 @@ import { deliveryTable } from '../view/delivery.ts';
 import { transportTable } from '../view/metrics.ts';
 import { pictureTable } from '../view/pictures.ts';
 import type { TableSection } from '../view/table.ts';
+import { tlsTable } from '../view/tls.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
 import { sectionLines } from './sections.ts';
@@ -128,6 +129,7 @@ export function renderCompactSummary(summary: Summary, format: CompactFormat): s
     groupLines(conversationTable(summary), page),
     pictureLines(summary, page),
     sectionLines(transportTable(summary), page),
+    groupLines(tlsTable(summary), page),
     deliveryLines(summary, page),
     compactImpactLines(summary, page),
     compactErrorLines(summary, page),

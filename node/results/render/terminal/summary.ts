@@ -8,6 +8,7 @@ import { deliveryTable } from '../view/delivery.ts';
 import { browserTable, transportTable, worstStreamTable } from '../view/metrics.ts';
 import { pictureTable } from '../view/pictures.ts';
 import { costText, fileTable } from '../view/run.ts';
+import { tlsTable } from '../view/tls.ts';
 import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';
 import { artifactLines } from './summary-artifacts.ts';
@@ -45,6 +46,7 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
     loadLines(summary, page),
     ...categoryLines(summary, page),
     sectionLines(transportTable(summary), page),
+    sectionLines(tlsTable(summary), page),
     sectionLines(browserTable(summary), page),
     sectionLines(worstStreamTable(summary), page),
     locationLines(summary, page),

@@ -11,6 +11,7 @@ import { byImportance, locationTable, nodeTable } from '../../../../results/rend
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
 import { pictureTable } from '../../../../results/render/view/pictures.ts';
 import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../results/render/view/run.ts';
+import { tlsTable } from '../../../../results/render/view/tls.ts';
 import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
 import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
 import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
@@ -143,6 +144,7 @@ export function ReportView({ summary, download, hasCharts }: { summary: Summary;
         <Category key={category} category={category} metrics={metrics} />
       ))}
       <TableCard section={transportTable(summary)} id="run-transports" />
+      <TableCard section={tlsTable(summary)} id="run-tls" />
       <TableCard section={browserTable(summary)} id="run-browsers" foldsIfFine />
       <TableCard section={worstStreamTable(summary)} id="run-pairs" />
       <TableCard section={errorTable(errors)} id="errors" />
