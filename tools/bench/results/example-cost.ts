@@ -107,14 +107,15 @@ const callsTo = (address: string, rounds: number): Workload => ({
   },
   rounds,
   warmUpS: 11.5,
-  measuredS: 10,
+  // One major garbage collection is a tenth of the CPU time of ten seconds, so the span must contain several.
+  measuredS: 40,
   countOf: (totals) => totals.count('ep_join_duration'),
 });
 
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
-  const [httpRounds, sipRounds] = quick ? [1, 1] : [8, 4];
+  const [httpRounds, sipRounds] = quick ? [1, 1] : [8, 3];
   return withBenchHarness(async (harness) => {
     const misses: boolean[] = [];
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
