@@ -11,6 +11,7 @@ import { type MediaGroup, prepareMedia } from '../../protocols/calls/media-group
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { admitUnderNames, NamedServer } from '../../protocols/calls/named-server.ts';
 import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { reportHandshake } from '../../protocols/http/transport/tls-handshakes.ts';
 import { createSipSeries, type SipSeries } from '../../protocols/sip/endpoint/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack, SipTls } from '../../protocols/sip/types.ts';
@@ -32,7 +33,8 @@ export interface SipGroup extends CallGroup<SipCallAdapter> {
 
 function loadTls({ options, recorder, trace, scenarioFolder }: GroupContext<SipOptions>, host: string): SipTls {
   const settings = loadConnectionSettings(options, (path) => readFileSync(join(scenarioFolder, path)), { recorder, trace });
-  return { ...settings, serverName: settings.serverName ?? (isIP(host) === 0 ? host : '') };
+  const { isVerified, secureContext, serverName = isIP(host) === 0 ? host : '' } = settings;
+  return { isVerified, secureContext, serverName, onDial: (socket) => reportHandshake(settings, socket) };
 }
 
 export async function prepareSipGroup(context: GroupContext<SipOptions>): Promise<SipGroup> {

@@ -2,12 +2,11 @@
 // an agent is one participant, and a call is one dialog with its INVITE. Events are delivered through callbacks, with
 // the clock time of the packet that caused them. Peer behavior never causes an exception.
 
-import type { SecureContext } from 'node:tls';
+import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Clock } from '../../base/clock.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import type { Trace } from '../../base/trace/trace.ts';
 import type { AttemptRoute } from '../../stats/attempt-rows.ts';
-import type { HandshakeObserver } from '../http/transport/tls-handshakes.ts';
 import type { UdpNetwork } from '../media/udp/udp.ts';
 import type { SipRequest } from './codec/message.ts';
 
@@ -38,12 +37,14 @@ export interface SipLimits {
   readonly partialMessageMs: number;
 }
 
-export interface SipTls extends HandshakeObserver {
+export interface SipTls {
   /** PEM. Without a certificate and key the stack cannot listen, and receives requests only over connections that it opened. */
   readonly cert?: string;
   readonly key?: string;
   /** For outgoing connections. */
   readonly secureContext?: SecureContext;
+  /** Receives each outgoing connection before its handshake. */
+  readonly onDial?: (socket: TLSSocket) => void;
   /** If false, any certificate is accepted (for test targets). */
   readonly isVerified: boolean;
   readonly serverName?: string;

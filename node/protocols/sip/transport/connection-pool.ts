@@ -6,7 +6,6 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
-import { reportHandshake } from '../../http/transport/tls-handshakes.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from '../types.ts';
 import { SipConnection } from './connection.ts';
@@ -200,7 +199,7 @@ export class SipConnectionPool {
 function connectSecurely(address: { readonly host: string; readonly port: number }, tls: SipTls = { isVerified: true }): Socket {
   const { secureContext, isVerified, serverName = '' } = tls;
   const socket = connectTls({ ...address, secureContext, rejectUnauthorized: isVerified, servername: serverName });
-  reportHandshake(tls, socket);
+  tls.onDial?.(socket);
   return socket;
 }
 
