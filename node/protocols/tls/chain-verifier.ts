@@ -52,7 +52,8 @@ export class ChainVerifier {
     const { calls } = library;
     const presented = this.#itemsOf(calls.X509_STORE_CTX_get0_untrusted(store)).map((each) => library.derOf(calls.i2d_X509, each));
     const key = `${name}\0${presented.map((der) => der.toString('latin1')).join('')}`;
-    const nowS = Math.floor(Date.now() / 1000);
+    // This is the clock by which OpenSSL judges the dates of certificates.
+    const nowS = calls.time(0);
     if (nowS < (this.#validUntilS.get(key) ?? 0)) return null;
     const error = this.#chainError(store) ?? checkServerIdentity(name, new X509Certificate(presented[0] as Buffer).toLegacyObject());
     if (error === undefined) this.#remember(store, key, nowS + REMEMBERED_S);

@@ -178,9 +178,9 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
     const data = encoding === 'latin1' ? chunk : bytesOf({ chunk, encoding });
     this.bytesWritten += data.length;
     this.#client.write(data);
-    if (this.#queue.length > 0 || this.#client.hasUnsent) this.#onWritten = callback;
     // An upload to a fast server would otherwise keep the event loop from all other work.
-    else if (data.length >= this.writableHighWaterMark) setImmediate(callback);
+    if (data.length >= this.writableHighWaterMark) this.#watch(this.#isReading, true);
+    if (this.#awaitsRoom || this.#queue.length > 0 || this.#client.hasUnsent) this.#onWritten = callback;
     else callback();
   }
 

@@ -57,6 +57,7 @@ const SIGNATURES = {
   X509_verify_cert: 'i p',
   X509_verify_cert_error_string: 's p',
   memcpy: 'v ppp',
+  time: 'p p',
 } as const;
 
 const BIO_C_SET_BUF_MEM = 114;
@@ -145,7 +146,8 @@ export class TlsLibrary {
   takeError(): Error {
     const reason = this.calls.ERR_reason_error_string(this.calls.ERR_peek_error()) ?? 'unknown error';
     this.calls.ERR_print_errors(this.#output);
-    const message = this.encrypted.bytes.toString('latin1', 0, this.takeOutput());
+    const lines = this.encrypted.bytes.toString('latin1', 0, this.takeOutput());
+    const message = lines.slice(0, lines.indexOf('\n') + 1);
     return tlsError(`ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`, message || reason);
   }
 

@@ -54,7 +54,7 @@ describe.skipIf(systemCalls.isMissing)(systemCalls.title('a direct socket'), () 
     const poller = { receive: (_: number, bytesMax: number) => bytesMax, received: () => Buffer.alloc(0) } as unknown as SocketPoller;
     const listener = { onBytes: () => {}, discardableBytes: () => discardable, onPeerEnd: () => {} };
     const direct = new DirectSocket(poller, new Socket(), 0, listener);
-    direct.onReadable();
+    direct.onReady();
     expect(Math.ceil(direct.bytesRead / 2 ** 20)).toBe(8);
   });
 

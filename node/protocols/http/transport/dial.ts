@@ -6,7 +6,10 @@ import { connect as connectSafely, type TLSSocket } from 'node:tls';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { connectByName } from '../../dns/connect-by-name.ts';
 import type { Resolver } from '../../dns/resolver.ts';
+import { socketPoller } from '../../tcp/direct-socket.ts';
 import { connectImpaired } from '../../tcp/impaired-socket.ts';
+import { DirectTlsSocket } from '../../tls/direct-tls-socket.ts';
+import { nativeContextOf } from '../../tls/native-context.ts';
 import type { SocketReader } from '../socket-reader.ts';
 import type { ConnectionRoute } from './connection-route.ts';
 import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
@@ -41,7 +44,7 @@ class DialError extends Error {
 
 /** Returns a function that aborts the attempt or closes its socket. */
 export function dial(init: DialInit, callback: DialCallback): () => void {
-  const { link: settings, resolver, origin, protocols, session, timeoutMs, reader, tcpLink, route } = init;
+  const { link: settings, resolver, origin, timeoutMs, tcpLink, route } = init;
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
@@ -55,19 +58,8 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
     callback(error, socket);
   };
   const startTls = (socket: Socket | null): void => {
-    const options = {
-      ...tlsOptionsFor(settings, host),
-      ALPNProtocols: [...protocols],
-      ...(session === undefined || !settings.resumesSessions ? {} : { session }),
-      // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
-      ...(reader === undefined || socket !== null ? {} : { onread: reader.options() }),
-    };
-    const tlsSocket =
-      socket === null
-        ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }), route)
-        : connectSafely({ socket, host, ...options });
+    const tlsSocket = (socket === null && connectDirectTls(init, address)) || connectNodeTls(init, address, socket);
     currentSocket = tlsSocket;
-    reportHandshake(settings, tlsSocket);
     tlsSocket.once('connect', () => {
       if (route !== undefined) route.tlsStartMs = resolver.nowMs();
     });
@@ -83,6 +75,46 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
     whenReady(currentSocket, 'connect', finish);
   }
   return () => void currentSocket?.destroy();
+}
+
+type Address = { readonly host: string; readonly port: number };
+
+/** Returns null if the connection needs node:tls. */
+function connectDirectTls({ link, resolver, protocols, session, reader, route }: DialInit, address: Address): Socket | null {
+  if (reader === undefined || reader.isLimited) return null;
+  const poller = socketPoller();
+  const context = poller && nativeContextOf(link.secureContext);
+  if (poller === null || context === null) return null;
+  const { serverName, isVerified, resumesSessions, onHandshake } = link;
+  return new DirectTlsSocket({
+    poller,
+    tcp: connectByName(resolver, address, connectPlainly, route),
+    tls: { context, host: address.host, serverName, isVerified, protocols, session },
+    emitsSessions: resumesSessions,
+    onPlaintext: reader.receiver(),
+    onHandshake,
+  }) as unknown as Socket;
+}
+
+/** `socket` is the tunnel or the impaired connection to use, if any. */
+function connectNodeTls(init: DialInit, address: Address, socket: Socket | null): Socket {
+  const { link: settings, resolver, protocols, session, reader, route } = init;
+  const { host } = address;
+  const options = {
+    ...tlsOptionsFor(settings, host),
+    ALPNProtocols: [...protocols],
+    ...(session === undefined || !settings.resumesSessions ? {} : { session }),
+    // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
+    ...(reader === undefined || socket !== null ? {} : { onread: reader.options() }),
+  };
+  const tlsSocket =
+    socket === null
+      ? connectByName(resolver, address, (to) => connectSafely({ ...to, ...options }), route)
+      : connectSafely({ socket, host, ...options });
+  reportHandshake(settings, tlsSocket);
+  // A TLS 1.2 session arrives during the handshake, and Node keeps it for later listeners only if there already is one.
+  if (settings.resumesSessions && reader !== undefined) tlsSocket.on('session', () => {});
+  return tlsSocket;
 }
 
 type Route = Pick<DialInit, 'link' | 'resolver'>;

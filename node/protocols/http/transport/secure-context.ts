@@ -4,6 +4,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { decodeText, withLineFeeds } from '../../../base/decode-text.ts';
 import { compileTemplate, type TemplateValues } from '../../../plan/template.ts';
+import { withNativeTwin } from '../../tls/native-context.ts';
 import type { FileReader } from '../request-body.ts';
 import { offerPostHandshakeAuth } from './post-handshake-auth.ts';
 import { type TlsOptions, tlsOfferOf } from './tls-offer.ts';
@@ -34,16 +35,20 @@ export function compileUserCertificate(tls: TlsOptions): (values: TemplateValues
 export function secureContextOf(tls: TlsOptions, readFile: FileReader): SecureContext {
   const { ca, cert, key, pfx, passphrase } = tls;
   const pemOf = (source: string): string | Buffer => normalizePem(isPemText(source) ? Buffer.from(source) : readFile(source));
-  const secureContext = createSecureContext({
+  const options = {
     ...(cert !== undefined && key !== undefined && { cert: pemOf(cert), key: pemOf(key) }),
     ...(pfx !== undefined && { pfx: readFile(pfx) }),
     passphrase,
     ...tlsOfferOf(tls),
+  };
+  const authorities = ca === undefined ? undefined : requireCertificates(pemOf(ca));
+  return withNativeTwin(() => {
+    const secureContext = createSecureContext(options);
+    // The option `ca` would replace the system's certificates, and parsing those again would take too long for each user.
+    if (authorities !== undefined) secureContext.context.addCACert(authorities);
+    if (cert !== undefined || pfx !== undefined) offerPostHandshakeAuth(secureContext);
+    return secureContext;
   });
-  // The option `ca` would replace the system's certificates, and parsing those again would take too long for each user.
-  if (ca !== undefined) secureContext.context.addCACert(requireCertificates(pemOf(ca)));
-  if (cert !== undefined || pfx !== undefined) offerPostHandshakeAuth(secureContext);
-  return secureContext;
 }
 
 /** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */

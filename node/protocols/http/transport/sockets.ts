@@ -7,6 +7,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
 import { type Resolver, resolverOf } from '../../dns/resolver.ts';
 import { type SocketPoller, socketPoller } from '../../tcp/direct-socket.ts';
+import { nativeContextOf } from '../../tls/native-context.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { type DialCallback, type DialInit, dial, lookupWaitMs } from './dial.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
@@ -64,6 +65,8 @@ interface TrackedSocket {
 export function createHttpSockets({ metrics, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
   const openSockets = new Set<TrackedSocket>();
   const resolver = resolverOf(clock);
+  // Otherwise, the first connection would wait for this.
+  nativeContextOf(link.secureContext);
 
   const count = (tracked: TrackedSocket): void => {
     const { bytesWritten, bytesRead } = tracked.counters;
