@@ -5,13 +5,16 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Http2Client } from '../../node/protocols/http/codec/http2/client.ts';
 import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node/protocols/http/codec/http2/frames.ts';
-import { type HeaderField, HpackDecoder, HpackEncoder } from '../../node/protocols/http/codec/http2/hpack.ts';
+import { type HeaderField, HpackDecoder, HpackEncoder, type IndexingMode } from '../../node/protocols/http/codec/http2/hpack.ts';
 import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 const RUN_OPTIONS = { seed: SEED, numRuns: 100 };
 const name = fc.constantFrom('x-one', 'x-two', 'etag', 'accept', 'server', 'x-a-name-that-is-longer');
 const value = fc.oneof(fc.constantFrom('', 'a', 'b', 'gzip, deflate'), fc.stringMatching(/^([!-~]([ -~]{0,60}[!-~])?)?$/));
 const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 10 });
+
+const encodeBlock = (encoder: HpackEncoder, fields: readonly HeaderField[], modeOf: (name: string) => IndexingMode): Buffer =>
+  Buffer.from(encoder.beginBlock() + fields.map((field) => encoder.encodeField(...field, modeOf(field[0]))).join(''), 'latin1');
 
 describe('header compression', () => {
   const bytes = fc.oneof(
@@ -27,7 +30,7 @@ describe('header compression', () => {
         const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
         for (const { block: fields, limits: all } of turns) {
           for (const limit of all) encoder.setTableSizeLimit(limit);
-          const written = encoder.encode(fields, (each) => (each === unindexedName ? 'not-indexed' : 'indexed'));
+          const written = encodeBlock(encoder, fields, (each) => (each === unindexedName ? 'not-indexed' : 'indexed'));
           expect(decoder.decode(written)).toEqual(fields);
         }
       }),
@@ -38,8 +41,36 @@ describe('header compression', () => {
   it('signals the smallest and the final table size (RFC 7541, 4.2)', () => {
     const encoder = new HpackEncoder();
     for (const limit of [100, 4096, 20, 50]) encoder.setTableSizeLimit(limit);
-    expect([...encoder.encode([], () => 'indexed')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
-    expect(encoder.encode([], () => 'indexed')).toHaveLength(0);
+    expect([...encodeBlock(encoder, [], () => 'indexed')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
+    expect(encodeBlock(encoder, [], () => 'indexed')).toHaveLength(0);
+  });
+
+  it('finds indexed fields after the table has been replaced many times', () => {
+    const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
+    for (let turn = 0; turn < 500; turn++) {
+      const fields = [turn, turn - 1, turn - 100].map((number): HeaderField => ['a', `${number}`]);
+      expect(decoder.decode(encodeBlock(encoder, fields, () => 'indexed'))).toEqual(fields);
+    }
+  });
+
+  it.each([
+    ['f1e3c2e5f23a6ba0ab90f4ff', 'www.example.com'],
+    ['d07abe941054d444a8200595040b8166e082a62d1bff', 'Mon, 21 Oct 2013 20:13:21 GMT'],
+    ['fffffff3', '\n'],
+    ['fffffbbf', '\xff'],
+    ['ffffffff', null],
+    ['1fff', null],
+    ['18', null],
+  ])('decodes the Huffman string %s as %j, also when it repeats (RFC 7541, appendices B and C)', (hex, text) => {
+    const literal = Buffer.from(hex, 'hex');
+    const decode = (nameIndex: number, flag: number) => new HpackDecoder().decode(Buffer.of(nameIndex, flag | literal.length, ...literal));
+    for (const [nameIndex, fieldName] of [
+      [2, ':method'],
+      [2, ':method'],
+      [6, ':scheme'],
+    ] as const)
+      expect(decode(nameIndex, 0x80)).toEqual(text === null ? null : [[fieldName, text]]);
+    expect(decode(6, 0)).toEqual([[':scheme', literal.toString('latin1')]]);
   });
 
   it('decodes or rejects arbitrary bytes without throwing', () => {
@@ -108,7 +139,7 @@ function parseChunks(bytes: Buffer, chunkSizes: readonly number[], { method = 'G
 
 const settings = (...all: readonly (readonly [number, number])[]): Buffer => frame(FRAME.settings, 0, 0, settingsPayload(all));
 const { endStream, endHeaders, padded, priority } = FLAG;
-const block = (...fields: readonly HeaderField[]): Buffer => new HpackEncoder().encode(fields, () => 'not-indexed');
+const block = (...fields: readonly HeaderField[]): Buffer => encodeBlock(new HpackEncoder(), fields, () => 'not-indexed');
 const ok = block([':status', '200']);
 const head = (stream: number, flags = 0, payload = ok): Buffer => frame(FRAME.headers, endHeaders | flags, stream, payload);
 const data = (stream: number, text: string, flags = 0): Buffer => frame(FRAME.data, flags, stream, Buffer.from(text, 'latin1'));
@@ -142,7 +173,7 @@ const conversation = fc
       const isHead = rest[index]?.length === (answers[index]?.chunks.length ?? 0) + 2;
       rest[index] = others;
       if (isHead) {
-        const written = encoder.encode([[':status', String(status)], ...fields], () => 'indexed');
+        const written = encodeBlock(encoder, [[':status', String(status)], ...fields], () => 'indexed');
         const first = pad(Buffer.concat([Buffer.alloc(5), written.subarray(0, 3)]), padding);
         frames.push(frame(FRAME.headers, padded | priority, id, first), frame(FRAME.continuation, endHeaders, id, written.subarray(3)));
       } else if (others.length > 0) frames.push(frame(FRAME.data, padded, id, pad(Buffer.from(step, 'latin1'), padding)));
@@ -152,7 +183,7 @@ const conversation = fc
           head(
             id,
             endStream,
-            encoder.encode([['x-sum', '1']], () => 'indexed'),
+            encodeBlock(encoder, [['x-sum', '1']], () => 'indexed'),
           ),
         );
     }

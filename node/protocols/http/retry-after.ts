@@ -7,5 +7,6 @@ import { parseRetryAfterMs } from '../../base/backoff.ts';
 const RETRY_AFTER_MS_MAX = 3_600_000;
 
 export function retryAfterMs(headers: { readonly 'retry-after'?: string | undefined; readonly date?: string | undefined }): number {
+  if (headers['retry-after'] === undefined) return 0;
   return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(headers['retry-after'], Date.parse(headers.date ?? '')) ?? 0);
 }

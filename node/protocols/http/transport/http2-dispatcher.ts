@@ -162,6 +162,16 @@ interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs' | 
   readonly onHttp1: (unprocessed: QueuedRequest) => void;
 }
 
+/** Copying a chunk of up to this size costs less than a write of its own. */
+const COPIED_BYTES_MAX = 4096;
+
+/** The connections that have written during this tick. */
+const unflushed: Http2ClientConnection[] = [];
+
+function flushAll(): void {
+  for (const connection of unflushed.splice(0)) connection.flush();
+}
+
 /** One HTTP/2 connection. */
 class Http2ClientConnection {
   readonly #init: ConnectionInit;
@@ -169,7 +179,9 @@ class Http2ClientConnection {
   readonly #client: Http2Client;
   readonly #scheme: string;
   readonly #authority: string;
-  #outgoing: Buffer[] = [];
+  /** What the next flush sends: first the chunks, and then the text, which has one character for each byte. */
+  #outgoingChunks: Buffer[] = [];
+  #outgoingText = '';
   #isOpen = true;
   /** True once a connection without keep-alive has carried its request. */
   #isSpent = false;
@@ -245,20 +257,29 @@ class Http2ClientConnection {
   }
 
   /** Coalesces the writes of one event loop tick. */
-  #write(bytes: Buffer): void {
-    this.#outgoing.push(bytes);
-    if (this.#outgoing.length === 1) process.nextTick(() => this.#flush());
+  #write(bytes: Buffer | string): void {
+    const isFirst = this.#outgoingText === '' && this.#outgoingChunks.length === 0;
+    if (isFirst && unflushed.push(this) === 1) process.nextTick(flushAll);
+    if (typeof bytes === 'string') this.#outgoingText += bytes;
+    else if (bytes.length <= COPIED_BYTES_MAX) this.#outgoingText += bytes.toString('latin1');
+    else {
+      this.#outgoingChunks.push(Buffer.from(this.#outgoingText, 'latin1'), bytes);
+      this.#outgoingText = '';
+    }
   }
 
-  #flush(): void {
-    const outgoing = this.#outgoing;
-    this.#outgoing = [];
-    if (!this.#socket.writable) return;
-    const [first] = outgoing;
-    if (outgoing.length === 1 && first !== undefined) return void this.#socket.write(first);
-    this.#socket.cork();
-    for (const bytes of outgoing) this.#socket.write(bytes);
-    this.#socket.uncork();
+  flush(): void {
+    const socket = this.#socket;
+    const chunks = this.#outgoingChunks;
+    const text = this.#outgoingText;
+    this.#outgoingText = '';
+    if (chunks.length > 0) this.#outgoingChunks = [];
+    if (!socket.writable) return;
+    if (chunks.length === 0) return void socket.write(text, 'latin1');
+    socket.cork();
+    for (const bytes of chunks) socket.write(bytes);
+    if (text !== '') socket.write(text, 'latin1');
+    socket.uncork();
   }
 
   #read(bytes: Buffer): void {
@@ -318,7 +339,15 @@ function fieldValue(fields: readonly HeaderField[], name: string): string | unde
   return undefined;
 }
 
+/** A response's headers are often read several times in a row. Keeping them with it would cost memory during think times. */
+let lastParsed: { readonly fields: readonly HeaderField[]; readonly headers: IncomingHttpHeaders } = { fields: [], headers: {} };
+
 function headersOf(fields: readonly HeaderField[]): IncomingHttpHeaders {
+  if (lastParsed.fields !== fields) lastParsed = { fields, headers: parseHeaders(fields) };
+  return lastParsed.headers;
+}
+
+function parseHeaders(fields: readonly HeaderField[]): IncomingHttpHeaders {
   const headers: Record<string, string | string[]> = {};
   for (const [name, bytes] of fields) {
     if (name.startsWith(':')) continue;

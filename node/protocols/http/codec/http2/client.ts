@@ -66,7 +66,7 @@ const UNREAD_ACKS_MAX = 10_000;
 const ERROR_NAMES = new Map<number, string>(Object.entries(ERROR).map(([name, code]) => [code, name]));
 
 export class Http2Client {
-  readonly #write: (bytes: Buffer) => void;
+  readonly #write: (bytes: Buffer | string) => void;
   readonly #isWriteBlocked: () => boolean;
   readonly #reader = new FrameReader((type, flags, stream, payload) => this.#onFrame(type, flags, stream, payload));
   readonly #requestEncoder = new RequestHeaderEncoder();
@@ -82,11 +82,14 @@ export class Http2Client {
   #isGoingAway = false;
   #hasSettings = false;
   #isRetired = false;
-  /** The last parsed response headers. The decoder returns the same list for the same bytes. */
+  /** The last parsed response headers. The decoder usually returns the same list for the same fields. */
   #lastResponse: Http2ResponseHead = parseResponseHead([]);
 
-  /** `write` sends bytes in order. `isWriteBlocked` returns whether they are queuing because the server is not reading. */
-  constructor(write: (bytes: Buffer) => void, isWriteBlocked: () => boolean) {
+  /**
+   * `write` sends bytes in order, and a string has one character for each. `isWriteBlocked` returns whether they are queuing
+   * because the server is not reading.
+   */
+  constructor(write: (bytes: Buffer | string) => void, isWriteBlocked: () => boolean) {
     this.#write = write;
     this.#isWriteBlocked = isWriteBlocked;
     const settings = settingsPayload([
@@ -161,13 +164,16 @@ export class Http2Client {
     return id % 2 === 1 && id < this.#nextId;
   }
 
-  #writeHeaders(id: number, block: Buffer, endStream: number): void {
-    if (block.length <= FRAME_PAYLOAD_BYTES_MAX) return this.#write(frame(FRAME.headers, FLAG.endHeaders | endStream, id, block));
-    for (let at = 0; at < block.length; at += FRAME_PAYLOAD_BYTES_MAX) {
-      const chunk = block.subarray(at, at + FRAME_PAYLOAD_BYTES_MAX);
-      const end = at + FRAME_PAYLOAD_BYTES_MAX >= block.length ? FLAG.endHeaders : 0;
-      this.#write(frame(at === 0 ? FRAME.headers : FRAME.continuation, end | (at === 0 ? endStream : 0), id, chunk));
+  #writeHeaders(id: number, block: string, endStream: number): void {
+    let type: number = FRAME.headers;
+    let flags = endStream;
+    let rest = block;
+    for (; rest.length > FRAME_PAYLOAD_BYTES_MAX; rest = rest.slice(FRAME_PAYLOAD_BYTES_MAX)) {
+      this.#write(frameHeader(type, flags, id, FRAME_PAYLOAD_BYTES_MAX) + rest.slice(0, FRAME_PAYLOAD_BYTES_MAX));
+      type = FRAME.continuation;
+      flags = 0;
     }
+    this.#write(frameHeader(type, flags | FLAG.endHeaders, id, rest.length) + rest);
   }
 
   /** Sends as much of the body as both flow-control windows allow. */

@@ -34,24 +34,18 @@ export const FRAME_HEADER_BYTES = 9;
 export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 
 export function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
-  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
-  writeFrameHeader(bytes, type, flags, stream, payload.length);
-  payload.copy(bytes, FRAME_HEADER_BYTES);
-  return bytes;
+  return Buffer.concat([Buffer.from(frameHeader(type, flags, stream, payload.length), 'latin1'), payload]);
 }
 
-/** Returns only the frame header, for a payload that is written after it without a copy. */
-export function frameHeader(type: number, flags: number, stream: number, length: number): Buffer {
-  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
-  writeFrameHeader(bytes, type, flags, stream, length);
-  return bytes;
-}
-
-function writeFrameHeader(bytes: Buffer, type: number, flags: number, stream: number, length: number): void {
-  bytes.writeUIntBE(length, 0, 3);
-  bytes[3] = type;
-  bytes[4] = flags;
-  bytes.writeUInt32BE(stream, 5);
+/** Returns only the frame header, with one character for each byte. */
+export function frameHeader(type: number, flags: number, stream: number, length: number): string {
+  // biome-ignore format: one line for each field
+  return String.fromCharCode(
+    length >> 16, (length >> 8) & 0xff, length & 0xff,
+    type,
+    flags,
+    stream >>> 24, (stream >> 16) & 0xff, (stream >> 8) & 0xff, stream & 0xff,
+  );
 }
 
 export function uint32(...values: readonly number[]): Buffer {
@@ -72,6 +66,7 @@ export function settingsPayload(settings: readonly (readonly [id: number, value:
 /** Returns the payload without its padding and without the first `skipped` bytes, or null if it is too short. */
 export function stripPadding(flags: number, payload: Buffer, skipped: number): Buffer | null {
   const isPadded = (flags & FLAG.padded) !== 0;
+  if (!isPadded && skipped === 0) return payload;
   const from = (isPadded ? 1 : 0) + skipped;
   const to = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
   return from > to ? null : payload.subarray(from, to);
@@ -115,7 +110,8 @@ export class FrameReader {
     const length = bytes.readUIntBE(at, 3);
     if (length > FRAME_PAYLOAD_BYTES_MAX)
       return `a frame of ${length} bytes exceeds the limit of ${FRAME_PAYLOAD_BYTES_MAX}; is this HTTP/2?`;
-    const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number];
+    const type = bytes[at + 3] as number;
+    const flags = bytes[at + 4] as number;
     const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
     const end = at + FRAME_HEADER_BYTES + length;
     if (end <= bytes.length) return this.#sink(type, flags, stream, bytes.subarray(at + FRAME_HEADER_BYTES, end)) ?? end;

@@ -3,7 +3,7 @@
 
 import { encodeFieldValue } from '../http1.ts';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, stripPadding } from './frames.ts';
-import { FIELDS_BYTES_MAX, type HeaderField, HpackDecoder, HpackEncoder } from './hpack.ts';
+import { FIELDS_BYTES_MAX, type HeaderField, HpackDecoder, HpackEncoder, haveSameItems } from './hpack.ts';
 
 export interface Http2RequestHead {
   readonly method: string;
@@ -35,7 +35,7 @@ interface CachedFields {
   readonly host: string | undefined;
   readonly list: readonly HeaderField[];
   /** The cached block, valid while the encoder's change count equals `changes`. */
-  block: Buffer | null;
+  block: string | null;
   changes: number;
 }
 
@@ -48,27 +48,28 @@ export class RequestHeaderEncoder {
     this.#encoder.setTableSizeLimit(bytesMax);
   }
 
-  /** `bodyBytes` is null if there is no body. */
-  encode({ method, scheme, authority, path, fields, traceparent }: Http2RequestHead, bodyBytes: number | null): Buffer {
-    if (this.#cachedFields.fields !== fields) this.#cachedFields = readFields(fields);
-    const cached = this.#cachedFields;
-    const leadingFields: HeaderField[] = [
-      [':method', method],
-      [':scheme', scheme],
-      [':authority', cached.host ?? authority],
-      [':path', path],
-    ];
-    if (bodyBytes !== null || METHODS_WITH_BODY.has(method)) leadingFields.push(['content-length', String(bodyBytes ?? 0)]);
-    if (traceparent !== undefined) leadingFields.push(['traceparent', traceparent]);
-    // Encoded first, because they may change the dynamic table that the other fields refer to.
-    const leadingBlock = this.#encoder.encode(leadingFields, (name) => (name === ':authority' ? 'indexed' : 'not-indexed'));
-    const { changes } = this.#encoder;
-    if (cached.block !== null && cached.changes === changes) return Buffer.concat([leadingBlock, cached.block]);
-    const block = this.#encoder.encode(cached.list, () => 'indexed');
-    // A block that added table entries is not cached, because it encodes shorter next time.
-    cached.block = changes === this.#encoder.changes ? block : null;
-    cached.changes = changes;
-    return Buffer.concat([leadingBlock, block]);
+  /** Returns a block with one character for each byte. `bodyBytes` is null if there is no body. */
+  encode({ method, scheme, authority, path, fields, traceparent }: Http2RequestHead, bodyBytes: number | null): string {
+    if (!haveSameItems(this.#cachedFields.fields, fields)) this.#cachedFields = readFields(fields);
+    const encoder = this.#encoder;
+    let block = encoder.beginBlock();
+    block += encoder.encodeField(':method', method, 'not-indexed');
+    block += encoder.encodeField(':scheme', scheme, 'not-indexed');
+    block += encoder.encodeField(':authority', this.#cachedFields.host ?? authority, 'indexed');
+    block += encoder.encodeField(':path', path, 'not-indexed');
+    if (bodyBytes !== null || METHODS_WITH_BODY.has(method))
+      block += encoder.encodeField('content-length', String(bodyBytes ?? 0), 'not-indexed');
+    if (traceparent !== undefined) block += encoder.encodeField('traceparent', traceparent, 'not-indexed');
+    return block + this.#encodeFields(this.#cachedFields);
+  }
+
+  #encodeFields(cached: CachedFields): string {
+    // A block that added table entries is not used again, because it encodes shorter next time.
+    if (cached.block === null || cached.changes !== this.#encoder.changes) {
+      cached.changes = this.#encoder.changes;
+      cached.block = cached.list.map(([name, value]) => this.#encoder.encodeField(name, value, 'indexed')).join('');
+    }
+    return cached.block;
   }
 }
 
@@ -113,7 +114,9 @@ export class ResponseHeaderDecoder {
   begin(flags: number, stream: number, payload: Buffer): string | null {
     const fragment = stripPadding(flags, payload, (flags & FLAG.priority) === 0 ? 0 : 5);
     if (fragment === null) return 'the padding of a HEADERS frame exceeds its length';
-    this.#partialBlock = { stream, isLast: (flags & FLAG.endStream) !== 0, fragments: [], bytes: 0 };
+    const isLast = (flags & FLAG.endStream) !== 0;
+    if ((flags & FLAG.endHeaders) !== 0) return this.#decode(stream, fragment, isLast);
+    this.#partialBlock = { stream, isLast, fragments: [], bytes: 0 };
     return this.appendFragment(flags, fragment);
   }
 
@@ -128,12 +131,12 @@ export class ResponseHeaderDecoder {
       return null;
     }
     this.#partialBlock = null;
-    const fields = this.#decoder.decode(
-      partialBlock.fragments.length === 0 ? fragment : Buffer.concat([...partialBlock.fragments, fragment]),
-    );
-    return fields === null
-      ? 'a header block cannot be decoded or is too long'
-      : this.#sink(partialBlock.stream, fields, partialBlock.isLast);
+    return this.#decode(partialBlock.stream, Buffer.concat([...partialBlock.fragments, fragment]), partialBlock.isLast);
+  }
+
+  #decode(stream: number, block: Buffer, isLast: boolean): string | null {
+    const fields = this.#decoder.decode(block);
+    return fields === null ? 'a header block cannot be decoded or is too long' : this.#sink(stream, fields, isLast);
   }
 }
 

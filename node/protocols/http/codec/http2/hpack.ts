@@ -2,7 +2,8 @@
 // save only a few bytes on a field's first use; the dynamic table covers later uses. The decoder treats input as
 // untrusted: it limits sizes, and returns null for malformed blocks.
 
-import { huffmanBits, staticTable } from './hpack-tables.ts';
+import { staticTable } from './hpack-tables.ts';
+import { huffmanDecode } from './huffman.ts';
 
 /** A lower-case name and its value, as byte strings (Latin-1). */
 export type HeaderField = readonly [name: string, value: string];
@@ -13,11 +14,16 @@ const TABLE_BYTES_DEFAULT = 4096;
 /** Maximum decoded size of a message's fields, because a small block can reference a long field many times. */
 export const FIELDS_BYTES_MAX = 256 * 1024;
 
-const sizeOf = ([name, value]: HeaderField): number => name.length + value.length + ENTRY_OVERHEAD_BYTES;
+const sizeOf = (field: HeaderField): number => field[0].length + field[1].length + ENTRY_OVERHEAD_BYTES;
 
-/** The dynamic table. The newest entry has index 62. */
+/** A full table of empty fields, and the entry that is being added. */
+const RING_SLOTS = TABLE_BYTES_DEFAULT / ENTRY_OVERHEAD_BYTES + 1;
+
+/** The dynamic table. The newest entry has index 62. It is a ring, because nginx adds several entries with every response. */
 class DynamicTable {
-  entries: HeaderField[] = [];
+  readonly #ring: (HeaderField | undefined)[] = [];
+  #nextSlot = 0;
+  #count = 0;
   #bytes = 0;
   #bytesMax = TABLE_BYTES_DEFAULT;
 
@@ -26,20 +32,45 @@ class DynamicTable {
     this.#evict();
   }
   add(field: HeaderField): void {
-    this.entries.unshift(field);
+    this.#ring[this.#nextSlot] = field;
+    this.#nextSlot = (this.#nextSlot + 1) % RING_SLOTS;
+    this.#count++;
     this.#bytes += sizeOf(field);
     this.#evict();
   }
   at(index: number): HeaderField | undefined {
-    return index <= staticTable.length ? staticTable[index - 1] : this.entries[index - staticTable.length - 1];
+    if (index <= staticTable.length) return staticTable[index - 1];
+    const position = index - staticTable.length;
+    return position <= this.#count ? this.#ring[this.#slotOf(position)] : undefined;
+  }
+  indexOf(name: string, value: string): number | undefined {
+    for (let position = 1; position <= this.#count; position++) {
+      const entry = this.#ring[this.#slotOf(position)] as HeaderField;
+      if (entry[0] === name && entry[1] === value) return staticTable.length + position;
+    }
+    return undefined;
+  }
+  /** The newest entry is at position 1. */
+  #slotOf(position: number): number {
+    return (this.#nextSlot + RING_SLOTS - position) % RING_SLOTS;
   }
   #evict(): void {
-    while (this.#bytes > this.#bytesMax) this.#bytes -= sizeOf(this.entries.pop() as HeaderField);
+    while (this.#bytes > this.#bytesMax) {
+      const slot = this.#slotOf(this.#count--);
+      this.#bytes -= sizeOf(this.#ring[slot] as HeaderField);
+      this.#ring[slot] = undefined;
+    }
   }
 }
 
-const staticIndexes = new Map(staticTable.map(([name, value], at) => [`${name}\u0000${value}`, at + 1]));
+/** The first index of each name. Entries with the same name are adjacent. */
 const staticNames = new Map([...staticTable].reverse().map(([name], at) => [name, staticTable.length - at]));
+
+function staticIndexOf(nameIndex: number, name: string, value: string): number | undefined {
+  for (let index = nameIndex; index > 0 && staticTable[index - 1]?.[0] === name; index++)
+    if (staticTable[index - 1]?.[1] === value) return index;
+  return undefined;
+}
 
 /** Whether a field is added to the dynamic table ('indexed'), or sent without indexing because it varies ('not-indexed'). */
 export type IndexingMode = 'indexed' | 'not-indexed';
@@ -60,78 +91,78 @@ export class HpackEncoder {
     this.changes++;
   }
 
-  encode(fields: readonly HeaderField[], indexingMode: (name: string) => IndexingMode): Buffer {
-    const bytes: number[] = [];
-    const literals: Buffer[] = [];
-    const flush = (): void => void (bytes.length > 0 && literals.push(Buffer.from(bytes.splice(0))));
-    if (this.#pendingSizeUpdate !== null) {
-      writeInteger(bytes, 0x20, 5, this.#pendingSizeUpdate);
-      if (this.#pendingSizeUpdate < this.#size) writeInteger(bytes, 0x20, 5, this.#size);
-      this.#pendingSizeUpdate = null;
-    }
-    for (const field of fields) {
-      const [name, value] = field;
-      const tableIndex = staticIndexes.get(`${name}\u0000${value}`) ?? this.#indexOf(field);
-      if (tableIndex !== undefined) {
-        writeInteger(bytes, 0x80, 7, tableIndex);
-        continue;
-      }
-      // A field that would fill half of the table is not indexed, because it would evict the others.
-      const addsToTable = indexingMode(name) === 'indexed' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
-      const nameIndex = staticNames.get(name) ?? 0;
-      if (addsToTable) writeInteger(bytes, 0x40, 6, nameIndex);
-      else writeInteger(bytes, 0x00, 4, nameIndex);
-      for (const text of nameIndex === 0 ? [name, value] : [value]) {
-        writeInteger(bytes, 0x00, 7, text.length);
-        flush();
-        literals.push(Buffer.from(text, 'latin1'));
-      }
-      if (!addsToTable) continue;
-      this.#table.add(field);
-      this.changes++;
-    }
-    flush();
-    return Buffer.concat(literals);
+  /** Returns what a block must start with. Like its fields, this has one character for each byte. */
+  beginBlock(): string {
+    const smallestSize = this.#pendingSizeUpdate;
+    if (smallestSize === null) return '';
+    this.#pendingSizeUpdate = null;
+    return encodeInteger(0x20, 5, smallestSize) + (smallestSize < this.#size ? encodeInteger(0x20, 5, this.#size) : '');
   }
 
-  #indexOf([name, value]: HeaderField): number | undefined {
-    const at = this.#table.entries.findIndex((entry) => entry[0] === name && entry[1] === value);
-    return at < 0 ? undefined : staticTable.length + 1 + at;
+  /** Fields must be sent in the order in which they were encoded. */
+  encodeField(name: string, value: string, mode: IndexingMode): string {
+    const nameIndex = staticNames.get(name) ?? 0;
+    const isIndexed = mode === 'indexed';
+    const index = staticIndexOf(nameIndex, name, value) ?? (isIndexed ? this.#table.indexOf(name, value) : undefined);
+    if (index !== undefined) return encodeInteger(0x80, 7, index);
+    const literals = (nameIndex === 0 ? encodeString(name) : '') + encodeString(value);
+    // A field that would fill half of the table is not indexed, because it would evict the others.
+    if (!isIndexed || sizeOf([name, value]) >= TABLE_BYTES_DEFAULT / 2) return encodeInteger(0x00, 4, nameIndex) + literals;
+    this.#table.add([name, value]);
+    this.changes++;
+    return encodeInteger(0x40, 6, nameIndex) + literals;
   }
 }
 
-function writeInteger(bytes: number[], first: number, bits: number, value: number): void {
-  const max = 2 ** bits - 1;
-  if (value < max) return void bytes.push(first | value);
-  bytes.push(first | max);
+function encodeInteger(first: number, bits: number, value: number): string {
+  const max = (1 << bits) - 1;
+  if (value < max) return String.fromCharCode(first | value);
+  let encoded = String.fromCharCode(first | max);
   let rest = value - max;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) | 0x80);
-  bytes.push(rest);
+  for (; rest >= 128; rest >>>= 7) encoded += String.fromCharCode((rest & 0x7f) | 0x80);
+  return encoded + String.fromCharCode(rest);
 }
+
+const encodeString = (text: string): string => encodeInteger(0x00, 7, text.length) + text;
+
+/**
+ * Recent literals of all connections, with their encoded values. Servers such as nginx never refer to the dynamic table,
+ * and repeat most literals in every response, even if a request ID makes each block unique.
+ */
+const RECENT_LITERALS = 256;
+/** The length of a shorter string is entirely in its first byte. */
+const RECENT_LITERAL_BYTES = 128;
+const recentLiterals = new Array<HeaderField | undefined>(RECENT_LITERALS).fill(undefined);
+const recentLiteralBytes = new Uint8Array(RECENT_LITERALS * RECENT_LITERAL_BYTES);
+/** Recent results of all connections, by the length of their block. */
+const recentLists = new Array<readonly HeaderField[]>(64).fill([]);
+
+export function haveSameItems<Item>(one: readonly Item[], other: readonly Item[]): boolean {
+  if (one === other) return true;
+  if (one.length !== other.length) return false;
+  for (let index = 0; index < one.length; index++) if (one[index] !== other[index]) return false;
+  return true;
+}
+
+const NO_BYTES = Buffer.alloc(0);
 
 export class HpackDecoder {
   readonly #table = new DynamicTable();
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = NO_BYTES;
   #at = 0;
-  /** Caches the last block unless it changed the table, because servers often repeat a block. */
-  #cachedBlock: Buffer | null = null;
-  #cachedFields: readonly HeaderField[] = [];
 
   /** Returns null for a malformed block, after which the connection is unusable (RFC 9113, 4.3). */
   decode(block: Buffer): readonly HeaderField[] | null {
-    if (this.#cachedBlock?.equals(block) === true) return this.#cachedFields;
     this.#bytes = block;
     this.#at = 0;
     const fields: HeaderField[] = [];
     let remainingBytes = FIELDS_BYTES_MAX;
-    let isCacheable = true;
     while (this.#at < block.length) {
       const first = block[this.#at] as number;
       if ((first & 0xe0) === 0x20) {
         const size = this.#readInteger(5);
         if (size === null || size > TABLE_BYTES_DEFAULT || fields.length > 0) return null;
         this.#table.resize(size);
-        isCacheable = false;
         continue;
       }
       const isIndexed = first >= 0x80;
@@ -141,12 +172,13 @@ export class HpackDecoder {
       remainingBytes -= sizeOf(field);
       if (remainingBytes < 0) return null;
       fields.push(field);
-      if (!addsToTable) continue;
-      this.#table.add(field);
-      isCacheable = false;
+      if (addsToTable) this.#table.add(field);
     }
-    this.#cachedBlock = isCacheable ? Buffer.from(block) : null;
-    this.#cachedFields = fields;
+    this.#bytes = NO_BYTES;
+    const slot = block.length % recentLists.length;
+    const recent = recentLists[slot] as readonly HeaderField[];
+    if (haveSameItems(recent, fields)) return recent;
+    recentLists[slot] = fields;
     return fields;
   }
 
@@ -158,13 +190,38 @@ export class HpackDecoder {
   #readLiteral(bits: number): HeaderField | null {
     const index = this.#readInteger(bits);
     if (index === null) return null;
-    const name = index === 0 ? this.#readString() : (this.#table.at(index)?.[0] ?? null);
-    const value = name === null ? null : this.#readString();
-    return name === null || value === null ? null : [name, value];
+    // A literal name is remembered like the value of a field without a name.
+    const name = index === 0 ? this.#readValue('')?.[1] : this.#table.at(index)?.[0];
+    return name === undefined ? null : this.#readValue(name);
+  }
+
+  #readValue(name: string): HeaderField | null {
+    const bytes = this.#bytes;
+    const from = this.#at;
+    const length = 1 + ((bytes[from] ?? 0) & 0x7f);
+    if (length >= RECENT_LITERAL_BYTES || from + length > bytes.length) return this.#decodeValue(name);
+    const slot = (31 * length + 7 * name.length + (bytes[from + length - 1] as number)) % RECENT_LITERALS;
+    const offset = slot * RECENT_LITERAL_BYTES;
+    const recent = recentLiterals[slot];
+    let matched = 0;
+    while (matched < length && recentLiteralBytes[offset + matched] === bytes[from + matched]) matched++;
+    if (matched === length && recent !== undefined && recent[0] === name) {
+      this.#at += length;
+      return recent;
+    }
+    const field = this.#decodeValue(name);
+    recentLiterals[slot] = field ?? undefined;
+    for (let at = matched; at < length; at++) recentLiteralBytes[offset + at] = bytes[from + at] as number;
+    return field;
+  }
+
+  #decodeValue(name: string): HeaderField | null {
+    const value = this.#readString();
+    return value === null ? null : [name, value];
   }
 
   #readInteger(bits: number): number | null {
-    const max = 2 ** bits - 1;
+    const max = (1 << bits) - 1;
     let value = (this.#bytes[this.#at++] as number) & max;
     if (value < max) return value;
     for (let factor = 1; factor <= 128 ** 3; factor *= 128) {
@@ -185,49 +242,4 @@ export class HpackDecoder {
     this.#at += length;
     return isHuffman ? huffmanDecode(this.#bytes, from, this.#at) : this.#bytes.toString('latin1', from, this.#at);
   }
-}
-
-interface CodeLength {
-  /** The first code of this length, and the number of such codes. */
-  readonly first: number;
-  readonly count: number;
-  /** Offset of their symbols in `symbols`. */
-  readonly offset: number;
-}
-
-const symbols = huffmanBits.map((_, symbol) => symbol).sort((a, b) => (huffmanBits[a] as number) - (huffmanBits[b] as number) || a - b);
-const codeLengths = buildCodeLengths();
-
-function buildCodeLengths(): readonly CodeLength[] {
-  const found: CodeLength[] = [];
-  let code = 0;
-  let offset = 0;
-  for (let bits = 0; bits <= 30; bits++) {
-    const count = huffmanBits.filter((each) => each === bits).length;
-    found.push({ first: code, count, offset });
-    offset += count;
-    code = (code + count) * 2;
-  }
-  return found;
-}
-
-/** Decodes a Huffman string (RFC 7541, 5.2). Returns null for an invalid code or invalid padding. */
-function huffmanDecode(bytes: Buffer, from: number, to: number): string | null {
-  const decoded: number[] = [];
-  let code = 0;
-  let bits = 0;
-  for (let at = from; at < to; at++) {
-    const byte = bytes[at] as number;
-    for (let bit = 7; bit >= 0; bit--) {
-      code = code * 2 + ((byte >> bit) & 1);
-      const length = codeLengths[++bits];
-      if (length === undefined) return null;
-      const index = code - length.first;
-      if (index < 0 || index >= length.count) continue;
-      decoded.push(symbols[length.offset + index] as number);
-      code = 0;
-      bits = 0;
-    }
-  }
-  return bits > 7 || code !== 2 ** bits - 1 ? null : Buffer.from(decoded).toString('latin1');
 }
