@@ -49,6 +49,8 @@ export interface BenchModule {
   about: string;
   /** Time limit for the benchmark, if it needs more than 20 minutes. Beyond it, the benchmark counts as hung. */
   minutesMax?: number;
+  /** The benchmark handles `--save` itself. */
+  savesItself?: boolean;
   bench: (options: BenchOptions) => Promise<BenchResult>;
 }
 
@@ -82,6 +84,11 @@ export interface ResultRow {
   readonly result: string;
   readonly baseline?: string | undefined;
   readonly ratio?: string | undefined;
+  /** For a benchmark whose rows are saved separately: the name that `--rows` takes, and when and how the row was measured. */
+  readonly part?: string;
+  readonly origin?: string;
+  readonly machine?: string;
+  readonly isLowerBetter?: boolean | undefined;
 }
 
 /** Each benchmark has its own process, so these are the rows of one. */

@@ -42,18 +42,18 @@ async function list(names: readonly string[]): Promise<number> {
 
 /** Runs one benchmark in this child process. The process must exit on its own, so that a leak shows up as a hang. */
 async function runInProcess(name: string, options: BenchOptions): Promise<number> {
-  const { about, bench } = await load(name);
+  const { about, bench, savesItself } = await load(name);
   out(`${name}: ${about}${options.quick ? ' (quick)' : ''}`);
   out(`machine: ${describeMachine()}`);
   // The checkout may change while a long benchmark runs.
   const commit = options.save ? currentCommit() : null;
   const result = await bench(options);
   out(resultLine(name, result));
-  if (options.save) {
+  if (options.save && !savesItself) {
     const flags = flagsOf(options).filter((flag) => !/^--(save|install|chart)\b/.test(flag));
     saveResult(benchmarks.get(name)!, { flags: flags.join(' '), machine: describeHardware(), commit, rows: resultRows(about, result) });
-    writeFileSync(new URL(`../${BENCHMARKS_PAGE}`, import.meta.url), benchmarksText());
   }
+  if (options.save) writeFileSync(new URL(`../${BENCHMARKS_PAGE}`, import.meta.url), benchmarksText());
   return EXIT.pass;
 }
 

@@ -31,17 +31,17 @@ function headerOf({ name, sourcePath }: Benchmark): string[] {
 
 function resultBlocks(benchmark: Published, machines: readonly string[]): string[] {
   const { flags, machine, commit, rows, notes = [] } = benchmark.latest;
-  const cells = rows.map(({ measurement, result, baseline = '', ratio = '' }) =>
-    [capitalize(measurement), result, baseline, ratio].map(escapeText),
+  const cells = rows.map(({ measurement, result, baseline = '', ratio = '', origin = '', machine: rowMachine = machine }) =>
+    [capitalize(measurement), result, baseline, ratio, origin && `${origin}, machine ${machines.indexOf(rowMachine) + 1}`].map(escapeText),
   );
   const origin = [`Machine ${machines.indexOf(machine) + 1}`, `commit ${commit ?? 'not recorded'}`];
   if (flags !== '') origin.push(`with ${code(flags)}`);
   return [
     `### ${benchmark.name}`,
-    table(['Measurement', 'Result', 'Baseline', 'Ratio'], cells),
+    table(['Measurement', 'Result', 'Baseline', 'Ratio', 'Measured'], cells),
     ...(benchmark.method ?? headerOf(benchmark)),
     ...notes,
-    `*${origin.join(', ')}.*`,
+    `*${rows.some((row) => row.origin) ? 'Unless a row says otherwise: ' : ''}${origin.join(', ')}.*`,
   ];
 }
 
@@ -51,7 +51,7 @@ export function benchmarksText(benchmarks: readonly Benchmark[] = findBenchmarks
     .filter((each): each is Published => each.latest !== undefined);
   const covered = new Set(published.flatMap(({ name, includes = [] }) => [name, ...includes]));
   const unmeasured = benchmarks.map(({ name }) => name).filter((name) => !covered.has(name));
-  const machines = [...new Set(published.map(({ latest }) => latest.machine))];
+  const machines = [...new Set(published.flatMap(({ latest }) => [latest, ...latest.rows].flatMap(({ machine }) => machine ?? [])))];
   const bySection = Map.groupBy(published, ({ name, subject }) => (name in SECTIONS ? name : subject));
   const sections = [...new Set([...Object.keys(SECTIONS), ...bySection.keys()])].flatMap((section) => {
     const results = bySection.get(section)?.flatMap((benchmark) => resultBlocks(benchmark, machines));

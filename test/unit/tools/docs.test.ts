@@ -7,6 +7,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { durationSchema, percentageSchema, statusesSchema, thinkSchema } from '../../../node/plan/option-schemas.ts';
 import { findBenchmarks, readResult, saveResult } from '../../../tools/bench/stored-results.ts';
+import { chartOf } from '../../../tools/bench/swarm/peers/chart.ts';
+import { mergeRows, resultRowOf } from '../../../tools/bench/swarm/peers/table.ts';
 import { resultRows } from '../../../tools/bench-helpers.ts';
 import { benchmarksText } from '../../../tools/docs/benchmarks.ts';
 import { KeyTables } from '../../../tools/docs/key-tables.ts';
@@ -68,4 +70,17 @@ it('a saved benchmark result replaces the previous one and its notes, and keeps 
   writeFileSync(benchmark.resultPath, JSON.stringify({ method: ['A method.'], latest: { ...latest, notes: ['A note.'] } }));
   saveResult(benchmark, latest);
   expect(readResult(benchmark)).toEqual({ method: ['A method.'], latest });
+});
+
+it('replaces only the measured rows of `peers`, and draws the stored ones too', () => {
+  const rowOf = (part: string, ours: number, isLowerBetter = false) => ({
+    part,
+    ...resultRowOf({ work: part, ours: [ours], peer: { name: 'k6', values: [10] }, goal: null, isLowerBetter }),
+  });
+  const rows = mergeRows([rowOf('b', 10), rowOf('b', 20), rowOf('c', 5, true)], [rowOf('b', 30), rowOf('a', 40)], ['a', 'b', 'c']);
+  expect(
+    chartOf(rows)
+      .match(/\w, against k6|\d\.\d\d×/g)
+      ?.join(' '),
+  ).toBe('a, against k6 4.00× b, against k6 3.00× c, against k6 2.00×');
 });

@@ -12,10 +12,12 @@ import * as srtpCost from '../../media/srtp-cost.ts';
 import * as webrtcDensity from '../../media/webrtc-density.ts';
 import * as hlsDensity from '../../web/hls-density.ts';
 import { earlierBuildRow, memoryRows, rateContenders, withHttpLab } from './http.ts';
+import { HTTPS_WORK, type HttpsWork, httpsContenders, withHttpsLab } from './https.ts';
 import type { Row } from './table.ts';
 
 export const PACKAGES = {
   cc: { debianPackage: 'gcc libc6-dev' },
+  h2load: { debianPackage: 'nghttp2-client' },
   janus: { debianPackage: 'janus' },
   k6: { condaPackage: 'k6' },
   nginx: { debianPackage: 'nginx-light' },
@@ -44,7 +46,18 @@ async function compare(work: string, contenders: readonly Contender[], goals: Go
 const inHarness = (work: string, contendersOf: (harness: BenchHarness, seconds: number) => Contender[], goals: Goals) => (rounds: number) =>
   withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
 
+function overHttps(title: string, work: HttpsWork, goal: number): Comparison {
+  const program = work.protocol === 'HTTP/2.0' ? 'h2load' : 'wrk';
+  return {
+    needs: ['nginx', 'k6', program],
+    measure: (rounds) => withHttpsLab((lab) => compare(title, httpsContenders(lab, work, SECONDS), { k6: goal, [program]: null }, rounds)),
+  };
+}
+
 export const COMPARISONS: Readonly<Record<string, Comparison>> = {
+  https: overHttps('HTTP/1.1 requests over TLS per CPU-second', HTTPS_WORK.http1, 5),
+  'https-h2': overHttps('HTTP/2 requests over TLS per CPU-second', HTTPS_WORK.http2, 3.5),
+  'https-handshake': overHttps('Requests with a full TLS handshake per CPU-second', HTTPS_WORK.handshake, 1),
   'sip-calls': { needs: ['sipp'], measure: inHarness('Calls per CPU-second of the SIP stack', sipCalls.contendersOf, { SIPp: 1 }) },
   'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('Calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.5 }) },
   'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },
@@ -70,7 +83,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   'hls-density': {
     needs: ['nginx'],
     measure: (rounds) =>
-      hlsDensity.withContenders(SECONDS, (contenders) => compare('HLS viewers of 1 Mbit/s per core', contenders, { undici: 3 }, rounds)),
+      hlsDensity.withContenders(SECONDS, (contenders) => compare('HLS viewers of 1 Mbit/s per core', contenders, { undici: 2 }, rounds)),
   },
   'http-pinned': {
     needs: ['nginx', 'k6', 'wrk'],

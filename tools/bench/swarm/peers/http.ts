@@ -16,13 +16,13 @@ import type { Row } from './table.ts';
 
 const EARLIER_BUILD = 'earlier build';
 
-const CONNECTIONS = 50;
+export const CONNECTIONS = 50;
 const WARM_UP_MS = 3_000;
 const MEMORY_LOAD = { users: 2_000, thinkS: 1 };
 /** Long enough for the heaps to reach their size. */
 const MEMORY_WARM_UP_MS = 15_000;
 
-interface HttpLab {
+export interface HttpLab {
   readonly swarm: SwarmHarness;
   readonly harness: BenchHarness;
   readonly url: string;
@@ -32,20 +32,26 @@ interface HttpLab {
   readonly requests: () => Promise<number>;
 }
 
-interface Load {
+export interface Load {
   readonly users: number;
   readonly thinkS: number;
+  /** Further options of quilt-swarm, and their equivalents in k6. */
+  readonly behavior?: object;
+  readonly k6Options?: object;
 }
 
-interface Generator {
+export interface Generator {
   readonly pids: () => number[];
   readonly stop: () => Promise<void>;
 }
 
+export const requestCountOf = async (origin: string): Promise<number> =>
+  Number(/^ \d+ \d+ (\d+)/m.exec(await (await fetch(`${origin}/status`)).text())?.[1]);
+
 export async function withHttpLab<T>(before: string | undefined, work: (lab: HttpLab) => Promise<T>): Promise<T> {
   const nginx = await startLiveStream(8);
   const origin = `http://${HOST}:${nginx.httpPort}`;
-  const requests = async (): Promise<number> => Number(/^ \d+ \d+ (\d+)/m.exec(await (await fetch(`${origin}/status`)).text())?.[1]);
+  const requests = (): Promise<number> => requestCountOf(origin);
   try {
     return await withSwarmHarness((swarm) =>
       withBenchHarness((harness) => work({ swarm, harness, before, url: `${origin}/hello`, requests })),
@@ -55,10 +61,19 @@ export async function withHttpLab<T>(before: string | undefined, work: (lab: Htt
   }
 }
 
-function startQuilt({ swarm, url }: HttpLab, { users, thinkS }: Load, dist = 'dist'): Generator {
-  const behavior = { ...(thinkS > 0 && { think: `${thinkS}s` }), requests: [{ url }] };
-  const group = { type: 'http', load: { endpoints: users, shape: [{ step: '100%', for: '5m' }] }, behavior };
-  const file = swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
+export const httpGroupOf = (url: string, { users, thinkS, behavior }: Load) => ({
+  type: 'http',
+  load: { endpoints: users, shape: [{ step: '100%', for: '5m' }] },
+  behavior: { ...behavior, ...(thinkS > 0 && { think: `${thinkS}s` }), requests: [{ url }] },
+});
+
+export const writeScenario = ({ swarm, url }: HttpLab, group: object): string =>
+  swarm.writeScenario(JSON.stringify({ name: 'peers', targets: { web: new URL(url).origin }, groups: { users: group } }));
+
+export const startQuilt = (lab: HttpLab, load: Load, dist?: string): Generator =>
+  startScenario(lab, writeScenario(lab, httpGroupOf(lab.url, load)), dist);
+
+export function startScenario({ swarm }: HttpLab, file: string, dist = 'dist'): Generator {
   // Pages that this process shared with the run would be missing from the run's proportional set.
   const runtime = join(swarm.folder, 'node');
   if (!existsSync(runtime)) copyFileSync(process.execPath, runtime);
@@ -80,25 +95,25 @@ function startEarlierBuild(lab: HttpLab, load: Load): Generator {
   return startQuilt(lab, load, 'before');
 }
 
-function startProgram({ harness }: HttpLab, command: string, args: readonly string[]): Generator {
+export function startProgram({ harness }: HttpLab, command: string, args: readonly string[]): Generator {
   const program = harness.start('generator', command, args);
   return { pids: () => [program.pid], stop: () => program.stop('SIGKILL') };
 }
 
-function startK6(lab: HttpLab, { users, thinkS }: Load): Generator {
+export function startK6(lab: HttpLab, { users, thinkS, k6Options }: Load, variables: readonly string[] = []): Generator {
   const script = join(lab.harness.folder, 'script.js');
   writeFileSync(
     script,
     `import http from 'k6/http';
 import { sleep } from 'k6';
-export const options = { vus: ${users}, duration: '5m', discardResponseBodies: true };
+export const options = ${JSON.stringify({ vus: users, duration: '5m', discardResponseBodies: true, ...k6Options })};
 export default function () { http.get('${lab.url}'); ${thinkS > 0 ? `sleep(${thinkS});` : ''} }`,
   );
-  return startProgram(lab, 'k6', ['run', '--no-usage-report', '--quiet', '--address=', script]);
+  return startProgram(lab, 'env', [...variables, 'k6', 'run', '--no-usage-report', '--quiet', '--address=', script]);
 }
 
 /** Returns the request rate and the CPU usage of a generator after its warm-up. */
-async function measureRate(lab: HttpLab, start: () => Generator, warmUpMs: number, seconds: number) {
+export async function measureRate(lab: HttpLab, start: () => Generator, warmUpMs: number, seconds: number) {
   const idle = await lab.requests();
   const generator = start();
   // Every reading of the counter is a request itself.
@@ -167,7 +182,7 @@ const megabytesOf = (pids: readonly number[], field: 'Pss' | 'Rss'): number =>
 
 /** Returns the sum of the processes' resident sets, and of their proportional sets, which count a shared page once. */
 export async function memoryRows(lab: HttpLab, goal: number, rounds: number): Promise<Row[]> {
-  const contenderOf = (name: string, start: typeof startK6): Contender & { readonly proportional: number[] } => ({
+  const contenderOf = (name: string, start: typeof startEarlierBuild): Contender & { readonly proportional: number[] } => ({
     name,
     proportional: [],
     async run() {

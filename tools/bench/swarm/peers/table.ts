@@ -1,6 +1,6 @@
 // The rows of the `peers` benchmark, and their Markdown table.
 
-import { publish, quantile } from '../../../bench-helpers.ts';
+import { quantile, type ResultRow } from '../../../bench-helpers.ts';
 
 export interface Row {
   /** What was measured, with its unit. */
@@ -15,10 +15,10 @@ export interface Row {
   readonly bound?: readonly number[] | undefined;
 }
 
-export const median = (values: readonly number[]): number => quantile(values, 0.5);
+const median = (values: readonly number[]): number => quantile(values, 0.5);
 
 /** Returns what is compared with the goal, for each round. A ratio within one round cancels the drift of the machine's speed. */
-export const scoresOf = ({ ours, peer }: Row): number[] =>
+const scoresOf = ({ ours, peer }: Row): number[] =>
   ours.map((value, round) => value / (peer === null ? 1 : (peer.values[round] ?? Number.NaN)));
 
 export const isMissed = (row: Row): boolean =>
@@ -29,12 +29,18 @@ export const formatValue = (value: number): string => (value < 10 ? value.toFixe
 const withRange = (values: readonly number[]): string =>
   `${formatValue(median(values))} (${formatValue(Math.min(...values))} to ${formatValue(Math.max(...values))})`;
 
-export function publishRow(row: Row): void {
-  const { work, ours, peer, bound } = row;
-  if (peer === null) return publish(work, withRange(ours));
+export function resultRowOf(row: Row): ResultRow {
+  const { work: measurement, ours, peer, bound, isLowerBetter } = row;
+  const result = withRange(ours);
+  if (peer === null) return { measurement, result };
   const boundScore = bound === undefined ? '' : `; I/O only: ${withRange(scoresOf({ ...row, ours: bound }))}`;
-  publish(work, withRange(ours), `${peer.name}: ${withRange(peer.values)}`, `${withRange(scoresOf(row))}${boundScore}`);
+  const ratio = `${withRange(scoresOf(row))}${boundScore}`;
+  return { measurement, result, baseline: `${peer.name}: ${withRange(peer.values)}`, ratio, isLowerBetter };
 }
+
+/** Replaces the stored rows of the parts that were measured again. `order` lists all parts. */
+export const mergeRows = (stored: readonly ResultRow[], measured: readonly ResultRow[], order: readonly string[]): ResultRow[] =>
+  order.flatMap((name) => (measured.some(({ part }) => part === name) ? measured : stored).filter(({ part }) => part === name));
 
 /** A result that misses its goal is bold. */
 export function tableOf(rows: readonly Row[]): string {
