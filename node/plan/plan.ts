@@ -78,11 +78,15 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
 
 /** Returns the expected cost of each planned endpoint at the peak. Arrivals that have done their work cost nothing. */
 function expectedCostOf({ group: { expectedUse }, starts, stops, activeMax }: GroupSessions): number | undefined {
-  if (expectedUse?.busyMs === undefined) return expectedUse?.millicores;
-  const { millicores, busyMs } = expectedUse;
+  if (expectedUse === undefined) return undefined;
+  const { millicores, busyMs, startCpuMs } = expectedUse;
+  const startMillicores = startCpuMs
+    ? (startCpuMs * peakStartsPerSecond(sortedTimes([{ starts, stops }]).starts)) / Math.max(1, activeMax)
+    : 0;
+  if (busyMs === undefined) return startMillicores + millicores;
   const busyStops = stops.map((stopMs, at) => Math.min(stopMs, starts[at]! + busyMs));
   const busyMax = peakConcurrency(sortedTimes([{ starts, stops: busyStops }]));
-  return (millicores * busyMax) / Math.max(1, activeMax);
+  return startMillicores + (millicores * busyMax) / Math.max(1, activeMax);
 }
 
 /** Declared costs are part of the plan hash, so the expected ones replace them after hashing. */

@@ -62,6 +62,8 @@ export interface HeldConnections {
    * their plans stay stable.
    */
   readonly millicoresOfMany?: number;
+  /** Resident memory of one endpoint, if it is a listener. */
+  readonly listenerKb?: number;
 }
 
 /**
@@ -145,6 +147,8 @@ export interface ExpectedUse {
   readonly uplinkBps?: number;
   /** The endpoint has done its work after this time, however long it may stay. */
   readonly busyMs?: number;
+  /** Further CPU time that each arrival needs once. The default is that of the handshakes of its secure connections. */
+  readonly startCpuMs?: number;
 }
 
 /** The top-level `setup:` or `teardown:` list. */

@@ -27,6 +27,8 @@ export interface ConnectionsPlan {
   readonly openFilesMax: number;
   /** Workers on the node that needs the most. */
   readonly workers: number;
+  /** Memory of the WebSocket listeners on the node that has the most, beyond that of its processes. Absent without listeners. */
+  readonly listenerMemoryMb?: number;
   readonly ports: readonly PortDemand[];
 }
 
@@ -69,13 +71,18 @@ export async function planConnections({
       if (targetConnections.count > (needed.get(key)?.count ?? 0)) needed.set(key, targetConnections);
   }
   const significant = [...needed.values()].filter(({ count }) => count >= CONNECTIONS_SHOWN_MIN);
+  const listenerKb = Math.max(...machines.map((each) => each.reduce((sum, { shard }) => sum + listenerKbOf(scenario, shard), 0)));
   return {
     connections,
     openFilesMax,
     workers: Math.max(...workers),
+    ...(listenerKb > 0 && { listenerMemoryMb: Math.ceil(listenerKb / 1000) }),
     ports: await Promise.all(significant.map((each) => portDemandOf(each, isLocal))),
   };
 }
+
+const listenerKbOf = ({ groups }: ValidScenario, { groupIndex, activeMax }: Shard): number =>
+  (groups[groupIndex]?.connections?.listenerKb ?? 0) * activeMax;
 
 /** Connections of one machine to one target. */
 interface TargetConnections {
@@ -126,7 +133,7 @@ async function portDemandOf({ target, isSpread, count }: TargetConnections, isLo
 
 const formatCount = (count: number): string => count.toLocaleString('en');
 
-export function connectionsPlanLines({ connections, openFilesMax, workers, ports }: ConnectionsPlan): string[] {
+export function connectionsPlanLines({ connections, openFilesMax, workers, listenerMemoryMb, ports }: ConnectionsPlan): string[] {
   const each =
     openFilesMax === Number.POSITIVE_INFINITY
       ? ''
@@ -144,5 +151,7 @@ export function connectionsPlanLines({ connections, openFilesMax, workers, ports
       `ports       ${formatCount(needed)} needed${includesListeners ? ' with the listeners' : ''} to ${target}, ${availableText}${shortageNote}`,
     );
   }
+  if (listenerMemoryMb !== undefined)
+    lines.push(`memory      about ${formatCount(listenerMemoryMb)} MB per node for WebSocket listeners, plus about 100 MB per process`);
   return lines;
 }

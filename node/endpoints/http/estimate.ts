@@ -2,6 +2,7 @@
 
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import type { ExpectedUse } from '../../plan/scenario-types.ts';
+import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { allRequestsOf } from './compile.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
@@ -10,13 +11,15 @@ const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
 const REQUESTS_PER_S_UNPACED = 100;
+/** The same if each request first waits for the round trips of TCP and TLS. */
+const HANDSHAKES_PER_S_UNPACED = 25;
 /** Assumed length of a list that is known only during the run. */
 const CAPTURED_ITEMS_ASSUMED = 5;
 /** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
 const REQUEST_BITS = 8 * 800;
-/** The cost of starting a session with its connection, and what a TLS handshake adds to that. */
+/** The cost of starting a session with its connection. */
 const SESSION = { cpuMs: 0.25, bits: 8 * 300 } as const;
-const TLS_HANDSHAKE = { cpuMs: 1, bits: 8 * 2000 } as const;
+const TLS_HANDSHAKE_BITS = 8 * 2000;
 const BUSY_MS_MIN = 1000;
 
 function meanMs(think: ThinkTime | undefined): number {
@@ -64,29 +67,42 @@ function estimateWork(steps: readonly JourneyStepOptions[], think: ThinkTime | u
   return total;
 }
 
-function requestsPerSecond(options: HttpOptions): number {
+function requestsPerSecond(options: HttpOptions, unpaced = REQUESTS_PER_S_UNPACED): number {
   const { requests, thinkMs } = estimateWork(options.requests, options.think);
   const periodMs = Math.max(thinkMs, options.every ?? 0);
-  return periodMs === 0 ? REQUESTS_PER_S_UNPACED : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
+  return periodMs === 0 ? unpaced : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
 }
 
 export const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
 
 export const uplinkBps = (options: HttpOptions): number => requestsPerSecond(options) * REQUEST_BITS;
 
+/** Returns the cost of one request. Without keep-alive, that of a secure one includes its connection. */
+function requestCostOf({ keepAlive, http2 }: HttpOptions, isSecure: boolean): { cpuMs: number; bits: number } {
+  if (!isSecure) return { cpuMs: MILLICORES_PER_REQUEST, bits: REQUEST_BITS };
+  const cpuMs = http2 ? TLS_CPU_MS.http2Request : TLS_CPU_MS.http1Request;
+  return keepAlive ? { cpuMs, bits: REQUEST_BITS } : { cpuMs: cpuMs + TLS_CPU_MS.connection, bits: REQUEST_BITS + TLS_HANDSHAKE_BITS };
+}
+
 /** An arrival with a fixed number of iterations does the same work, however long it may stay. */
 export function expectedUse(options: HttpOptions, isArrival: boolean): ExpectedUse | undefined {
-  const { repeat, every = 0, before = [], after = [] } = options;
-  if (!isArrival || repeat === 'until leave') return undefined;
+  const { repeat, keepAlive, every = 0, before = [], after = [] } = options;
+  const isSecure = allRequestsOf(options).some(({ url }) => isSecureUrl(url));
+  const request = requestCostOf(options, isSecure);
+  const handshakes = isSecure && keepAlive && options.connections === 'per-endpoint' ? 1 : 0;
+  const startCpuMs = isArrival ? handshakes * TLS_CPU_MS.connection : 0;
+  if (!isArrival || repeat === 'until leave') {
+    if (!isSecure) return undefined;
+    const perSecond = requestsPerSecond(options, keepAlive ? REQUESTS_PER_S_UNPACED : HANDSHAKES_PER_S_UNPACED);
+    return { startCpuMs, millicores: MILLICORES_IDLE + perSecond * request.cpuMs, uplinkBps: perSecond * request.bits };
+  }
   const journey = estimateWork(options.requests, options.think);
   const requests = before.length + repeat * journey.requests + after.length;
   const waitMs = meanMs(options.start) + repeat * Math.max(journey.thinkMs, every);
   const busyMs = Math.max(BUSY_MS_MIN, waitMs + (requests * 1000) / REQUESTS_PER_S_UNPACED);
-  const isSecure = allRequestsOf(options).some(({ url }) => url.startsWith('https:'));
-  const handshakes = isSecure && options.connections === 'per-endpoint' ? 1 : 0;
-  const cpuMs = SESSION.cpuMs + handshakes * TLS_HANDSHAKE.cpuMs + requests * MILLICORES_PER_REQUEST;
-  const bits = SESSION.bits + handshakes * TLS_HANDSHAKE.bits + requests * REQUEST_BITS;
-  return { millicores: (cpuMs * 1000) / busyMs, uplinkBps: (bits * 1000) / busyMs, busyMs };
+  const cpuMs = SESSION.cpuMs + requests * request.cpuMs;
+  const bits = SESSION.bits + handshakes * TLS_HANDSHAKE_BITS + requests * request.bits;
+  return { startCpuMs, millicores: (cpuMs * 1000) / busyMs, uplinkBps: (bits * 1000) / busyMs, busyMs };
 }
 
 /**

@@ -2,6 +2,8 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
+import type { HeldConnections } from '../../plan/scenario-types.ts';
+import { isSecureUrl, LISTENER_KB } from '../../plan/tls-cost.ts';
 import { clientKindFor } from './connect.ts';
 import { listSocketSteps, type WebSocketConnectionOptions, type WebSocketSessionOptions } from './options.ts';
 import { httpShareOf, selectTransports, transportsProblem } from './transports/selection.ts';
@@ -40,8 +42,10 @@ export const sendingBps = ({ send, steps }: WebSocketSessionOptions): number =>
   ((send?.rate ?? 0) + stepRate(steps)) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8;
 
 /** Over HTTP, a user has one connection for each direction. Only the lightweight client uses several source addresses. */
-export function socketConnections(options: SocketOptions): { each: number; areSpread: boolean } {
-  return httpShareOf(options) > 0 ? { each: 2, areSpread: false } : { each: 1, areSpread: clientKindFor(options) === 'thin' };
+export function socketConnections(options: SocketOptions): HeldConnections {
+  if (httpShareOf(options) > 0) return { each: 2, areSpread: false };
+  if (clientKindFor(options) !== 'thin') return { each: 1, areSpread: false };
+  return { each: 1, areSpread: true, listenerKb: LISTENER_KB[isSecureUrl(options.url) ? 'secure' : 'plain'] };
 }
 
 function urlProblems({ url, protocol, transports }: SocketOptions): Problem[] {

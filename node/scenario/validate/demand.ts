@@ -3,6 +3,7 @@
 
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { isSecureUrl, TLS_CPU_MS } from '../../plan/tls-cost.ts';
 import { sum } from '../../stats/numbers.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 
@@ -20,16 +21,28 @@ const ownDemand = ({ kind, options }: Behavior): Demand => ({
   targets: kind.targets(options),
 });
 
-/** Returns what one user needs. It is assumed to hold one session of every client all the time. */
-export function demandOf(behavior: Behavior & { readonly clients?: readonly Behavior[] }, isArrival: boolean): Demand {
+type BehaviorWithClients = Behavior & { readonly clients?: readonly Behavior[] };
+
+const placesOf = ({ connections, targets }: Demand): NonNullable<HeldConnectionsByUrl['places']> =>
+  connections === null ? [] : ((connections as HeldConnectionsByUrl).places ?? [{ ...connections, url: targets[0] ?? '' }]);
+
+/** Returns what one user needs. Arrivals keep opening connections, so their handshakes are part of the steady load. */
+export function demandOf(behavior: BehaviorWithClients, isArrival: boolean): Demand {
+  const demand = runningDemandOf(behavior, isArrival);
+  const handshakes = sum(placesOf(demand).map(({ url, each }) => (isSecureUrl(url) ? each : 0)));
+  if (!isArrival || handshakes === 0) return demand;
+  const millicores = demand.connections?.millicoresOfMany ?? demand.costMillicores;
+  return { ...demand, expectedUse: { millicores, startCpuMs: handshakes * TLS_CPU_MS.connection, ...demand.expectedUse } };
+}
+
+/** A user is assumed to hold one session of every client all the time. */
+function runningDemandOf(behavior: BehaviorWithClients, isArrival: boolean): Demand {
   if (behavior.clients === undefined) {
     const expectedUse = behavior.kind.expectedUse?.(behavior.options, isArrival);
     return { ...ownDemand(behavior), ...(expectedUse && { expectedUse }) };
   }
   const all = [behavior, ...behavior.clients].map(ownDemand);
-  const places = all.flatMap(({ connections, targets }) =>
-    connections === null ? [] : ((connections as HeldConnectionsByUrl).places ?? { ...connections, url: targets[0] ?? '' }),
-  );
+  const places = all.flatMap(placesOf);
   const connections: HeldConnectionsByUrl = { each: sum(all.map((each) => each.connections?.each ?? 0)), areSpread: false, places };
   return {
     costMillicores: sum(all.map(({ costMillicores }) => costMillicores)),

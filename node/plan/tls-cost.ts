@@ -1,0 +1,16 @@
+// What TLS costs a load generator, for the estimates of the plan. The benchmark `tls-plan` compares the CPU times with
+// measurements, and `ws-memory` the memory. They apply to the fast path, a P-256 certificate and X25519.
+
+/** CPU time in milliseconds. */
+export const TLS_CPU_MS = {
+  /** A whole request on an open connection. */
+  http1Request: 0.021,
+  http2Request: 0.025,
+  /** Opening and closing a connection, with a full handshake. A resumed one still has the key exchange. */
+  connection: 0.65,
+} as const;
+
+/** Resident memory of a listener on the lightweight WebSocket client. */
+export const LISTENER_KB = { plain: 3.6, secure: 8 } as const;
+
+export const isSecureUrl = (url: string): boolean => /^(https|wss):/i.test(url);
