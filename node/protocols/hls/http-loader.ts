@@ -97,6 +97,8 @@ export class HttpLoader implements HlsLoader {
         cause: 'range-ignored',
         detail: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
       });
+    // The first bytes of a segment would keep their whole allocation pool alive until the next one.
+    if (!keepsBody) this.#client.releaseBody();
     return {
       ended,
       status,
@@ -105,9 +107,9 @@ export class HttpLoader implements HlsLoader {
       totalMs: endMs - startedMs,
       endMs,
       url: response.request,
-      ageS: isOk ? ageOf(response) : 0,
-      text: () => this.#readText(response),
-      content: () => response.content(),
+      ageS: isOk && isPlaylist ? ageOf(response) : 0,
+      text: this.#readText,
+      content: this.#readContent,
     };
   }
 
@@ -120,11 +122,13 @@ export class HttpLoader implements HlsLoader {
   }
 
   /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
-  #readText(response: HttpResponse): string {
-    const text = response.text();
+  readonly #readText = (): string => {
+    const text = this.#client.progress.text();
     this.#client.releaseBody();
     return text;
-  }
+  };
+
+  readonly #readContent = (): Uint8Array => this.#client.progress.content();
 
   progress(): { readonly bytes: number; readonly firstByteMs: number } {
     const { bodyBytes, firstByteMs, dispatchedMs } = this.#client.progress;

@@ -16,15 +16,15 @@ export class InterruptibleSleep {
   until(atMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      if (atMs !== Number.POSITIVE_INFINITY) this.#entry = this.#clock.at(atMs, () => this.wake());
+      if (atMs !== Number.POSITIVE_INFINITY) this.#entry = this.#clock.at(atMs, this.wake);
     });
   }
 
-  wake(): void {
+  readonly wake = (): void => {
     if (this.#entry !== null) this.#clock.cancel(this.#entry);
     this.#entry = null;
     const resolve = this.#resolve;
     this.#resolve = null;
     resolve?.();
-  }
+  };
 }

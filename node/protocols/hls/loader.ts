@@ -35,7 +35,7 @@ export interface LoadResult {
   readonly endMs: number;
   /** The final URL, after redirects. */
   readonly url: SplitUrl;
-  /** Value of the Age header, in seconds. */
+  /** Value of a playlist's Age header, in seconds. */
   readonly ageS: number;
   /** Valid until the next request. */
   readonly text: () => string;

@@ -96,7 +96,7 @@ export class Playback {
       this.#sink.firstFrame(nowMs);
     }
     this.#isStarved = false;
-    if (this.isStalled && !this.#isInGap) this.#resume(nowMs);
+    if (this.isStalled && !this.#isInGap()) this.#resume(nowMs);
   }
 
   /** Returns the forward buffer, in seconds. */
@@ -130,18 +130,18 @@ export class Playback {
     this.#stalledSinceMs = Number.NaN;
   }
 
-  get #isInGap(): boolean {
-    const [gap] = this.#gaps;
+  #isInGap(): boolean {
+    const gap = this.#gaps[0];
     return gap !== undefined && gap.fromS <= this.#positionS + EPSILON_S;
   }
 
   #advance(nowMs: number): void {
     // Before the first frame, the time is NaN and nothing advances.
     while (this.#updatedAtMs < nowMs) {
-      const [gap] = this.#gaps;
+      const gap = this.#gaps[0];
       if (gap !== undefined && gap.toS <= this.#positionS + EPSILON_S) this.#gaps.shift();
       else if (this.#isStarved || this.#bufferedS - this.#positionS <= EPSILON_S) this.#starve(nowMs);
-      else this.#moveToward(Math.min(this.#bufferedS, (this.#isInGap ? gap?.toS : gap?.fromS) ?? this.#bufferedS), nowMs);
+      else this.#moveToward(Math.min(this.#bufferedS, (this.#isInGap() ? gap?.toS : gap?.fromS) ?? this.#bufferedS), nowMs);
     }
   }
 
@@ -155,7 +155,7 @@ export class Playback {
   #moveToward(toS: number, nowMs: number): void {
     const arrivalMs = this.#updatedAtMs + 1000 * (toS - this.#positionS);
     const untilMs = Math.min(nowMs, arrivalMs);
-    const isFrozen = this.#isInGap;
+    const isFrozen = this.#isInGap();
     this.#positionS = arrivalMs <= nowMs ? toS : this.#positionS + (untilMs - this.#updatedAtMs) / 1000;
     if (isFrozen) this.#stall(untilMs);
     else {

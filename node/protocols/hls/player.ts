@@ -69,6 +69,8 @@ export class HlsPlayer {
   readonly #bufferStates = new Map<HlsTrack, BufferState | null>();
   #base: PlaylistBase;
   #renditions = new Renditions([]);
+  /** A stream with one variant needs neither a bandwidth estimate nor ABR. */
+  #hasChoice = false;
   /** Start offset from the multivariant playlist (EXT-X-START). */
   #startS: number | null = null;
   /** A stale playlist is reported once, until it advances again. */
@@ -189,6 +191,7 @@ export class HlsPlayer {
   #setUpTracks(variants: readonly VariantStream[], first: number): void {
     const { quality, audio, subtitles } = this.#config;
     this.#renditions = new Renditions(variants);
+    this.#hasChoice = variants.length > 1;
     this.#bandwidth = new BandwidthEstimator(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
     const isFixed = quality === 'highest' || quality === 'lowest';
     const index = isFixed ? chooseQuality(quality, this.#abrInput(0)) : first;
@@ -238,7 +241,7 @@ export class HlsPlayer {
       uriOf: (index) => this.#renditions.variants[index]?.uri ?? '',
       referenceTimeline: () => null,
       beginS: (track, hasFallenBehind) => this.#beginS(track, hasFallenBehind),
-      choose: (_, fragmentS) => chooseQuality(this.#config.quality, this.#abrInput(fragmentS)),
+      choose: (_, fragmentS) => (this.#hasChoice ? chooseQuality(this.#config.quality, this.#abrInput(fragmentS)) : 0),
       ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
       skipped: (fragment, url) => this.#onGap(fragment, url),
       updated: (track, update, url) => {
@@ -249,7 +252,7 @@ export class HlsPlayer {
       },
       initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
       loaded: (fragment, index, loaded) => this.#onFragmentLoaded(fragment, index, loaded),
-      canSwitchDown: (index) => this.#config.quality === 'auto' && this.#lowerBitrate(index) !== undefined,
+      canSwitchDown: (index) => index > 0 && this.#config.quality === 'auto' && this.#lowerBitrate(index) !== undefined,
       isTooSlow: (fragment, index, forMs) => this.#isTooSlow(fragment, index, forMs),
       discard: (index) => this.#renditions.maybeDiscard((variant) => variant === this.#renditions.variants[index]),
       onFatalError: () => this.#stop('failed'),
@@ -377,8 +380,8 @@ export class HlsPlayer {
     const { durationS, isPreloadHint } = fragment;
     const { bytes, firstByteMs, totalMs } = loaded;
     // The wait for a preload hint to become available is not a measure of bandwidth.
-    if (isPreloadHint) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
-    else this.#bandwidth.add(bytes, firstByteMs, totalMs);
+    const heldMs = isPreloadHint ? firstByteMs : 0;
+    if (this.#hasChoice) this.#bandwidth.add(bytes, firstByteMs - heldMs, totalMs - heldMs);
     const { variants } = this.#renditions;
     // A change to a redundant variant with the same bit rate is not a quality switch.
     if (this.#lastIndex !== null && variants[this.#lastIndex]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#lastIndex);

@@ -10,9 +10,16 @@ const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
 export class PlaylistCache {
   readonly #playlists = new Map<string, Playlist | string>();
   #characters = 0;
+  #last: { readonly text: string; readonly playlist: Playlist | string } | null = null;
 
   /** Returns the parsed playlist, or an error message. */
   read(text: string): Playlist | string {
+    // Comparing a text is much faster than hashing it.
+    if (this.#last?.text !== text) this.#last = { text, playlist: this.#lookUp(text) };
+    return this.#last.playlist;
+  }
+
+  #lookUp(text: string): Playlist | string {
     const cached = this.#playlists.get(text);
     if (cached !== undefined) return cached;
     const playlist = parsePlaylist(text);

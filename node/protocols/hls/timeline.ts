@@ -79,7 +79,7 @@ export class RenditionTimeline {
     const { endDateMs } = this.playlist;
     return endDateMs === null || next.endDateMs === null
       ? null
-      : this.#lastSegmentEndS + (next.endDateMs - endDateMs) / 1000 - durationOf(next);
+      : this.#lastSegmentEndS() + (next.endDateMs - endDateMs) / 1000 - durationOf(next);
   }
 
   #originByLiveEdge(next: MediaPlaylist, loadedMs: number): number {
@@ -114,13 +114,13 @@ export class RenditionTimeline {
   }
 
   /** End of the last complete segment. */
-  get #lastSegmentEndS(): number {
+  #lastSegmentEndS(): number {
     return this.#originS + (this.playlist.endsS.at(-1) ?? 0);
   }
 
   /** End of the available media, including parts. */
   get edgeS(): number {
-    return this.#lastSegmentEndS + sumS(this.playlist.open.parts);
+    return this.#lastSegmentEndS() + sumS(this.playlist.open.parts);
   }
 
   /** Returns the current live edge, extrapolated from the last update. */
@@ -134,7 +134,7 @@ export class RenditionTimeline {
     const index = firstIndexAfter(endsS, positionS - this.#originS - EPSILON_S);
     const startDateMs = segments[index]?.dateMs ?? null;
     if (startDateMs !== null) return startDateMs + 1000 * (positionS - this.#originS - (endsS[index - 1] ?? 0));
-    return endDateMs === null ? null : endDateMs + 1000 * (positionS - this.#lastSegmentEndS);
+    return endDateMs === null ? null : endDateMs + 1000 * (positionS - this.#lastSegmentEndS());
   }
 
   /** Returns the distance that a player keeps from the live edge. */
@@ -184,7 +184,7 @@ export class RenditionTimeline {
       segment: endSequenceOf(this.playlist),
       part: null,
       isPreloadHint: false,
-      startS: this.#lastSegmentEndS,
+      startS: this.#lastSegmentEndS(),
     };
     const known = partAt(positionS, parts, whole);
     if (known !== null || hint === null || positionS >= this.edgeS + partTargetS / 2) return known;
@@ -196,8 +196,9 @@ export class RenditionTimeline {
    * estimate. Returns null if it is not listed as a part.
    */
   partEndS({ segment, part }: HlsFragment): number | null {
+    if (part === null) return null;
     const parts = this.#partsOf(segment);
-    if (part === null || part >= parts.length) return null;
+    if (part >= parts.length) return null;
     const isLast = part === parts.length - 1 && segment < endSequenceOf(this.playlist);
     return isLast ? this.startOf(segment + 1) : this.startOf(segment) + sumS(parts.slice(0, part + 1));
   }
@@ -231,6 +232,7 @@ export class RenditionTimeline {
   /** Returns the delivery directives for blocking reload and delta updates, or '' if the server supports neither. */
   directives(update: PlaylistUpdate, isLowLatency: boolean): string {
     const { canBlock, skipUntilS, open, partTargetS, first, segments } = this.playlist;
+    if (!canBlock && skipUntilS === 0) return '';
     const parameters: string[] = [];
     if (canBlock && update !== 'stale') {
       parameters.push(`_HLS_msn=${first + segments.length}`);
@@ -281,7 +283,8 @@ function partAt(positionS: number, parts: readonly PartialSegment[], segment: Hl
 
 /** Returns the index of the first end time after `atS`. */
 function firstIndexAfter(endsS: readonly number[], atS: number): number {
-  let [low, high] = [0, endsS.length];
+  let low = 0;
+  let high = endsS.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((endsS[middle] as number) > atS) high = middle;

@@ -96,6 +96,8 @@ export class HlsTrack {
   #selectedIndex = 0;
   /** The rendition whose playlist is being requested. */
   #requestedIndex = -1;
+  /** The URL of the last playlist request, without delivery directives. */
+  #playlistUrl: { readonly index: number; readonly url: SplitUrl } | null = null;
   /** The previous fragment. Null after a seek or a switch. */
   #lastFragment: HlsFragment | null = null;
   #nextS = Number.NaN;
@@ -232,8 +234,11 @@ export class HlsTrack {
   #loadPlaylist(index: number, dueMs: number, directives: string): Promise<LoadResult> {
     const { timeoutMs, query } = this.#config;
     const isHeld = directives.includes('_HLS_msn');
-    const base = this.#owner.base();
-    const url = withQuery(withQuery(resolvePlaylistUri(base, this.#owner.uriOf(index)) ?? base.url, query), directives);
+    if (this.#playlistUrl?.index !== index) {
+      const base = this.#owner.base();
+      this.#playlistUrl = { index, url: withQuery(resolvePlaylistUri(base, this.#owner.uriOf(index)) ?? base.url, query) };
+    }
+    const url = withQuery(this.#playlistUrl.url, directives);
     return this.#playlistLoader.get({ name: isHeld ? 'playlist, held' : 'playlist', url, range: null, keepsBody: true, dueMs, timeoutMs });
   }
 

@@ -206,7 +206,7 @@ export class HttpExchange implements HttpResponse {
     return this.#decodeBody().text;
   }
 
-  content(): Uint8Array {
+  content(): Buffer {
     return this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks);
   }
 
@@ -218,8 +218,7 @@ export class HttpExchange implements HttpResponse {
 
   #decodeBody(): BodyText {
     if (this.#chunks.length === 0) return NO_TEXT;
-    const [first] = this.#chunks;
-    this.#text ??= bodyText(this.#chunks.length === 1 && first !== undefined ? first : Buffer.concat(this.#chunks), this.headers);
+    this.#text ??= bodyText(this.content(), this.headers);
     return this.#text;
   }
 
@@ -324,20 +323,25 @@ export class HttpExchange implements HttpResponse {
     this.bodyBytes += bytes.length;
     if (this.reader !== null) return this.reader.write(bytes, this.#clock.nowMs());
     this.#truncationCheck?.write(bytes);
-    const remainingBytes = this.#keptBytesMax - (this.bodyBytes - bytes.length);
+    const remainingBytes = this.#keptBytesMax() - (this.bodyBytes - bytes.length);
     // Copy the bytes, because the connection owns the buffer.
     if (remainingBytes <= 0) return;
     const keptBytes = Math.min(remainingBytes, bytes.length);
     if (this.#memory !== null && !this.#reserveMemory(this.#memory, keptBytes)) return;
-    this.#chunks.push(Buffer.from(bytes.subarray(0, keptBytes)));
+    const chunk = Buffer.allocUnsafe(keptBytes);
+    bytes.copy(chunk);
+    // The first push would reserve room for 17 chunks.
+    if (this.#chunks.length === 0) this.#chunks = [chunk];
+    else this.#chunks.push(chunk);
   }
 
   /** False if the rest of the body is only counted. */
   get needsBytes(): boolean {
-    return this.reader !== null || this.#truncationCheck !== null || this.bodyBytes < this.#keptBytesMax;
+    return this.reader !== null || this.#truncationCheck !== null || this.bodyBytes < this.#keptBytesMax();
   }
 
-  get #keptBytesMax(): number {
+  /** A method, because V8 calls its runtime for each use of a private getter. */
+  #keptBytesMax(): number {
     if (this.#body === 'count') return 0;
     return this.#body === 'signature' ? SIGNATURE_BYTES : this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES;
   }

@@ -8,6 +8,8 @@
 export type ExpectedContent = 'media' | 'subtitles' | 'key' | 'aes-128' | 'init-aes-128' | 'opaque';
 
 const AES_BLOCK_BYTES = 16;
+const SYNC_BYTE = 0x47;
+const TAB = 0x09;
 const PACKET_BYTES = 188;
 const SIGNATURE_BYTES = 16;
 
@@ -20,6 +22,8 @@ const MEDIA = /^(G|ID3|\xff[\xe0-\xff]|\x0bw|[\x00-\x1f].{3}[a-z]{4})/s;
 /** Returns a description of the body if it cannot be the expected content, or null. `start` holds its first 16 bytes or more. */
 export function contentProblem(expected: ExpectedContent, start: Uint8Array, bodyBytes: number): string | null {
   if (expected === 'key') return bodyBytes === AES_BLOCK_BYTES ? null : `${bodyBytes} bytes, but an AES-128 key has ${AES_BLOCK_BYTES}`;
+  // A shortcut for transport streams.
+  if (expected === 'media' && start[0] === SYNC_BYTE && hasBinaryStart(start)) return null;
   let signature = '';
   for (let at = 0; at < SIGNATURE_BYTES && at < start.length; at++) signature += String.fromCharCode(start[at] as number);
   if (isPlausible(expected, signature, bodyBytes)) return null;
@@ -27,6 +31,11 @@ export function contentProblem(expected: ExpectedContent, start: Uint8Array, bod
   return expected === 'aes-128'
     ? `${bodyBytes} bytes, but a segment encrypted with AES-128 has a multiple of ${AES_BLOCK_BYTES}`
     : `${bodyBytes} bytes in no known media format`;
+}
+
+function hasBinaryStart(start: Uint8Array): boolean {
+  for (let at = 0; at < SIGNATURE_BYTES && at < start.length; at++) if ((start[at] as number) < TAB) return true;
+  return false;
 }
 
 function isPlausible(expected: Exclude<ExpectedContent, 'key'>, signature: string, bodyBytes: number): boolean {

@@ -47,6 +47,7 @@ const CHUNK_LINE_BYTES_MAX = 1024;
 const CR = 0x0d;
 const LF = 0x0a;
 const HEAD_END = '\r\n\r\n';
+const NON_ASCII = /[\x80-\xff]/;
 const STATUS_LINE = /^HTTP\/1\.([01]) (\d{3})(?: [^\r\n]*)?\r\n/;
 const CONTENT_LENGTH = /\r\ncontent-length:[ \t]*([^\r\n]*)/i;
 const TRANSFER_ENCODING = /\r\ntransfer-encoding:[ \t]*([^\r\n]*)/i;
@@ -121,11 +122,15 @@ function fieldsOf(head: string): Record<string, string | string[]> {
 
 function parseFields(head: string): Record<string, string | string[]> {
   const fields: Record<string, string | string[]> = {};
-  for (const line of head.split('\r\n').slice(1)) {
-    const colon = line.indexOf(':');
-    if (colon <= 0) continue;
-    const name = line.slice(0, colon).toLowerCase();
-    const value = decodeFieldValue(trimmedFrom(line, colon + 1));
+  const isAscii = !NON_ASCII.test(head);
+  for (let start = head.indexOf('\r\n') + 2, end = 0; start < head.length; start = end + 2) {
+    end = head.indexOf('\r\n', start);
+    const colon = head.indexOf(':', start);
+    if (end < 0 || colon < 0) break;
+    if (colon === start || colon > end) continue;
+    const name = fieldNameOf(head.slice(start, colon));
+    const bytes = trimmedSlice(head, colon + 1, end);
+    const value = isAscii ? bytes : decodeFieldValue(bytes);
     const existing = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (name === 'set-cookie') fields[name] = Array.isArray(existing) ? [...existing, value] : [value];
     else fields[name] = existing === undefined ? value : `${existing}, ${value}`;
@@ -133,20 +138,35 @@ function parseFields(head: string): Record<string, string | string[]> {
   return fields;
 }
 
+/** Using a new string as a key costs a lookup in V8's string table, so each spelling is converted once. */
+const fieldNames = new Map<string, string>();
+/** Each name can keep the text of a head alive. */
+const FIELD_NAMES_MAX = 200;
+
+function fieldNameOf(written: string): string {
+  let name = fieldNames.get(written);
+  if (name === undefined) {
+    name = written.toLowerCase();
+    if (fieldNames.size >= FIELD_NAMES_MAX) fieldNames.clear();
+    fieldNames.set(written, name);
+  }
+  return name;
+}
+
 const isBlank = (code: number): boolean => code === 0x20 || code === 0x09;
 
 /** Removes only spaces and tabs (RFC 9110, 5.5). `trim` would also remove 0xA0, which is the last byte of many UTF-8 characters. */
-function trimmedFrom(line: string, from: number): string {
+function trimmedSlice(text: string, from: number, to: number): string {
   let start = from;
-  let end = line.length;
-  while (start < end && isBlank(line.charCodeAt(start))) start++;
-  while (end > start && isBlank(line.charCodeAt(end - 1))) end--;
-  return line.slice(start, end);
+  let end = to;
+  while (start < end && isBlank(text.charCodeAt(start))) start++;
+  while (end > start && isBlank(text.charCodeAt(end - 1))) end--;
+  return text.slice(start, end);
 }
 
 /** Decodes a field value as UTF-8 if it is valid UTF-8, and otherwise as Latin-1, the historical encoding. */
 export function decodeFieldValue(latin1: string): string {
-  if (!/[\x80-\xff]/.test(latin1)) return latin1;
+  if (!NON_ASCII.test(latin1)) return latin1;
   const text = Buffer.from(latin1, 'latin1').toString('utf8');
   return text.includes('\ufffd') ? latin1 : text;
 }
