@@ -23,6 +23,7 @@ import {
   ResponseHeaderDecoder,
 } from './headers.ts';
 import type { HeaderField } from './hpack.ts';
+import { StreamTable } from './stream-table.ts';
 
 export interface Http2Request extends Http2RequestHead {
   readonly body: readonly Buffer[];
@@ -71,7 +72,7 @@ export class Http2Client {
   readonly #reader = new FrameReader((type, flags, stream, payload) => this.#onFrame(type, flags, stream, payload));
   readonly #requestEncoder = new RequestHeaderEncoder();
   readonly #responseDecoder = new ResponseHeaderDecoder((id, fields, isLast) => this.#onHeaders(id, fields, isLast));
-  readonly #streams = new Map<number, Stream>();
+  readonly #streams = new StreamTable<Stream>();
   #nextId = 1;
   #streamsMax = INITIAL_STREAMS_MAX;
   #streamWindow = WINDOW_DEFAULT;
@@ -136,7 +137,7 @@ export class Http2Client {
       isBodiless,
       remainingBodyBytes: Number.NaN,
     };
-    this.#streams.set(id, stream);
+    this.#streams.add(stream);
     if (hasBody) this.#sendBody(stream);
     return id;
   }
@@ -154,7 +155,7 @@ export class Http2Client {
   /** Fails all open requests, because the connection has ended. */
   close(reason: string): void {
     this.#isGoingAway = true;
-    const open = [...this.#streams.values()];
+    const open = this.#streams.values();
     this.#streams.clear();
     for (const { sink } of open) sink.onReset(reason, false);
   }
@@ -333,7 +334,7 @@ export class Http2Client {
     const lastStreamId = payload.readUInt32BE(0) & WINDOW_MAX;
     this.#isRetired = lastStreamId > 0 && lastStreamId < this.#nextId;
     this.#isGoingAway = true;
-    for (const stream of [...this.#streams.values()]) {
+    for (const stream of this.#streams.values()) {
       if (stream.id <= lastStreamId) continue;
       this.#streams.delete(stream.id);
       stream.sink.onReset('the target accepts no more requests on this connection', true);

@@ -42,6 +42,7 @@ interface CachedFields {
 export class RequestHeaderEncoder {
   readonly #encoder = new HpackEncoder();
   #cachedFields: CachedFields = readFields([]);
+  #cachedPrefix = { method: '', scheme: '', authority: '', block: '', changes: -1 };
 
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   setTableSizeLimit(bytesMax: number): void {
@@ -52,15 +53,27 @@ export class RequestHeaderEncoder {
   encode({ method, scheme, authority, path, fields, traceparent }: Http2RequestHead, bodyBytes: number | null): string {
     if (!haveSameItems(this.#cachedFields.fields, fields)) this.#cachedFields = readFields(fields);
     const encoder = this.#encoder;
-    let block = encoder.beginBlock();
-    block += encoder.encodeField(':method', method, 'not-indexed');
-    block += encoder.encodeField(':scheme', scheme, 'not-indexed');
-    block += encoder.encodeField(':authority', this.#cachedFields.host ?? authority, 'indexed');
+    let block = encoder.beginBlock() + this.#encodePrefix(method, scheme, this.#cachedFields.host ?? authority);
     block += encoder.encodeField(':path', path, 'not-indexed');
     if (bodyBytes !== null || METHODS_WITH_BODY.has(method))
       block += encoder.encodeField('content-length', String(bodyBytes ?? 0), 'not-indexed');
     if (traceparent !== undefined) block += encoder.encodeField('traceparent', traceparent, 'not-indexed');
     return block + this.#encodeFields(this.#cachedFields);
+  }
+
+  /** Encodes the pseudo-header fields that precede the path. */
+  #encodePrefix(method: string, scheme: string, authority: string): string {
+    const encoder = this.#encoder;
+    const { changes } = encoder;
+    const cached = this.#cachedPrefix;
+    if (cached.changes === changes && cached.method === method && cached.scheme === scheme && cached.authority === authority)
+      return cached.block;
+    const block =
+      encoder.encodeField(':method', method, 'not-indexed') +
+      encoder.encodeField(':scheme', scheme, 'not-indexed') +
+      encoder.encodeField(':authority', authority, 'indexed');
+    this.#cachedPrefix = { method, scheme, authority, block, changes };
+    return block;
   }
 
   #encodeFields(cached: CachedFields): string {
