@@ -9,6 +9,7 @@ import { transportLabels } from '../../stats/attempt-rows.ts';
 import type { CookieFields, CookieJar } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import { type ConnectionSettings, settingsFor } from '../http/transport/connection-settings.ts';
+import type { Closable, CloseQueue } from './close-queue.ts';
 import {
   type ConnectFailure,
   cookieUrlOf,
@@ -30,6 +31,7 @@ export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
   readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
   readonly link: ConnectionSettings;
   readonly connect: WebSocketConnector;
+  readonly closeQueue: CloseQueue;
   /** Null for a plain WebSocket. */
   readonly selection: TransportSelection | null;
   /** Throws if the manifest does not list the URL's host. */
@@ -57,7 +59,7 @@ const DRAIN_GRACE_FRACTION = 0.4;
 export const CLOSE_GRACE_FRACTION = 0.5;
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
-export class ConnectionAttempt implements WebSocketListener {
+export class ConnectionAttempt implements WebSocketListener, Closable {
   readonly #group: ConnectionAttemptGroup;
   readonly #init: ConnectionAttemptInit;
   readonly #owner: ConnectionAttemptOwner;
@@ -70,7 +72,7 @@ export class ConnectionAttempt implements WebSocketListener {
   /** With `idleTimeout`: the time of the last received data, and the timer of the next check. */
   #silence: { receivedMs: number; timer: TimerEntry } | null = null;
   /** Set from the request to leave until the closing handshake starts. */
-  #drain: { readonly leftMs: number; readonly endMs: number; timer: TimerEntry | null } | null = null;
+  #drain: { readonly leftMs: number; readonly endMs: number; timer: TimerEntry | null; isSettled: boolean } | null = null;
   #hasFailed = false;
   #isOver = false;
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
@@ -114,16 +116,15 @@ export class ConnectionAttempt implements WebSocketListener {
     const { leaving, graceMs } = this.#init.context;
     if (this.#isOver || this.#connection === null || this.#drain !== null) return;
     const leftMs = this.#group.clock.nowMs();
-    this.#drain = { leftMs, endMs: leaving === 'now' ? leftMs : leftMs + graceMs * DRAIN_GRACE_FRACTION, timer: null };
+    this.#drain = { leftMs, endMs: leaving === 'now' ? leftMs : leftMs + graceMs * DRAIN_GRACE_FRACTION, timer: null, isSettled: false };
     this.#session?.leave(this.#drain.endMs);
     this.#closeIfDrained();
   }
 
   #closeIfDrained(): void {
     const drain = this.#drain;
-    if (drain === null) return;
-    const { options, compiled, clock } = this.#group;
-    const { leaving, graceMs } = this.#init.context;
+    if (drain === null || drain.isSettled) return;
+    const { clock, closeQueue } = this.#group;
     const connection = this.#connection as WebSocketConnection;
     if (drain.timer !== null) clock.cancel(drain.timer);
     const isJoinDue = this.#timer !== null && this.#timer.atMs <= drain.endMs;
@@ -133,9 +134,22 @@ export class ConnectionAttempt implements WebSocketListener {
       drain.timer = clock.at(untilMs, () => this.#closeIfDrained());
       return;
     }
+    drain.isSettled = true;
+    this.#setTimer(null);
+    if (connection.isConnecting) this.#abandonHandshake(connection);
+    else if (this.#init.context.leaving === 'now') this.#end('left');
+    else closeQueue.add(this, drain.endMs);
+  }
+
+  /** Starts the closing handshake, unless the connection has ended while it waited for its turn. */
+  close(): void {
+    const drain = this.#drain;
+    if (drain === null) return;
+    const { options, compiled } = this.#group;
+    const { graceMs } = this.#init.context;
+    const connection = this.#connection as WebSocketConnection;
     this.#drain = null;
-    if (connection.isConnecting) return this.#abandonHandshake(connection);
-    if (leaving === 'now' || !connection.isOpen) return this.#end('left');
+    if (!connection.isOpen) return this.#end('left');
     for (const message of compiled.onClose) this.#session?.send(message);
     connection.close(options.closeCode);
     this.#setTimer(drain.leftMs + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
@@ -195,7 +209,7 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   get #isClosing(): boolean {
-    return this.#init.context.leaving !== null && this.#drain === null;
+    return this.#init.context.leaving !== null && (this.#drain?.isSettled ?? true);
   }
 
   onPong(data: Buffer, atMs: number): void {

@@ -5,6 +5,7 @@ import type { Trace } from '../../base/trace/trace.ts';
 import type { LivePlan } from '../../plan/live-plan.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { CloseQueue } from './close-queue.ts';
 import { compileWebsocket } from './compile.ts';
 import { clientKindFor, connectorFor } from './connect.ts';
 import { DeliveryTracker } from './delivery-tracker.ts';
@@ -43,6 +44,7 @@ export function createSocketGroup(options: ReconnectingSocketOptions, init: Sock
     compiled,
     series,
     deliveries: options.delivery?.broadcast === true ? new DeliveryTracker(series) : null,
+    closeQueue: new CloseQueue(clock),
     accounts: new Set(),
     countUnsent:
       send && roundTrip ? (lostMs, lostSeries) => new UnsentMessages(lostSeries, 1000 / send.rate, roundTrip.timeout, lostMs) : null,

@@ -6,8 +6,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { ThinConnection } from '../../../node/protocols/websocket/thin-connection.ts';
 import { stallFreeNowMs } from '../../support/stall-free-clock.ts';
 import { counterOf, rateOf, startWorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -71,4 +72,29 @@ describe.each([
     expect(counts).toEqual({ succeeded: 0, failed: 0, interrupted: 0, [outcome]: 1 });
     expect(harness.errors()).toHaveLength(failed);
   });
+});
+
+it.each(['waits', 'drops'])('closes a large audience in slices, without errors if the server %s meanwhile', async (behavior) => {
+  const count = 200;
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  const codes: number[] = [];
+  server.on('connection', (socket) => socket.on('close', (code) => codes.push(code)));
+  await once(server, 'listening');
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const users = { type: 'websocket', load: { endpoints: count, shape: [{ step: count, for: '50s' }] }, behavior: { url: `ws://${host}/` } };
+  const scenario = JSON.stringify({ name: 'leaving', groups: { users } });
+  const harness = await startWorkerHarness({ scenario, targets: [host], nowMs: stallFreeNowMs });
+  const close = vi.spyOn(ThinConnection.prototype, 'close');
+  onTestFinished(async () => {
+    close.mockRestore();
+    await harness.close();
+    server.close();
+  });
+  await harness.startUntil(() => counterOf(harness.metric('ws_sessions')) === count);
+  harness.host.handle({ type: 'scale', scale: { group: '*', factor: 0, atMs: 0 } });
+  expect(close.mock.calls.length).toBe(64);
+  if (behavior === 'drops') for (const socket of server.clients) socket.terminate();
+  await harness.waitUntil(() => harness.counts().finished === count && codes.length === count);
+  expect(harness.errors()).toEqual([]);
+  if (behavior === 'waits') expect(new Set(codes)).toEqual(new Set([1000]));
 });
