@@ -6,7 +6,7 @@ import type { NodeId } from '../../core/messages.ts';
 import { connectionsOf, connectionsPerWorker, type HeldConnectionsByUrl, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { addressesToward, isLoopback, portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
+import { addressesToward, isLoopback, portsPerAddress } from '../../protocols/websocket/streams/source-addresses.ts';
 
 /** Fewer connections fit into one worker and one address on any system. */
 const CONNECTIONS_SHOWN_MIN = 500;

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { SocketReader } from '../http/socket-reader.ts';
-import { addressesToward } from '../websocket/source-addresses.ts';
+import { addressesToward } from '../websocket/streams/source-addresses.ts';
 import { isWildcard } from './addresses.ts';
 import type { H323Address, Tcp, TcpListener, TcpStream, TcpStreamReader } from './types.ts';
 

@@ -9,6 +9,7 @@ import { functionAt, registerCallback } from '../media/openssl-calls.ts';
 import { ChainVerifier } from './chain-verifier.ts';
 import { contextAddressOf, TlsLibrary } from './tls-calls.ts';
 import { type NativeContext, TlsClient } from './tls-client.ts';
+import { selfTestTrafficKey } from './traffic-key.ts';
 
 const SSL_CTRL_MODE = 33;
 const SSL_MODE_AUTO_RETRY = 0x4;
@@ -42,6 +43,7 @@ export const tlsFastPath = defineFastPath('tls', () => {
     return { library, owner, address, verifier: new ChainVerifier(library, verifyChain) };
   };
   selfTest(adopt(sample));
+  selfTestTrafficKey();
   return adopt;
 });
 

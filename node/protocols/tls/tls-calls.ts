@@ -28,8 +28,10 @@ const SIGNATURES = {
   SSL_ctrl: 'p pipp',
   SSL_CTX_ctrl: 'p pipp',
   SSL_CTX_get_timeout: 'p p',
+  SSL_CTX_get0_certificate: 'p p',
   SSL_CTX_sess_set_new_cb: 'v pp',
   SSL_CTX_set_cert_verify_callback: 'v ppp',
+  SSL_CTX_set_keylog_callback: 'v pp',
   SSL_CTX_set_verify: 'v pip',
   SSL_do_handshake: 'i p',
   SSL_free: 'v p',
@@ -148,7 +150,7 @@ export class TlsLibrary {
     this.calls.ERR_print_errors(this.#output);
     const lines = this.encrypted.bytes.toString('latin1', 0, this.takeOutput());
     const message = lines.slice(0, lines.indexOf('\n') + 1);
-    return tlsError(`ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`, message || reason);
+    return sslError(reason, message || reason);
   }
 
   /** Returns the address of a 64-bit variable with this value. It is valid until the next call. */
@@ -177,6 +179,10 @@ export class TlsLibrary {
 }
 
 export const tlsError = (code: string, message: string): Error => Object.assign(new Error(message), { code });
+
+/** Derives the code from OpenSSL's reason, as node:tls does. */
+export const sslError = (reason: string, message = reason): Error =>
+  tlsError(`ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`, message);
 
 /** Node exposes the SSL_CTX for native addons. koffi accepts only its own pointer objects, so it gets the address. */
 export function contextAddressOf({ context }: SecureContext): number {

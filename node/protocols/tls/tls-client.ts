@@ -33,8 +33,8 @@ export interface TlsClientInit {
 export interface TlsClientListener {
   /** `address` is that of the bytes. This method must call no client, except to free it. */
   onCiphertext(bytes: Buffer, address: number): void;
-  /** The handshake is complete, and the server is accepted. */
-  onSecure(): void;
+  /** The handshake is complete, and the server is accepted. Unless it is freed, the client goes on to read `unread`. */
+  onSecure(unread: Buffer): void;
   onPlaintext(bytes: Buffer): void;
   /** Null stands for the server's close_notify, after which the client can still write. */
   onTlsEnd(error: NodeJS.ErrnoException | null): void;
@@ -205,7 +205,7 @@ export class TlsClient {
     this.#flush();
     if (!this.#isReading) return;
     this.isSecure = true;
-    this.#listener.onSecure();
+    this.#listener.onSecure(rest);
     this.receive(rest);
   }
 

@@ -8,11 +8,12 @@ import { startTrace, traceparentIn, withTraceparent } from '../http/trace-contex
 import { linuxCalls } from '../media/udp/linux-calls.ts';
 import type { ReassemblyBudget } from './codec/websocket.ts';
 import { cookieUrlOf, type WebSocketConnectionGroup, type WebSocketConnectionInit, type WebSocketConnector } from './connection.ts';
-import { LinuxDialer } from './dial-linux.ts';
 import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
-import type { ByteStreamFactory } from './stream.ts';
-import { LinuxStreams } from './stream-linux.ts';
-import { NodeStreams } from './stream-node.ts';
+import { LinuxDialer } from './streams/dial-linux.ts';
+import type { ByteStreamFactory } from './streams/stream.ts';
+import { LinuxStreams } from './streams/stream-linux.ts';
+import { NodeStreams } from './streams/stream-node.ts';
+import { withTls } from './streams/stream-tls.ts';
 import { ThinConnection } from './thin-connection.ts';
 import { traceHandshake, traceMessages } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
@@ -35,8 +36,7 @@ export const clientKindFor = ({
   send === undefined && compression !== true && proxy === undefined ? (steps === undefined ? 'thin' : 'prompt') : 'ws';
 
 interface SharedState {
-  readonly plain: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;
-  readonly secure: ByteStreamFactory;
+  readonly streams: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;
   readonly room: ReassemblyBudget;
 }
 
@@ -47,12 +47,11 @@ function sharedStateFor(clock: Clock): SharedState {
   let found = sharedByClock.get(clock);
   if (found === undefined) {
     const calls = linuxCalls();
-    const secure = new NodeStreams(clock, calls === null ? null : new LinuxDialer(calls));
-    const createPlainStreams = (pace: 'batched' | 'prompt'): ByteStreamFactory =>
-      calls === null ? secure : new LinuxStreams(calls, clock, pace);
+    const portable = new NodeStreams(clock, calls === null ? null : new LinuxDialer(calls));
+    const createStreams = (pace: 'batched' | 'prompt'): ByteStreamFactory =>
+      calls === null ? portable : withTls(new LinuxStreams(calls, clock, pace), portable);
     found = {
-      plain: { thin: createPlainStreams('batched'), prompt: createPlainStreams('prompt') },
-      secure,
+      streams: { thin: createStreams('batched'), prompt: createStreams('prompt') },
       room: { bytes: 0, bytesMax: MESSAGE_MEMORY_BYTES_MAX },
     };
     sharedByClock.set(clock, found);
@@ -93,7 +92,7 @@ export function withJarCookies(init: WebSocketConnectionInit, clock: Clock): Web
 
 function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
   if (kind === 'ws') return (init, listener) => new WsConnection(group, init, listener);
-  const { plain, secure, room } = sharedStateFor(group.clock);
-  const thinGroup = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
+  const { streams, room } = sharedStateFor(group.clock);
+  const thinGroup = { ...group, room, streams: streams[kind] };
   return (init, listener) => (init.tcpLink ? new WsConnection(group, init, listener) : new ThinConnection(thinGroup, init, listener));
 }

@@ -39,10 +39,10 @@ import {
   withTraceOf,
 } from './connection.ts';
 import { parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
-import type { ByteStream, ByteStreamFactory, ByteStreamListener } from './stream.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamListener } from './streams/stream.ts';
 
 export interface ThinConnectionGroup extends WebSocketConnectionGroup {
-  readonly streamsFor: (isSecure: boolean) => ByteStreamFactory;
+  readonly streams: ByteStreamFactory;
   /** The worker's memory budget for incomplete messages, which limits what a hostile target can make it buffer. */
   readonly room: ReassemblyBudget;
 }
@@ -88,7 +88,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     this.#host = internHost(host);
     this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () => this.#failConnect(timeoutFailure(group, this.pending)));
     this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
-    this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
+    this.#stream = group.streams.open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
   }
 
   get pending(): PendingHandshake {

@@ -19,7 +19,7 @@ import { LINKS_TO_PROVE, SocketSharing } from '../../../node/protocols/webrtc/li
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../../node/protocols/webrtc/link/stun.ts';
 import { createStreamTurnTransport } from '../../../node/protocols/webrtc/link/turn-transport.ts';
 import type { LinkInit, LinkParameters } from '../../../node/protocols/webrtc/link/types.ts';
-import { NodeStreams } from '../../../node/protocols/websocket/stream-node.ts';
+import { NodeStreams } from '../../../node/protocols/websocket/streams/stream-node.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { type Coturn, startCoturn, TURN_USER } from '../../support/peers/coturn.ts';

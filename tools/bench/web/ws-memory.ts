@@ -2,11 +2,14 @@
 // a fresh worker and after garbage collection. It includes the endpoint, its session and its connection, but not the
 // kernel's socket memory. A bare `ws` client and Tsung are measured the same way, with fewer viewers.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
-import { describeCores, withBenchHarness } from '../media/harness/harness.ts';
-import { growthKb, holdByWorker, holdByWs } from './websocket/audience.ts';
+import { issueCertificate, selfSigned } from '../../self-signed.ts';
+import { type BenchHarness, describeCores, HOST, root, withBenchHarness } from '../media/harness/harness.ts';
+import { type AudienceService, growthKb, holdByWorker, holdByWs, PORT } from './websocket/audience.ts';
 import { holdByTsung } from './websocket/tsung.ts';
 
 export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
@@ -14,6 +17,36 @@ export const about = 'resident memory per connected WebSocket viewer in a worker
 const GOAL_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
+const SECURE_GOAL_KB = 25;
+/** The server makes its handshakes on one core. */
+const SECURE_JOIN_PER_S = 500;
+
+/** The viewers verify a chain with an intermediate certificate, as that of a public site has. */
+function secureService(harness: BenchHarness, maxVersion: string): AudienceService {
+  const authority = selfSigned('root');
+  const intermediate = issueCertificate(['intermediate'], { issuer: authority });
+  const site = issueCertificate([HOST], { issuer: intermediate });
+  const [caFile, siteFile] = [join(harness.folder, 'ca.pem'), join(harness.folder, 'site.pem')];
+  writeFileSync(caFile, authority.cert);
+  writeFileSync(siteFile, site.cert + intermediate.cert + site.key);
+  return {
+    url: `wss://${HOST}:${PORT}/`,
+    options: { tls: { ca: './ca.pem', maxVersion } },
+    async start(_, everyMs) {
+      const server = harness.start('peer', process.execPath, [`${root}tools/bench/web/websocket/wss-server.ts`, PORT, everyMs, siteFile]);
+      if ((await server.line()) !== 'ready') throw new Error('the wss server did not start');
+      return server;
+    },
+  };
+}
+
+async function measureSecure(harness: BenchHarness, version: '1.2' | '1.3', few: number, many: number): Promise<number> {
+  const init = { everyMs: EVERY_MS, joinPerS: SECURE_JOIN_PER_S, service: secureService(harness, `TLSv${version}`) };
+  const hold = (viewers: number) => holdByWorker(harness, { ...init, viewers }, 1);
+  const kb = growthKb(await hold(few), await hold(many), many - few);
+  publish(`Memory per \`wss://\` viewer with TLS ${version}, up to ${amount(many)}`, amount(kb, 'kB'));
+  return kb;
+}
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
@@ -33,6 +66,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const tsung = growthKb(await holdByTsung(harness, audienceOf(few)), await holdByTsung(harness, audienceOf(manyWs)), manyWs - few);
       publish(`The same for Tsung, up to ${amount(manyWs)}`, amount(tsung, 'kB'));
     }
+    const secureKb = await measureSecure(harness, '1.3', few, quick ? manyWs : many);
+    if (secureKb > SECURE_GOAL_KB) throw new Error(`a wss:// viewer takes more than ${SECURE_GOAL_KB} kB`);
+    if (!quick) await measureSecure(harness, '1.2', few, manyWs);
     return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };
   });
 }

@@ -5,7 +5,7 @@
 import { read16 } from '../../../base/binary/big-endian.ts';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
-import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from '../../websocket/stream.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from '../../websocket/streams/stream.ts';
 import type { DatagramReceiver } from './ports.ts';
 
 export interface Framing {

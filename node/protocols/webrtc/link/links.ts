@@ -5,10 +5,11 @@ import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import { linuxCalls } from '../../media/udp/linux-calls.ts';
-import { LinuxDialer } from '../../websocket/dial-linux.ts';
-import type { ByteStreamFactory } from '../../websocket/stream.ts';
-import { LinuxStreams } from '../../websocket/stream-linux.ts';
-import { NodeStreams } from '../../websocket/stream-node.ts';
+import { LinuxDialer } from '../../websocket/streams/dial-linux.ts';
+import type { ByteStreamFactory } from '../../websocket/streams/stream.ts';
+import { LinuxStreams } from '../../websocket/streams/stream-linux.ts';
+import { NodeStreams } from '../../websocket/streams/stream-node.ts';
+import { withTls } from '../../websocket/streams/stream-tls.ts';
 import { AddressGate } from './address-gate.ts';
 import { isRelayTransport } from './candidate.ts';
 import { fingerprintOf } from './dtls.ts';
@@ -31,18 +32,16 @@ const SHARED_HOSTS_MAX = 1_024;
  */
 const TCP_POLL_INTERVAL_MS = 2;
 
-/** Uses direct system calls for plain TCP if the network does. Nothing is allocated before the first connection. */
+/** Uses direct system calls if the network does. Nothing is allocated before the first connection. */
 function streamOpener({ clock, network }: LinksInit): ByteStreamFactory['open'] {
-  let direct: ByteStreamFactory | undefined;
-  let portable: ByteStreamFactory | undefined;
+  let streams: ByteStreamFactory | undefined;
   return (init, listener) => {
-    const calls = network.kind === 'mmsg' ? linuxCalls() : null;
-    if (calls !== null && init.link === null) {
-      direct ??= new LinuxStreams(calls, clock, 'batched', TCP_POLL_INTERVAL_MS);
-      return direct.open(init, listener);
+    if (streams === undefined) {
+      const calls = network.kind === 'mmsg' ? linuxCalls() : null;
+      const portable = new NodeStreams(clock, calls && new LinuxDialer(calls));
+      streams = calls === null ? portable : withTls(new LinuxStreams(calls, clock, 'batched', TCP_POLL_INTERVAL_MS), portable);
     }
-    portable ??= new NodeStreams(clock, calls && new LinuxDialer(calls));
-    return portable.open(init, listener);
+    return streams.open(init, listener);
   };
 }
 

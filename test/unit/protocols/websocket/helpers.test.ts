@@ -10,7 +10,7 @@ import { makePlan } from '../../../../node/plan/plan.ts';
 import type { ValidLoad } from '../../../../node/plan/scenario-types.ts';
 import { socketProblems } from '../../../../node/protocols/websocket/preflight.ts';
 import { reconnectWaitMs } from '../../../../node/protocols/websocket/reconnect.ts';
-import { loopbackAddresses, SourceAddresses } from '../../../../node/protocols/websocket/source-addresses.ts';
+import { loopbackAddresses, SourceAddresses } from '../../../../node/protocols/websocket/streams/source-addresses.ts';
 import { scenarioOf } from '../../../support/scenarios.ts';
 
 it('backs off exponentially up to a maximum, with jitter', () => {

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { type LinuxCalls, linuxCalls } from '../../../../node/protocols/media/udp/linux-calls.ts';
-import { LinuxStreams } from '../../../../node/protocols/websocket/stream-linux.ts';
+import { LinuxStreams } from '../../../../node/protocols/websocket/streams/stream-linux.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 import { needFor } from '../../../support/prerequisites.ts';
 

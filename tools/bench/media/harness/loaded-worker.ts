@@ -2,6 +2,7 @@
 // can be read. There is no node, so grants never expire and claims never move.
 
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { scenarioFiles } from '../../../../node/app/plan/read-scenario.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
@@ -27,6 +28,7 @@ export async function startLoadedWorker(
   const types = await loadEndpointTypes();
   const parsed = parseScenario(scenarioText, SCENARIO_FILE, {
     endpointTypes: [...types.values()],
+    files: scenarioFiles(harness.folder),
     derived: derivedFilesIn(harness.folder),
   });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { localAddressToward } from '../media/udp/local-address.ts';
+import { localAddressToward } from '../../media/udp/local-address.ts';
 
 /**
  * Connections per address before the next address is used. Several processes share an address, and the kernel's search

@@ -4,15 +4,15 @@
 // `prompt` loop never sleeps, and is for endpoints whose next request depends on a response.
 
 import { isIP } from 'node:net';
-import type { Clock, TimerEntry } from '../../base/clock.ts';
-import { Failover } from '../dns/failover.ts';
-import { type Resolver, resolverOf } from '../dns/resolver.ts';
-import { LookupError } from '../dns/system-lookup.ts';
-import { type Arena, createArena, writePointer } from '../media/udp/arena.ts';
-import { Epoll } from '../media/udp/epoll.ts';
-import { createKernelTimestamps, type KernelTimestamps } from '../media/udp/kernel-timestamps.ts';
-import type { LinuxCalls, PollHandle } from '../media/udp/linux-calls.ts';
-import { socketError } from '../media/udp/linux-calls.ts';
+import type { Clock, TimerEntry } from '../../../base/clock.ts';
+import { Failover } from '../../dns/failover.ts';
+import { type Resolver, resolverOf } from '../../dns/resolver.ts';
+import { LookupError } from '../../dns/system-lookup.ts';
+import { type Arena, createArena, writePointer } from '../../media/udp/arena.ts';
+import { Epoll } from '../../media/udp/epoll.ts';
+import { createKernelTimestamps, type KernelTimestamps } from '../../media/udp/kernel-timestamps.ts';
+import type { LinuxCalls, PollHandle } from '../../media/udp/linux-calls.ts';
+import { socketError } from '../../media/udp/linux-calls.ts';
 import {
   CONTROL_BYTES,
   EPOLL_CTL_ADD,
@@ -32,13 +32,14 @@ import {
   MSG_NOSIGNAL,
   SHUT_WR,
   TIMESTAMP_CMSG_WORD,
-} from '../media/udp/linux-layout.ts';
+} from '../../media/udp/linux-layout.ts';
 import { type DialedSocket, LinuxDialer } from './dial-linux.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
-/** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
-const EVENTS_PER_WAIT = 256;
-const EVENTS_PER_TURN = 2_048;
+/** Events per epoll call, which are handled without yielding. One that completes a TLS handshake takes half a millisecond. */
+const EVENTS_PER_WAIT = 64;
+/** A turn of the loop yields after this time. */
+const TURN_MS_MAX = 5;
 /** Sleep between polls, which is also the maximum delay of a reply to the target. */
 export const POLL_INTERVAL_MS = 20;
 /** A shorter sleep while connections are opening. */
@@ -102,6 +103,7 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #streams: (LinuxStream | undefined)[] = [];
   #openCount = 0;
   #openingCount = 0;
+  readonly #urgent = new Set<LinuxStream>();
   readonly #epoll: Epoll;
   #handle: PollHandle | null = null;
   #isWatching = false;
@@ -132,6 +134,7 @@ export class LinuxStreams implements ByteStreamFactory {
     const stream = new LinuxStream(this, listener);
     stream.waiting = first;
     this.#openingCount++;
+    if (listener.isUrgent) this.#urgent.add(stream);
     if (isIP(host) === 0) this.#dialName(stream, host, port);
     else this.#dial(stream, host, port);
     return stream;
@@ -168,7 +171,8 @@ export class LinuxStreams implements ByteStreamFactory {
     }
     if (stream.failover !== null) this.#limitAttempt(stream, socket, stream.failover);
     if (this.#isPrompt) this.#watch(true);
-    else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
+    else if (this.#urgent.size === 0) this.#wakeIn(POLL_INTERVAL_MS_OPENING);
+    else if (!this.#isWatching) this.#wakeIn(0);
   }
 
   #limitAttempt(stream: LinuxStream, socket: DialedSocket, failover: Failover): void {
@@ -235,6 +239,7 @@ export class LinuxStreams implements ByteStreamFactory {
     stream.failover?.abandon();
     stream.waiting = null;
     if (stream.isOpening) this.#openingCount--;
+    this.#urgent.delete(stream);
     if (stream.socket !== null) this.#closeSocket(stream, stream.socket);
     if (this.#openCount === 0) this.#releaseEpoll();
   }
@@ -258,16 +263,17 @@ export class LinuxStreams implements ByteStreamFactory {
   }
 
   readonly #runTurn = (): void => {
-    // The poll handle stays active and fires again for any remaining events.
-    if (this.#isPrompt) return void this.#pollOnce();
     this.#pollTimer = null;
     this.#hasMore = false;
-    let events = 0;
-    for (let ready = EVENTS_PER_WAIT; ready === EVENTS_PER_WAIT && events < EVENTS_PER_TURN; events += ready) ready = this.#pollOnce();
-    if (this.#openCount === 0) return;
-    if (events >= EVENTS_PER_TURN || this.#hasMore) this.#wakeIn(0);
-    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : this.#pollIntervalMs);
-    else this.#watch(true);
+    const untilMs = this.#clock.nowMs() + TURN_MS_MAX;
+    let ready = this.#pollOnce();
+    const wasIdle = ready === 0;
+    while (ready === EVENTS_PER_WAIT && this.#clock.nowMs() < untilMs) ready = this.#pollOnce();
+    // The poll handle of a prompt loop stays active, and fires again for any remaining events.
+    if (this.#isPrompt || this.#openCount === 0) return;
+    if (ready === EVENTS_PER_WAIT || this.#hasMore) this.#wakeIn(0);
+    else if (!wasIdle && this.#urgent.size === 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : this.#pollIntervalMs);
+    else if (this.#pollTimer === null) this.#watch(true);
   };
 
   #wakeIn(ms: number): void {
@@ -322,6 +328,7 @@ export class LinuxStreams implements ByteStreamFactory {
     }
     const atMs = this.#timestamps.receivedAtMs(words, CONTROL_AT / 4 + TIMESTAMP_CMSG_WORD);
     stream.listener.onBytes(this.#buffer.subarray(IN_AT, IN_AT + length), atMs);
+    if (this.#urgent.size > 0 && !stream.listener.isUrgent) this.#urgent.delete(stream);
   }
 
   #readFailed(stream: LinuxStream, socket: DialedSocket): void {

@@ -1,8 +1,8 @@
 // The byte stream interface of the lightweight WebSocket client and of WebRTC over TCP, which keeps no buffer for an
 // idle connection. It has two implementations: direct system calls (stream-linux.ts), and Node's sockets with one
-// shared buffer (stream-node.ts).
+// shared buffer (stream-node.ts). stream-tls.ts adds TLS to the first.
 
-import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import type { ConnectionSettings } from '../../http/transport/connection-settings.ts';
 
 export interface ByteStreamInit {
   readonly host: string;
@@ -17,6 +17,8 @@ export interface ByteStreamInit {
 
 /** No callback is called synchronously from open(), or after destroy(). */
 export interface ByteStreamListener {
+  /** While true, the stream is read without the pauses of a batched loop. It can only turn false, and only in `onBytes`. */
+  readonly isUrgent?: boolean;
   /** `bytes` is valid only during the call. `atMs` is the best available estimate of their arrival time. */
   readonly onBytes: (bytes: Buffer, atMs: number) => void;
   /** Called once, as the last callback. The error is null if the peer closed the connection. */

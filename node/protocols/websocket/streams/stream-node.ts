@@ -1,15 +1,15 @@
-// TCP streams on Node's own sockets, for TLS and for platforms without direct system calls. All streams of a process
+// TCP streams on Node's own sockets, with or without TLS, for when a fast path is unavailable. All streams of a process
 // read into one buffer instead of allocating one per read. When the default source address has no free port, the
 // connection is made from another address by system calls, because Node's `localAddress` would reserve the port for all
 // targets.
 
 import { connect as connectPlainly, Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
-import type { Clock } from '../../base/clock.ts';
-import { connectByName } from '../dns/connect-by-name.ts';
-import { type Resolver, resolverOf } from '../dns/resolver.ts';
-import { tlsOptionsFor } from '../http/transport/dial.ts';
-import { reportHandshake } from '../http/transport/tls-handshakes.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { connectByName } from '../../dns/connect-by-name.ts';
+import { type Resolver, resolverOf } from '../../dns/resolver.ts';
+import { tlsOptionsFor } from '../../http/transport/dial.ts';
+import { reportHandshake } from '../../http/transport/tls-handshakes.ts';
 import type { LinuxDialer } from './dial-linux.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 

@@ -2,9 +2,9 @@
 // source address that has a free port. Errors look like those of Node's own sockets, and descriptors are closed on
 // every error path.
 
-import { type AddressTable, createAddressTable } from '../media/udp/addresses.ts';
-import { type Arena, createArena } from '../media/udp/arena.ts';
-import { type LinuxCalls, socketError } from '../media/udp/linux-calls.ts';
+import { type AddressTable, createAddressTable } from '../../media/udp/addresses.ts';
+import { type Arena, createArena } from '../../media/udp/arena.ts';
+import { type LinuxCalls, socketError } from '../../media/udp/linux-calls.ts';
 import {
   AF_INET,
   AF_INET6,
@@ -18,8 +18,8 @@ import {
   SOCKADDR_BYTES,
   SOL_SOCKET,
   TCP_NODELAY,
-} from '../media/udp/linux-layout.ts';
-import { writeSockaddr } from '../media/udp/linux-sockaddr.ts';
+} from '../../media/udp/linux-layout.ts';
+import { writeSockaddr } from '../../media/udp/linux-sockaddr.ts';
 import { addressesToward, isLoopback, loopbackAddresses, SourceAddresses } from './source-addresses.ts';
 
 /** A socket that is connected or connecting. */
