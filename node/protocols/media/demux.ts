@@ -41,8 +41,8 @@ const ADDRESS_RANGE = 0x10_0000;
 
 export class Demux {
   readonly flows = new FlowTable();
-  readonly #byAddress = new Map<number, DemuxStream[]>();
-  readonly #byRtcpAddress = new Map<number, DemuxStream[]>();
+  readonly #byAddress = new Map<number, Set<DemuxStream>>();
+  readonly #byRtcpAddress = new Map<number, Set<DemuxStream>>();
   readonly #byOwnSsrc = new Map<number, DemuxStream>();
   readonly #bySignaledSsrc = new Map<number, DemuxStream>();
   readonly #byRemoteSsrc = new Map<number, DemuxStream>();
@@ -63,19 +63,18 @@ export class Demux {
   add(stream: DemuxStream, isReceiving: boolean): void {
     const { port, address, rtcpAddress, ownSsrc, signaledSsrc } = stream;
     if (isReceiving) {
-      getOrCreateList(this.#byAddress, addressKey(port, address)).push(stream);
-      const waiting = this.#unboundByPort.get(port) ?? new Set();
-      this.#unboundByPort.set(port, waiting.add(stream));
+      addToSet(this.#byAddress, addressKey(port, address), stream);
+      addToSet(this.#unboundByPort, port, stream);
     }
-    getOrCreateList(this.#byRtcpAddress, addressKey(port, rtcpAddress)).push(stream);
+    addToSet(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
     this.#byOwnSsrc.set(ssrcKey(port, ownSsrc), stream);
     if (signaledSsrc !== null && isReceiving) this.#bySignaledSsrc.set(ssrcKey(port, signaledSsrc), stream);
   }
 
   remove(stream: DemuxStream): void {
     const { port, address, rtcpAddress, ownSsrc, signaledSsrc, remoteSsrc } = stream;
-    removeFromList(this.#byAddress, addressKey(port, address), stream);
-    removeFromList(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
+    removeFromSet(this.#byAddress, addressKey(port, address), stream);
+    removeFromSet(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
     deleteIfMapped(this.#byOwnSsrc, ssrcKey(port, ownSsrc), stream);
     if (signaledSsrc !== null) deleteIfMapped(this.#bySignaledSsrc, ssrcKey(port, signaledSsrc), stream);
     if (remoteSsrc !== null) deleteIfMapped(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
@@ -93,7 +92,7 @@ export class Demux {
     if (streams === undefined) return this.#guess(port, address, ssrc, payloadType);
     const echoed = this.#byOwnSsrc.get(ssrcKey(port, ssrc));
     if (echoed !== undefined && echoed.address === address) return this.#bind(echoed, address, ssrc);
-    const compatible = streams.filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
+    const compatible = [...streams].filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
     if (compatible.length === 0) return this.#drop('payload-type');
     const guessed = compatible.find(({ isGuessed }) => isGuessed);
     if (guessed !== undefined) return this.#bind(guessed, address, ssrc);
@@ -108,8 +107,7 @@ export class Demux {
 
   /** Handles a sender at an unsignaled address. */
   #guess(port: number, address: number, ssrc: number, payloadType: number): number {
-    const waiting = this.#unboundByPort.get(port);
-    const [soleStream] = waiting?.size === 1 ? waiting : [];
+    const soleStream = soleStreamOf(this.#unboundByPort.get(port));
     if (soleStream === undefined || !soleStream.payloadTypes.includes(payloadType)) return this.#drop('stranger');
     const id = this.#bind(soleStream, address, ssrc);
     soleStream.isGuessed = true;
@@ -123,9 +121,7 @@ export class Demux {
   /** Finds the stream for an RTCP packet by the sender's SSRC, or by its address if only one stream has it. */
   findByRtcpSender(port: number, address: number, ssrc: number): DemuxStream | undefined {
     const bound = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
-    if (bound !== undefined) return bound;
-    const streams = this.#byRtcpAddress.get(addressKey(port, address));
-    return streams?.length === 1 ? streams[0] : undefined;
+    return bound ?? soleStreamOf(this.#byRtcpAddress.get(addressKey(port, address)));
   }
 
   #drop(dropReason: DemuxDropReason): number {
@@ -161,21 +157,18 @@ export class Demux {
 const addressKey = (port: number, address: number): number => port * ADDRESS_RANGE + address + 1;
 const ssrcKey = (port: number, ssrc: number): number => port * SSRC_RANGE + (ssrc >>> 0);
 
-function getOrCreateList<T>(lists: Map<number, T[]>, key: number): T[] {
-  let list = lists.get(key);
-  if (list === undefined) {
-    list = [];
-    lists.set(key, list);
-  }
-  return list;
+function addToSet(sets: Map<number, Set<DemuxStream>>, key: number, stream: DemuxStream): void {
+  sets.set(key, (sets.get(key) ?? new Set<DemuxStream>()).add(stream));
 }
 
-function removeFromList(lists: Map<number, DemuxStream[]>, key: number, stream: DemuxStream): void {
-  const remaining = lists.get(key)?.filter((each) => each !== stream);
-  if (remaining === undefined) return;
-  if (remaining.length === 0) lists.delete(key);
-  else lists.set(key, remaining);
+function removeFromSet(sets: Map<number, Set<DemuxStream>>, key: number, stream: DemuxStream): void {
+  const streams = sets.get(key);
+  streams?.delete(stream);
+  if (streams?.size === 0) sets.delete(key);
 }
+
+const soleStreamOf = (streams: Set<DemuxStream> | undefined): DemuxStream | undefined =>
+  streams?.size === 1 ? streams.values().next().value : undefined;
 
 function deleteIfMapped(map: Map<number, DemuxStream>, key: number, stream: DemuxStream): void {
   if (map.get(key) === stream) map.delete(key);
