@@ -157,7 +157,9 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
       if (!this.#earlyDialogs.acknowledge(response, this.#invite.cseq)) return;
     }
     const sdp = sdpOf(response);
-    if (!this.#ringingTags.includes(response.toTag)) this.#ringingTags = [...this.#ringingTags, response.toTag].slice(-RINGING_FORKS_MAX);
+    if (this.#ringingTags.length === 0) this.#ringingTags = [response.toTag];
+    else if (!this.#ringingTags.includes(response.toTag))
+      this.#ringingTags = [...this.#ringingTags, response.toTag].slice(-RINGING_FORKS_MAX);
     if (isReliable && sdp !== null) this.#earlySdp = sdp;
     else if (sdp !== null) {
       this.#unreliableSdp ??= new Map();

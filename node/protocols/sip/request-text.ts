@@ -2,6 +2,7 @@
 // and the parser account for most of the signaling CPU time. Header names are spelled out, one header per line, which
 // derived-request.ts relies on.
 
+import { Buffer } from 'node:buffer';
 import { assert } from '../../base/assert.ts';
 import { isToken } from './codec/text.ts';
 import type { SipPath } from './path.ts';

@@ -12,14 +12,32 @@ const SDP_HOST = /^c=IN IP[46] ([\w.:-]+)/m;
 const WARNING_HOST = /^(?!392)\d{3} (\[[\da-f:.]+\]|[\w.-]+)/i;
 const LENGTH_MAX = 100;
 
-/** The Contact of a failure response names other places to try, and not its sender. */
-function backendHostOf(response: SipResponse, nextHop: string | undefined): string | undefined {
-  const hostIn = (pattern: RegExp, text = ''): string | undefined => {
-    const host = unbracketed(pattern.exec(text)?.[1] ?? '');
-    return host === '' || host === nextHop ? undefined : host;
+/** Consecutive responses mostly repeat these headers, and comparing a value is cheaper than parsing or copying it. */
+function rememberLast(convert: (text: string) => string): (text: string) => string {
+  let lastText = '';
+  let lastResult = '';
+  return (text) => {
+    if (text !== lastText) {
+      lastText = text;
+      lastResult = convert(text);
+    }
+    return lastResult;
   };
-  if (response.status >= 300) return hostIn(WARNING_HOST, headerOf(response, 'warning'));
-  return hostIn(URI_HOST, headerOf(response, 'contact')) ?? hostIn(SDP_HOST, response.bodyText);
+}
+
+const hostIn = (pattern: RegExp, text: string): string => (text === '' ? '' : unbracketed(pattern.exec(text)?.[1] ?? ''));
+/** A label is a copy, because a slice would keep the whole response in memory. */
+const labelOf = (text: string): string => flattened(text.slice(0, LENGTH_MAX));
+const hostOfContact = rememberLast((contact) => hostIn(URI_HOST, contact));
+const labelOfHost = rememberLast(labelOf);
+const labelOfName = rememberLast(labelOf);
+
+/** Returns an empty string or the next hop if the response names no backend. */
+function senderHostOf(response: SipResponse, nextHop: string | undefined): string {
+  // The Contact of a failure response names other places to try, and not its sender.
+  if (response.status >= 300) return hostIn(WARNING_HOST, headerOf(response, 'warning') ?? '');
+  const host = hostOfContact(headerOf(response, 'contact') ?? '');
+  return host === '' || host === nextHop ? hostIn(SDP_HOST, response.bodyText) : host;
 }
 
 /** Names are compared only if they begin with the same word: `media-1` with `media-2`, but not with `kamailio`. */
@@ -44,10 +62,12 @@ export class SipCallRoute implements AttemptRoute {
     const { status } = response;
     if (status === 100) return;
     // A failure after a backend's provisional response may be the proxy's timeout.
-    const keep = (known: string | undefined, found: string | undefined): string | undefined =>
-      !found || found === known || (status >= 300 && known !== undefined) ? known : flattened(found.slice(0, LENGTH_MAX));
-    this.#backendHost = keep(this.#backendHost, backendHostOf(response, this.#nextHop));
-    this.#backendName = keep(this.#backendName, headerOf(response, 'server'));
+    const mayReplace = status < 300;
+    const host = senderHostOf(response, this.#nextHop);
+    const isBackend = host !== '' && host !== this.#nextHop;
+    if (isBackend && (mayReplace || this.#backendHost === undefined)) this.#backendHost = labelOfHost(host);
+    const name = headerOf(response, 'server');
+    if (name && (mayReplace || this.#backendName === undefined)) this.#backendName = labelOfName(name);
   }
 
   get labels(): AttemptLabel[] {
