@@ -127,6 +127,19 @@ it.each(['per-endpoint', 'shared'])('falls back to HTTP/1.1 when the server does
   expect([harness.errors(), versions, trendOf(harness.metric('http_req_connecting')).count]).toEqual([[], ['1.1', '1.1', '1.1'], 1]);
 });
 
+it('sends a header block that needs several frames', async () => {
+  const long = 'abc'.repeat(12_000);
+  const seen: unknown[] = [];
+  const server = createSecureServer(pair, (request, response) => {
+    seen.push(request.headers['x-long']);
+    request.resume().on('end', () => response.end());
+  });
+  const port = await listen(server);
+  const url = `https://127.0.0.1:${port}/`;
+  const harness = await run({ headers: { 'x-long': long }, requests: [{ url }, { url, method: 'POST', text: 'ü' }] }, port);
+  expect([harness.errors(), seen]).toEqual([[], [long, long]]);
+});
+
 it('uses cleartext HTTP/2 with prior knowledge', async () => {
   const port = await listen(createPlainServer((_, response) => void response.end('ok')));
   const harness = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 3 }] }, port);
