@@ -33,9 +33,9 @@ export class Failover {
     return this.#untried.length === 0 ? Infinity : this.#startedMs + this.#attemptMsMax;
   }
 
-  /** Records the failure and moves to the next address. Returns false if there is none. */
-  advance(failure: AddressFailure): boolean {
-    this.#resolver.recordFailure(this.#name, this.#port, this.address, failure);
+  /** Records the failure and moves to the next address. Returns false if there is none. Null is a failure of this machine. */
+  advance(failure: AddressFailure | null): boolean {
+    if (failure !== null) this.#resolver.recordFailure(this.#name, this.#port, this.address, failure);
     const next = this.#untried.shift() ?? (failure === 'refused' ? this.#firstSilent : undefined);
     if (next === undefined || next === this.address) return false;
     if (failure === 'silent') this.#firstSilent ??= this.address;

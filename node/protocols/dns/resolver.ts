@@ -60,10 +60,12 @@ export class Resolver {
   readonly #init: ResolverInit;
   readonly #entries = new Map<string, Entry>();
   readonly nowMs: () => number;
+  readonly clock: ResolverInit['clock'];
   observer: ResolverObserver | null = null;
 
   constructor(init: ResolverInit) {
     this.#init = init;
+    this.clock = init.clock;
     this.nowMs = () => init.clock.nowMs();
   }
 
@@ -79,7 +81,7 @@ export class Resolver {
       entry.waitStartMs = this.nowMs();
       entry.waitEndMs = Infinity;
       const giveUp = (): void => this.#settle(entry, new LookupError(host, 'EAI_AGAIN'));
-      entry.wait = { callbacks: [], timer: this.#init.clock.at(entry.waitStartMs + WAIT_MS_MAX, giveUp) };
+      entry.wait = { callbacks: [], timer: this.clock.at(entry.waitStartMs + WAIT_MS_MAX, giveUp) };
     }
     entry.wait.callbacks.push(callback);
     this.#lookUp(entry);
@@ -194,7 +196,7 @@ export class Resolver {
     if (wait === null) return;
     entry.wait = null;
     entry.waitEndMs = entry.resultAtMs;
-    this.#init.clock.cancel(wait.timer);
+    this.clock.cancel(wait.timer);
     for (const callback of wait.callbacks) callback(result);
   }
 }

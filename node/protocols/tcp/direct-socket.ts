@@ -5,10 +5,19 @@
 
 import type { Socket } from 'node:net';
 import { descriptorFastPath, descriptorOf } from '../../base/fast-paths/socket-handle.ts';
-import { createArena } from '../media/udp/arena.ts';
+import { type Arena, createArena } from '../media/udp/arena.ts';
 import { Epoll } from '../media/udp/epoll.ts';
 import { type LinuxCalls, linuxCalls, type PollHandle } from '../media/udp/linux-calls.ts';
-import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, EPOLLIN, EPOLLOUT, MSG_DONTWAIT, MSG_NOSIGNAL, MSG_TRUNC } from '../media/udp/linux-layout.ts';
+import {
+  EPOLL_CTL_ADD,
+  EPOLL_CTL_DEL,
+  EPOLL_CTL_MOD,
+  EPOLLIN,
+  EPOLLOUT,
+  MSG_DONTWAIT,
+  MSG_NOSIGNAL,
+  MSG_TRUNC,
+} from '../media/udp/linux-layout.ts';
 
 export interface DirectSocketListener {
   /** The bytes are valid only during the call. */
@@ -118,6 +127,8 @@ export class DirectSocket implements PolledSocket {
 /** The epoll instance and the buffers that all direct sockets of a process share. */
 export class SocketPoller {
   readonly calls: LinuxCalls;
+  /** For the small arguments of one system call. */
+  readonly scratch: Arena;
   readonly #epoll: Epoll;
   readonly #in: Buffer;
   readonly #out: Buffer;
@@ -133,6 +144,7 @@ export class SocketPoller {
 
   constructor(calls: LinuxCalls) {
     this.calls = calls;
+    this.scratch = createArena(calls, 64);
     this.#epoll = new Epoll(calls, EVENTS_MAX);
     const { bytes, addressOf } = createArena(calls, READ_BYTES_MAX + WRITE_BYTES_MAX);
     this.#in = Buffer.from(bytes.buffer, 0, READ_BYTES_MAX);
@@ -144,31 +156,36 @@ export class SocketPoller {
 
   /** Call this from the socket's 'connect' listener. Returns null, and leaves the socket to Node, if the kernel cannot watch it. */
   takeOver(socket: Socket, listener: DirectSocketListener): DirectSocket | null {
-    const direct = new DirectSocket(this, socket, descriptorOf(socket), listener);
-    return this.watch(socket, direct) ? direct : null;
+    const fd = descriptorOf(socket);
+    const direct = new DirectSocket(this, socket, fd, listener);
+    if (!this.add(fd, direct, EPOLLIN)) return null;
+    socket.pause();
+    socket.on('close', () => this.remove(fd, direct));
+    return direct;
   }
 
-  /** Like `takeOver`, for a caller that makes the system calls itself. */
-  watch(socket: Socket, direct: PolledSocket): boolean {
-    const fd = descriptorOf(socket);
-    if (this.#epoll.control(EPOLL_CTL_ADD, fd, EPOLLIN) !== null) return false;
-    socket.pause();
-    this.#sockets[fd] = direct;
+  /** Returns false if the kernel cannot watch the descriptor. */
+  add(fd: number, socket: PolledSocket, events: number): boolean {
+    if (this.#epoll.control(EPOLL_CTL_ADD, fd, events) !== null) return false;
     this.#handle ??= this.calls.poll(this.#epoll.fd, () => this.#readAll());
-    if (this.#openCount++ === 0) this.#handle.start();
-    socket.on('close', () => {
-      // Closing the descriptor has removed it from the epoll instance, and its number may be in use again.
-      if (this.#sockets[fd] === direct) this.#sockets[fd] = undefined;
-      // An active handle would keep the process from exiting.
-      if (--this.#openCount === 0) this.#handle?.stop();
-    });
+    if (this.#sockets[fd] === undefined && this.#openCount++ === 0) this.#handle.start();
+    this.#sockets[fd] = socket;
     return true;
+  }
+
+  /** Call this after closing the descriptor, which removes it from the epoll instance. Its number may already be in use again. */
+  remove(fd: number, socket: PolledSocket): void {
+    if (this.#sockets[fd] !== socket) return;
+    this.#sockets[fd] = undefined;
+    // An active handle would keep the process from exiting.
+    if (--this.#openCount === 0) this.#handle?.stop();
   }
 
   /** A descriptor without any interest leaves the epoll instance, which would otherwise keep reporting its errors. */
   setInterest(fd: number, isReading: boolean, isWriting: boolean): void {
-    this.unwatch(fd);
-    if (isReading || isWriting) this.#epoll.control(EPOLL_CTL_ADD, fd, (isReading ? EPOLLIN : 0) | (isWriting ? EPOLLOUT : 0));
+    const events = (isReading ? EPOLLIN : 0) | (isWriting ? EPOLLOUT : 0);
+    if (events === 0) this.unwatch(fd);
+    else if (this.#epoll.control(EPOLL_CTL_MOD, fd, events) !== null) this.#epoll.control(EPOLL_CTL_ADD, fd, events);
   }
 
   /** Returns the error that Node would report for the call that has just failed, or null if the call can be repeated. */

@@ -1,17 +1,13 @@
-// A TLS connection on the shared epoll instance, with the part of a TLSSocket's interface that the HTTP clients use. Node
-// only connects and closes the TCP socket. As with a TLSSocket, the byte counters count plaintext.
+// A TLS connection on the shared epoll instance, with the part of a TLSSocket's interface that the HTTP clients use.
+// As with a TLSSocket, the byte counters count plaintext.
 
-import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { descriptorOf } from '../../base/fast-paths/socket-handle.ts';
 import { addressOf } from '../media/openssl-calls.ts';
-import { type PolledSocket, READ_BYTES_MAX, READS_MAX, type SocketPoller } from '../tcp/direct-socket.ts';
+import { DirectConnection, type DirectConnectionInit, type DirectConnectionListener } from '../tcp/direct-connection.ts';
+import { READ_BYTES_MAX, READS_MAX } from '../tcp/direct-socket.ts';
 import { closedDuringHandshake, TlsClient, type TlsClientInit, type TlsClientListener } from './tls-client.ts';
 
-export interface DirectTlsSocketInit {
-  readonly poller: SocketPoller;
-  /** A socket that is still connecting. */
-  readonly tcp: Socket;
+export interface DirectTlsSocketInit extends DirectConnectionInit {
   readonly tls: TlsClientInit;
   readonly emitsSessions: boolean;
   /** Replaces the 'data' event. The bytes are valid only during the call. */
@@ -24,14 +20,14 @@ type Chunk = { readonly chunk: Buffer | string; readonly encoding: BufferEncodin
 
 const bytesOf = ({ chunk, encoding }: Chunk): Buffer => (typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk);
 
-export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientListener {
+export class DirectTlsSocket extends Duplex implements DirectConnectionListener, TlsClientListener {
   alpnProtocol: string | false = false;
   bytesRead = 0;
   bytesWritten = 0;
   readonly onSession: TlsClientListener['onSession'];
   readonly #init: DirectTlsSocketInit;
   readonly #client: TlsClient;
-  #fd = -1;
+  readonly #tcp: DirectConnection;
   /** Ciphertext that the kernel has not accepted yet. */
   readonly #queue: Buffer[] = [];
   /** While set, ciphertext is queued, so that the end of the handshake and the first request share a packet. */
@@ -46,31 +42,32 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
     this.#init = init;
     this.#client = new TlsClient(init.tls, this);
     this.onSession = init.emitsSessions ? (session) => this.emit('session', session) : undefined;
-    init.tcp.on('error', (error) => this.destroy(error)).on('connect', () => this.#start());
+    this.#tcp = new DirectConnection(init, this);
+    this.#tcp.open();
   }
 
-  get remoteAddress(): string | undefined {
-    return this.#init.tcp.remoteAddress;
+  get remoteAddress(): string {
+    return this.#tcp.remoteAddress;
   }
 
   get localAddress(): string | undefined {
-    return this.#init.tcp.localAddress;
+    return this.#tcp.local()?.address;
   }
 
   get localPort(): number | undefined {
-    return this.#init.tcp.localPort;
+    return this.#tcp.local()?.port;
   }
 
-  setNoDelay(isEnabled: boolean): void {
-    this.#init.tcp.setNoDelay(isEnabled);
-  }
+  /** The option is always on. */
+  setNoDelay(): void {}
 
-  #start(): void {
-    const { poller, tcp } = this.#init;
-    if (!poller.watch(tcp, this)) return void this.destroy(poller.lastError('epoll_ctl') ?? undefined);
-    this.#fd = descriptorOf(tcp);
+  onConnected(): void {
     this.emit('connect');
     this.#client.start();
+  }
+
+  onConnectFailed(error: Error): void {
+    this.destroy(error);
   }
 
   /** Reads first, because a server that has rejected a request makes the next write fail. */
@@ -81,10 +78,9 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
 
   /** Returns true if more data is likely to be waiting. */
   #read(): boolean {
-    // The descriptor of a destroyed socket may already belong to another one.
     if (this.destroyed || !this.#isReading) return false;
     const { poller } = this.#init;
-    const length = poller.receive(this.#fd, READ_BYTES_MAX, 0);
+    const length = poller.receive(this.#tcp.fd, READ_BYTES_MAX, 0);
     if (length > 0) {
       this.#isHolding = !this.#client.isSecure;
       this.#client.receive(poller.received(length));
@@ -131,7 +127,7 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
   #send(address: number, length: number): number {
     if (this.destroyed || this.#hasWriteFailed) return 0;
     const { poller } = this.#init;
-    const sent = poller.sendFrom(this.#fd, address, length);
+    const sent = poller.sendFrom(this.#tcp.fd, address, length);
     if (sent === length) return sent;
     const error = sent < 0 ? poller.lastError('write') : null;
     if (error === null) this.#watch(this.#isReading, true);
@@ -163,7 +159,7 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
     if (this.destroyed || (isReading === this.#isReading && awaitsRoom === this.#awaitsRoom)) return;
     this.#isReading = isReading;
     this.#awaitsRoom = awaitsRoom;
-    this.#init.poller.setInterest(this.#fd, isReading, awaitsRoom);
+    this.#init.poller.setInterest(this.#tcp.fd, isReading, awaitsRoom);
   }
 
   #finishWrite(error: Error | null): void {
@@ -190,7 +186,7 @@ export class DirectTlsSocket extends Duplex implements PolledSocket, TlsClientLi
 
   override _destroy(error: Error | null, callback: WriteCallback): void {
     this.#client.free();
-    this.#init.tcp.destroy();
+    this.#tcp.close();
     this.#finishWrite(error);
     callback(error);
   }

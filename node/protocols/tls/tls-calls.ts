@@ -43,6 +43,7 @@ const SIGNATURES = {
   SSL_get0_group_name: 's p',
   SSL_new: 'p p',
   SSL_read: 'i ppi',
+  SSL_SESSION_dup: 'p p',
   SSL_SESSION_free: 'v p',
   SSL_session_reused: 'i p',
   SSL_set_alpn_protos: 'i psi',

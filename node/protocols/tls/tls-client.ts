@@ -5,8 +5,8 @@
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import { assert } from '../../base/assert.ts';
-import { addressOf } from '../media/openssl-calls.ts';
 import type { ChainVerifier } from './chain-verifier.ts';
+import { parseSession, serializeSession } from './sessions.ts';
 import { RECEIVE_BYTES_MAX, type TlsLibrary, tlsError } from './tls-calls.ts';
 
 export interface NativeContext {
@@ -137,7 +137,7 @@ export class TlsClient {
   /** It must not be called from a listener. */
   receive(ciphertext: Buffer): void {
     assert(ciphertext.length <= RECEIVE_BYTES_MAX, 'the plaintext must fit into the shared buffer');
-    if (!this.#isReading) return;
+    if (!this.#isReading()) return;
     if (this.isSecure) this.#decrypt(ciphertext);
     else this.#continueHandshake(ciphertext);
   }
@@ -178,7 +178,7 @@ export class TlsClient {
     this.#unsent = null;
   }
 
-  get #isReading(): boolean {
+  #isReading(): boolean {
     return this.#ssl !== 0 && !this.#hasEnded;
   }
 
@@ -186,7 +186,7 @@ export class TlsClient {
     const scope = sessionScopes.get(session);
     if (scope?.context !== this.#context || scope.verifiedName !== this.#verifiedName) return;
     const { calls } = this.#library;
-    const parsed = calls.d2i_SSL_SESSION(0, this.#library.referenceTo(addressOf(session)), session.length);
+    const parsed = parseSession(this.#library, session);
     calls.SSL_set_session(this.#ssl, parsed);
     calls.SSL_SESSION_free(parsed);
   }
@@ -203,7 +203,7 @@ export class TlsClient {
     const refusal = this.#weakKeyError() ?? this.#certificateError();
     if (refusal !== null) return this.#refuse(refusal);
     this.#flush();
-    if (!this.#isReading) return;
+    if (!this.#isReading()) return;
     this.isSecure = true;
     this.#listener.onSecure(rest);
     this.receive(rest);
@@ -260,8 +260,7 @@ export class TlsClient {
   #reportSession(): void {
     this.#hasNewSession = false;
     if (this.#ssl === 0 || this.#listener.onSession === undefined) return;
-    const { calls } = this.#library;
-    const session = this.#library.derOf(calls.i2d_SSL_SESSION, calls.SSL_get_session(this.#ssl));
+    const session = serializeSession(this.#library, this.#ssl);
     sessionScopes.set(session, { context: this.#context, verifiedName: this.#verifiedName });
     this.#listener.onSession(session);
   }

@@ -20,6 +20,7 @@ import { createHttpTransport } from '../../../node/protocols/http/transport/tran
 import { tlsFastPath } from '../../../node/protocols/tls/native-context.ts';
 import { TlsClient } from '../../../node/protocols/tls/tls-client.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
+import type { AttemptRoute } from '../../../node/stats/attempt-rows.ts';
 import { type Daemon, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, type KeyPair, selfSigned } from '../../../tools/self-signed.ts';
@@ -88,6 +89,7 @@ afterAll(async () => {
 function openGroup({ keepAlive = true, ...options }: Parameters<typeof loadConnectionSettings>[0] & { keepAlive?: boolean } = {}) {
   const handshakes: TlsHandshake[] = [];
   const errors: Error[] = [];
+  const routes: (AttemptRoute | undefined)[] = [];
   const counts = { sent: 0, received: 0, resent: 0, connections: 0 };
   const counter = (name: keyof typeof counts) => ({ add: (value: number) => (counts[name] += value) });
   const connecting = { record: () => counts.connections++ };
@@ -115,12 +117,13 @@ function openGroup({ keepAlive = true, ...options }: Parameters<typeof loadConne
     return async (port: number, { host = HOST, path = '/', body }: { host?: string; path?: string; body?: Buffer } = {}) => {
       const request = { origin: `https://${host}:${port}`, path, method: body ? 'POST' : 'GET', headers: [], body };
       const response = await client.send(request, monotonicNowMs(), { timeoutMs, redirectsMax: 0, body: 'text' });
+      routes.push(response.route);
       if (response.error === null) return response.text();
       errors.push(response.error);
       return (response.error as NodeJS.ErrnoException).code;
     };
   };
-  return { send: addUser(), addUser, handshakes, errors, counts, transport };
+  return { send: addUser(), addUser, handshakes, errors, routes, counts, transport };
 }
 
 async function listen(server: Server): Promise<number> {
@@ -241,6 +244,28 @@ describe.each(tlsFastPath.get() === null ? ['node:tls'] : ['node:tls', 'the fast
     transport.countBytes();
     expect(counts).toEqual({ sent, received: 2 * OK.length, resent: 0, connections: 1 });
     expect(start).toHaveBeenCalledTimes(isFast ? 1 : 0);
+  });
+
+  it.each([HOST, '[::ffff:7f00:1]'])('connects to %s as a socket of Node does', async (host) => {
+    const port = await serve((socket) => socket.end(`HTTP/1.0 200 OK\r\n\r\n${socket.remotePort}`));
+    const { send, errors, routes } = openGroup({ insecureTls: true });
+    const closedPort = await freePort();
+    const [refusal] = await once(connect(closedPort, host.replace(/[[\]]/g, '')), 'error');
+    expect(await send(closedPort, { host })).toBe(refusal.code);
+    // The machine may have no IPv6.
+    if (host !== HOST && refusal.code !== 'ECONNREFUSED') return;
+    expect(errors[0]?.message).toBe(refusal.message);
+    const localPort = await send(port, { host });
+    expect([new URL(`https://${routes[1]?.local}`).host, routes[1]?.tlsStartMs]).toEqual([`${host}:${localPort}`, expect.any(Number)]);
+  });
+
+  it('resumes a session after hundreds of newer ones', async () => {
+    const port = await serve((socket) => socket.write(OK), { maxVersion: 'TLSv1.2' });
+    const { send, addUser, handshakes } = openGroup({ keepAlive: false });
+    await send(port);
+    await Promise.all(Array.from({ length: 260 }, () => addUser()(port)));
+    await send(port);
+    expect(handshakes.findIndex(({ isResumed }) => isResumed)).toBe(261);
   });
 
   it('refuses a certificate once it has expired', async () => {

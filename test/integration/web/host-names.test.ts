@@ -33,11 +33,12 @@ async function prepare(group: { readonly type: string }, target = 'pool.test:*')
 }
 
 /** `served` gets the local address of each request and WebSocket. */
-async function listen(hosts: readonly string[]): Promise<{ port: number; served: unknown[] }> {
+async function listen(hosts: readonly string[], isSecure = false): Promise<{ port: number; served: unknown[] }> {
   const served: unknown[] = [];
   let port = 0;
   for (const host of hosts) {
-    const server = createServer((_, response) => response.end(String(served.push(host))));
+    const respond: RequestListener = (_, response) => response.end(String(served.push(host)));
+    const server = isSecure ? createTlsServer(selfSigned(), respond) : createServer(respond);
     new WebSocketServer({ server }).on('connection', () => served.push(host));
     await once(server.listen(port, host), 'listening');
     port = (server.address() as AddressInfo).port;
@@ -57,15 +58,19 @@ const websocket =
 
 describe.each([
   ['HTTP', http],
+  [
+    'HTTPS',
+    (host: string, timeout = '20s') => ({ type: 'http', behavior: { ...https(host, false).behavior, timeout, insecureTls: true } }),
+  ],
   ['impaired HTTP', (host: string, timeout?: string) => ({ ...http(host, timeout), impairment: { delay: '1ms' } })],
   ['the lightweight WebSocket client', websocket(false)],
   ['the full WebSocket client', websocket(true)],
-])('%s', (_, groupFor) => {
+])('%s', (client, groupFor) => {
   it.each([
     ['spreads its connections over the addresses', ['127.0.0.1', '127.0.0.2', '127.0.0.3']],
     ['fails over from addresses that refuse', ['127.0.0.2']],
   ])('%s', async (_, hosts) => {
-    const { port, served } = await listen(hosts);
+    const { port, served } = await listen(hosts, client === 'HTTPS');
     const harness = await prepare(groupFor(`pool.test:${port}`));
     await harness.runUntil(() => served.length === ENDPOINTS);
     expect(served).toHaveLength(ENDPOINTS);

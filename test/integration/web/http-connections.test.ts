@@ -8,7 +8,8 @@ import type { AddressInfo } from 'node:net';
 import { createServer, type Server, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { tlsFastPath } from '../../../node/protocols/tls/native-context.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
@@ -72,7 +73,14 @@ async function closeBeforeClientNotices(socket: Socket): Promise<void> {
   block(120);
 }
 
-describe.each(['http', 'https'])('%s', (scheme) => {
+describe.each([
+  ['http', true],
+  ['https', true],
+  ['https', false],
+])('%s (fast path: %s)', (scheme, isFast) => {
+  beforeEach(() => {
+    if (!isFast) cleanups.push(vi.spyOn(tlsFastPath, 'get').mockReturnValue(null).mockRestore);
+  });
   const listenWith = (onSocket: (socket: Socket) => void): Promise<number> =>
     listen(scheme === 'http' ? createServer(onSocket) : createTlsServer(selfSigned(), onSocket));
   const call = (port: number, method: string) => ({ url: `${scheme}://127.0.0.1:${port}/`, method, think: '100ms', repeat: 4 });

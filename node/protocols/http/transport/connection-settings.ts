@@ -8,6 +8,7 @@ import type { LinkOptions } from '../../../plan/http-call-schema.ts';
 import type { TraceContextOptions } from '../../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../../plan/template.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
+import { nativeContextOf } from '../../tls/native-context.ts';
 import type { FileReader } from '../request-body.ts';
 import { compileUserCertificate, hasUserCertificates, secureContextOf, sharedTlsOptions } from './secure-context.ts';
 import { type HandshakeObserver, handshakeCounter } from './tls-handshakes.ts';
@@ -68,6 +69,8 @@ function userContexts(tls: TlsOptions, readFile: FileReader): NonNullable<Connec
     if (certificate === null) return null;
     const key = JSON.stringify(certificate);
     const context = contexts.get(key) ?? secureContextOf({ ...tls, ...certificate }, readFile);
+    // Otherwise, this would count as the user's connect time.
+    nativeContextOf(context);
     if (contexts.size < CACHED_CONTEXTS_MAX) contexts.set(key, context);
     return context;
   };

@@ -88,7 +88,10 @@ function connectDirectTls({ link, resolver, protocols, session, reader, route }:
   const { serverName, isVerified, resumesSessions, onHandshake } = link;
   return new DirectTlsSocket({
     poller,
-    tcp: connectByName(resolver, address, connectPlainly, route),
+    resolver,
+    host: address.host,
+    port: address.port,
+    observer: route,
     tls: { context, host: address.host, serverName, isVerified, protocols, session },
     emitsSessions: resumesSessions,
     onPlaintext: reader.receiver(),
