@@ -13,6 +13,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTes
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { networkFields } from '../../../node/base/network-cause.ts';
 import { HttpClient } from '../../../node/protocols/http/client.ts';
+import type { ConnectionRoute } from '../../../node/protocols/http/transport/connection-route.ts';
 import { loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
 import type { SocketMetrics } from '../../../node/protocols/http/transport/sockets.ts';
 import type { TlsHandshake } from '../../../node/protocols/http/transport/tls-handshakes.ts';
@@ -20,7 +21,6 @@ import { createHttpTransport } from '../../../node/protocols/http/transport/tran
 import { tlsFastPath } from '../../../node/protocols/tls/native-context.ts';
 import { TlsClient } from '../../../node/protocols/tls/tls-client.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
-import type { AttemptRoute } from '../../../node/stats/attempt-rows.ts';
 import { type Daemon, startDaemon, whenReady } from '../../../tools/lab/daemon.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, type KeyPair, selfSigned } from '../../../tools/self-signed.ts';
@@ -89,7 +89,7 @@ afterAll(async () => {
 function openGroup({ keepAlive = true, ...options }: Parameters<typeof loadConnectionSettings>[0] & { keepAlive?: boolean } = {}) {
   const handshakes: TlsHandshake[] = [];
   const errors: Error[] = [];
-  const routes: (AttemptRoute | undefined)[] = [];
+  const routes: ConnectionRoute[] = [];
   const counts = { sent: 0, received: 0, resent: 0, connections: 0 };
   const counter = (name: keyof typeof counts) => ({ add: (value: number) => (counts[name] += value) });
   const connecting = { record: () => counts.connections++ };
@@ -117,7 +117,7 @@ function openGroup({ keepAlive = true, ...options }: Parameters<typeof loadConne
     return async (port: number, { host = HOST, path = '/', body }: { host?: string; path?: string; body?: Buffer } = {}) => {
       const request = { origin: `https://${host}:${port}`, path, method: body ? 'POST' : 'GET', headers: [], body };
       const response = await client.send(request, monotonicNowMs(), { timeoutMs, redirectsMax: 0, body: 'text' });
-      routes.push(response.route);
+      routes.push(response.route as ConnectionRoute);
       if (response.error === null) return response.text();
       errors.push(response.error);
       return (response.error as NodeJS.ErrnoException).code;

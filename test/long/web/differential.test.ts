@@ -13,7 +13,9 @@ import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 const webLab = needsCapability(missingForWebLab, 'nginx', 'k6', 'ip', 'unshare', 'nsenter');
 /** 41: k6 repeats a reset HTTP/2 stream. 80: on a busy machine, workers missed their first grant. */
 const FORMER_FAILURES = [41, 80];
-const SEEDS = [...Array.from({ length: 25 }, (_, index) => index + 1), ...FORMER_FAILURES];
+/** The first seeds lack HTTP/1.1 over TLS on the portable path, and HTTP/2 on the fast one. */
+const TLS_SEEDS = [46, 66];
+const SEEDS = [...Array.from({ length: 25 }, (_, index) => index + 1), ...FORMER_FAILURES, ...TLS_SEEDS];
 
 vi.setConfig({ maxConcurrency: 3 });
 

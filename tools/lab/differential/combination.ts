@@ -20,6 +20,8 @@ export interface Combination {
   readonly hasProxy: boolean;
   readonly method: 'GET' | 'POST';
   readonly nodes: number;
+  /** If true, all fast paths are disabled. */
+  readonly isPortable: boolean;
 }
 
 export const isWebSocket = ({ client }: Pick<Combination, 'client'>): boolean => client.startsWith('ws-');
@@ -39,7 +41,8 @@ export function drawCombination(seed: number): Combination {
   const canUseProxy = client !== 'ws-listener' && !(client === 'k6' && host === 'address');
   const hasProxy = canUseProxy && rng.below(4) === 0;
   const method = pick(['GET', 'POST']);
-  const combination = { seed, client, behavior, load, stayMs, host, transport, hasProxy, method, nodes: pick([1, 1, 1, 2]) };
+  const nodes = pick([1, 1, 1, 2]);
+  const combination = { seed, client, behavior, load, stayMs, host, transport, hasProxy, method, nodes, isPortable: rng.below(3) === 0 };
   return client === 'k6' ? forK6(combination) : combination;
 }
 
@@ -53,7 +56,7 @@ export function forK6(combination: Combination): Combination {
   return behavior === 'resetting' ? { ...reachable, method: 'POST', transport: transport === 'http2' ? 'tls' : transport } : reachable;
 }
 
-export function describeCombination({ seed, client, behavior, load, host, transport, hasProxy, nodes }: Combination): string {
-  const path = [host, transport, ...(hasProxy ? ['proxy'] : [])].join(' + ');
+export function describeCombination({ seed, client, behavior, load, host, transport, hasProxy, nodes, isPortable }: Combination): string {
+  const path = [host, transport, ...(hasProxy ? ['proxy'] : []), ...(isPortable ? ['portable'] : [])].join(' + ');
   return `seed ${seed}: ${client}, ${load}, ${path}, ${behavior} target, ${nodes === 1 ? 'one node' : 'two nodes'}`;
 }

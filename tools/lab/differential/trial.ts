@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXIT } from '../../../node/base/errors.ts';
+import { DISABLE_VARIABLE } from '../../../node/base/fast-paths/fast-path.ts';
 import type { WebLab } from '../web/lab.ts';
 import { counterOf, summaryOf } from '../web/summary.ts';
 import { type Combination, forK6, isBroken, isWebSocket } from './combination.ts';
@@ -34,7 +35,7 @@ async function runPlainK6(lab: WebLab, combination: Combination): Promise<string
 }
 
 export async function runTrial(lab: WebLab, combination: Combination): Promise<Trial> {
-  const client = lab.client(`seed-${combination.seed}`);
+  const client = lab.client(`seed-${combination.seed}`, combination.isPortable ? { [DISABLE_VARIABLE]: 'all' } : {});
   const file = testFileOf(combination, client.name);
   client.write(file.name, file.content);
   client.write('ca.pem', lab.certificate);

@@ -34,7 +34,7 @@ export interface LabClient {
 export interface WebLab {
   /** The server's certificate, which is its own CA. */
   readonly certificate: string;
-  client(name: string): LabClient;
+  client(name: string, variables?: Readonly<Record<string, string>>): LabClient;
   close(): Promise<void>;
 }
 
@@ -73,9 +73,9 @@ export async function openWebLab(program: string, otherHosts: readonly string[] 
   }
 
   const enter = [`--target=${holder.pid}`, '--net', '--mount', `--pid=/proc/${holder.pid}/ns/pid_for_children`];
-  const env = childEnvironment({ SSL_CERT_FILE: join(labFolder, 'ca.pem') });
   const readLog = (file: string): string => readFileSync(join(labFolder, file), 'utf8');
-  const client = (name: string): LabClient => {
+  const client: WebLab['client'] = (name, variables) => {
+    const env = childEnvironment({ SSL_CERT_FILE: join(labFolder, 'ca.pem'), ...variables });
     const folder = join(labFolder, name);
     mkdirSync(folder);
     const run = async (...command: string[]): Promise<Finished> => {
