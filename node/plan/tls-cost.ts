@@ -4,10 +4,10 @@
 /** CPU time in milliseconds. */
 export const TLS_CPU_MS = {
   /** A whole request on an open connection. */
-  http1Request: 0.021,
-  http2Request: 0.025,
+  http1Request: 0.02,
+  http2Request: 0.021,
   /** Opening and closing a connection, with a full handshake. A resumed one still has the key exchange. */
-  connection: 0.65,
+  connection: 0.85,
 } as const;
 
 /** Resident memory of a listener on the lightweight WebSocket client. */

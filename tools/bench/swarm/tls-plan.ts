@@ -5,8 +5,8 @@
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import { sum } from '../../../node/stats/numbers.ts';
 import { amount, type BenchOptions, type BenchResult, publish, quantile } from '../../bench-helpers.ts';
-import { CONNECTIONS, httpGroupOf, type Load, measureRate, startScenario, writeScenario } from '../swarm/peers/http.ts';
-import { HTTPS_WORK, type HttpsLab, type HttpsWork, httpsLoadOf, WARM_UP_MS, withHttpsLab } from '../swarm/peers/https.ts';
+import { CONNECTIONS, httpGroupOf, type Load, measureRate, startScenario, writeScenario } from './peers/http.ts';
+import { HTTPS_WORK, type HttpsLab, type HttpsWork, httpsLoadOf, WARM_UP_MS, withHttpsLab } from './peers/https.ts';
 
 export const about = 'the CPU time that `plan` estimates for HTTPS, against measurements';
 
