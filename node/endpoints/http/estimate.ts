@@ -12,7 +12,7 @@ const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
 const REQUESTS_PER_S_UNPACED = 100;
 /** The same if each request first waits for the round trips of TCP and TLS. */
-const HANDSHAKES_PER_S_UNPACED = 25;
+const HANDSHAKES_PER_S_UNPACED = 20;
 /** Assumed length of a list that is known only during the run. */
 const CAPTURED_ITEMS_ASSUMED = 5;
 /** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */

@@ -41,11 +41,17 @@ export function sendingMillicores(options: SocketOptions): number {
 export const sendingBps = ({ send, steps }: WebSocketSessionOptions): number =>
   ((send?.rate ?? 0) + stepRate(steps)) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8;
 
+/** The server is assumed to choose the highest version. */
+function listenerKbOf({ url, tls: { maxVersion = 'TLSv1.3', cert, pfx } = {} }: SocketOptions): number {
+  if (!isSecureUrl(url)) return LISTENER_KB.plain;
+  return maxVersion === 'TLSv1.3' && (cert ?? pfx) === undefined ? LISTENER_KB.secure : LISTENER_KB.openSsl;
+}
+
 /** Over HTTP, a user has one connection for each direction. Only the lightweight client uses several source addresses. */
 export function socketConnections(options: SocketOptions): HeldConnections {
   if (httpShareOf(options) > 0) return { each: 2, areSpread: false };
   if (clientKindFor(options) !== 'thin') return { each: 1, areSpread: false };
-  return { each: 1, areSpread: true, listenerKb: LISTENER_KB[isSecureUrl(options.url) ? 'secure' : 'plain'] };
+  return { each: 1, areSpread: true, listenerKb: listenerKbOf(options) };
 }
 
 function urlProblems({ url, protocol, transports }: SocketOptions): Problem[] {

@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { LISTENER_KB } from '../../../node/plan/tls-cost.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { issueCertificate, selfSigned } from '../../self-signed.ts';
 import { type BenchHarness, describeCores, HOST, root, withBenchHarness } from '../media/harness/harness.ts';
@@ -44,7 +45,13 @@ async function measureSecure(harness: BenchHarness, version: '1.2' | '1.3', few:
   const init = { everyMs: EVERY_MS, joinPerS: SECURE_JOIN_PER_S, service: secureService(harness, `TLSv${version}`) };
   const hold = (viewers: number) => holdByWorker(harness, { ...init, viewers }, 1);
   const kb = growthKb(await hold(few), await hold(many), many - few);
-  publish(`Memory per \`wss://\` viewer with TLS ${version}, up to ${amount(many)}`, amount(kb, 'kB'));
+  const plannedKb = version === '1.3' ? LISTENER_KB.secure : LISTENER_KB.openSsl;
+  publish(
+    `Memory per \`wss://\` viewer with TLS ${version}, up to ${amount(many)}`,
+    amount(kb, 'kB'),
+    `plan: ${amount(plannedKb, 'kB')}`,
+    (kb / plannedKb).toFixed(2),
+  );
   return kb;
 }
 
