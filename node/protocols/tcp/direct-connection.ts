@@ -2,18 +2,17 @@
 // with one of Node's sockets, but costs less, and reports the same errors.
 
 import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import type { TimerEntry } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { DialObserver } from '../dns/connect-by-name.ts';
 import { Failover } from '../dns/failover.ts';
 import type { Resolver } from '../dns/resolver.ts';
 import { LookupError } from '../dns/system-lookup.ts';
-import type { Arena } from '../media/udp/arena.ts';
-import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from '../media/udp/ip-text.ts';
+import { formatIpv4, formatIpv6 } from '../media/udp/ip-text.ts';
 import { socketError } from '../media/udp/linux-calls.ts';
 import * as layout from '../media/udp/linux-layout.ts';
 import type { PolledSocket, SocketPoller } from './direct-socket.ts';
+import { socketFamilyOf, writeSocketAddress } from './socket-address.ts';
 
 export interface DirectConnectionInit {
   readonly poller: SocketPoller;
@@ -98,13 +97,12 @@ export class DirectConnection implements PolledSocket {
   #attempt(address: string): void {
     const { poller, resolver, port } = this.#init;
     const { calls, scratch } = poller;
-    const family = address.includes(':') ? layout.AF_INET6 : layout.AF_INET;
     this.remoteAddress = address;
-    this.fd = calls.socket(family, layout.SOCK_STREAM | layout.SOCK_NONBLOCK | layout.SOCK_CLOEXEC, 0);
+    this.fd = calls.socket(socketFamilyOf(address), layout.SOCK_STREAM | layout.SOCK_NONBLOCK | layout.SOCK_CLOEXEC, 0);
     if (this.fd < 0) return this.#failAttempt();
     scratch.view.setInt32(VALUE_AT, 1, true);
     calls.setsockopt(this.fd, layout.IPPROTO_TCP, layout.TCP_NODELAY, scratch.addressOf(VALUE_AT), 4);
-    const length = writeAddress(scratch, family, address, port);
+    const length = writeSocketAddress(scratch, address, port);
     const hasStarted = calls.connect(this.fd, scratch.addressOf(0), length) === 0 || calls.errnoName() === 'EINPROGRESS';
     if (!hasStarted || !poller.add(this.fd, this, layout.EPOLLOUT)) return this.#failAttempt();
     const deadlineMs = this.#failover?.deadlineMs ?? Infinity;
@@ -155,17 +153,4 @@ export class DirectConnection implements PolledSocket {
     this.#init.poller.remove(this.fd, this);
     this.fd = -1;
   }
-}
-
-/** Writes a sockaddr, and returns its length. A name can resolve to a link-local address with a zone. */
-function writeAddress({ view }: Arena, family: number, address: string, port: number): number {
-  view.setUint16(0, family, true);
-  view.setUint16(2, port);
-  view.setInt32(4, family === layout.AF_INET ? parseIpv4(address) : 0);
-  if (family === layout.AF_INET) return layout.SOCKADDR_IN_BYTES;
-  const [literal = '', zone] = address.split('%');
-  for (const [index, word] of parseIpv6(literal).entries()) view.setInt32(8 + 4 * index, word);
-  const scopeId = zone === undefined ? 0 : networkInterfaces()[zone]?.find(({ scopeid }) => scopeid)?.scopeid;
-  view.setUint32(24, scopeId ?? 0, true);
-  return layout.SOCKADDR_IN6_BYTES;
 }

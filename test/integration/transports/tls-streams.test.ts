@@ -47,7 +47,7 @@ async function listen(server: Server): Promise<number> {
 
 const echoServer = (options: TlsOptions) => createTlsServer({ ...site, ...options }, (socket) => socket.on('error', () => {}).pipe(socket));
 
-function open(path: string, port: number, options: Parameters<typeof loadConnectionSettings>[0] = {}, pollIntervalMs = 1) {
+function open(path: string, port: number, options: Parameters<typeof loadConnectionSettings>[0] = {}, pollIntervalMs = 1, host = HOST) {
   const timers = createTimers({ nowMs: monotonicNowMs, onFired() {}, onError: (error) => expect.fail(String(error)) });
   const plain = new LinuxStreams(linuxCalls() as LinuxCalls, timers, 'batched', pollIntervalMs);
   const streams = path === 'fast' ? withTls(plain, { open: () => expect.unreachable() }) : new NodeStreams(timers, null);
@@ -55,7 +55,7 @@ function open(path: string, port: number, options: Parameters<typeof loadConnect
   const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
   let text = '';
   const stream = streams.open(
-    { host: HOST, port, link, first: Buffer.from('hello') },
+    { host, port, link, first: Buffer.from('hello') },
     { onBytes: (bytes) => (text += bytes.toString('latin1')), onEnd: (error) => resolve(error === null ? 'closed' : error.code) },
   );
   onTestFinished(() => {
@@ -179,6 +179,11 @@ describe.skipIf(systemCalls.isMissing).each(['fast', 'portable'])(systemCalls.ti
 
   it('does not pause between the round trips of a handshake that the server restarts', async () => {
     await open(path, await listen(echoServer({ ecdhCurve: 'P-384' })), {}, HOUR_MS).received('hello');
+  });
+
+  // The name of a device on the local network can resolve to a link-local address, which has a zone.
+  it('connects to an IPv6 address with a zone', async () => {
+    await open(path, await listen(echoServer({})), { insecureTls: true }, 1, `::ffff:${HOST}%lo`).received('hello');
   });
 
   it.each(SCRIPTS)('handles %s', async (_, script, text, end) => {

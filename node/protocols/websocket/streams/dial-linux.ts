@@ -2,12 +2,9 @@
 // source address that has a free port. Errors look like those of Node's own sockets, and descriptors are closed on
 // every error path.
 
-import { type AddressTable, createAddressTable } from '../../media/udp/addresses.ts';
 import { type Arena, createArena } from '../../media/udp/arena.ts';
 import { type LinuxCalls, socketError } from '../../media/udp/linux-calls.ts';
 import {
-  AF_INET,
-  AF_INET6,
   IP_BIND_ADDRESS_NO_PORT,
   IPPROTO_IP,
   IPPROTO_TCP,
@@ -19,7 +16,7 @@ import {
   SOL_SOCKET,
   TCP_NODELAY,
 } from '../../media/udp/linux-layout.ts';
-import { writeSockaddr } from '../../media/udp/linux-sockaddr.ts';
+import { socketFamilyOf, writeSocketAddress } from '../../tcp/socket-address.ts';
 import { addressesToward, isLoopback, loopbackAddresses, SourceAddresses } from './source-addresses.ts';
 
 /** A socket that is connected or connecting. */
@@ -41,7 +38,6 @@ const VALUE_AT = SOCKADDR_BYTES;
 
 export class LinuxDialer {
   readonly #calls: LinuxCalls;
-  readonly #addresses: AddressTable = createAddressTable();
   readonly #arena: Arena;
   readonly #sources = new Map<string, Sources>();
 
@@ -102,8 +98,7 @@ export class LinuxDialer {
   /** Returns the descriptor, or an error. */
   #connect(address: string, port: number, from: string | null): number | (Error & { code?: string }) {
     const calls = this.#calls;
-    const endpoint = this.#addresses.intern(address, port);
-    const fd = calls.socket(endpoint.family === 4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const fd = calls.socket(socketFamilyOf(address), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return socketError(calls, 'socket', address, port);
     const closeWithError = (syscall: string): Error => {
       const error = socketError(calls, syscall, address, port);
@@ -114,14 +109,10 @@ export class LinuxDialer {
     this.#enableOption(fd, IPPROTO_TCP, TCP_NODELAY);
     if (from !== null) {
       this.#enableOption(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT);
-      if (calls.bind(fd, this.#arena.addressOf(0), this.#writeAddress(from, 0)) < 0) return closeWithError('bind');
+      if (calls.bind(fd, this.#arena.addressOf(0), writeSocketAddress(this.#arena, from, 0)) < 0) return closeWithError('bind');
     }
-    const result = calls.connect(fd, this.#arena.addressOf(0), this.#writeAddress(address, port));
+    const result = calls.connect(fd, this.#arena.addressOf(0), writeSocketAddress(this.#arena, address, port));
     return result < 0 && calls.errnoName() !== 'EINPROGRESS' ? closeWithError('connect') : fd;
-  }
-
-  #writeAddress(address: string, port: number): number {
-    return writeSockaddr(this.#arena, 0, this.#addresses, this.#addresses.intern(address, port).index);
   }
 
   #enableOption(fd: number, level: number, option: number): void {
