@@ -64,6 +64,11 @@ describe.skipIf(linux.isMissing)(linux.title('the self-tests'), () => {
     expect(await activeFallbacks()).toEqual(fallbacks);
   });
 
+  it.each(['--tls-keylog=keys.txt', '--trace-tls'])('leave TLS to Node if it runs with %s', async (flag) => {
+    vi.stubEnv('NODE_OPTIONS', `--no-warnings ${flag}`);
+    expect(await activeFallbacks()).toEqual(['tls']);
+  });
+
   it('notice sockets without a handle', async () => {
     vi.spyOn(Socket.prototype, 'connect').mockReturnThis();
     expect(await activeFallbacks()).toEqual(['sockets', 'proxy']);

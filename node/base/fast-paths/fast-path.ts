@@ -19,6 +19,12 @@ const disabledNames = (): string[] => process.env[DISABLE_VARIABLE]?.match(/[^,\
 
 export const isFastPathDisabled = (name: FastPathName): boolean => disabledNames().some((each) => each === name || each === 'all');
 
+/** Returns the flags with which Node was started, separated by spaces. */
+export function nodeFlags(): string {
+  const { NODE_OPTIONS: inherited = '' } = process.env;
+  return [inherited, ...process.execArgv].join(' ');
+}
+
 /** Returns an error message if the variable holds an unknown name. */
 export function checkDisabledFastPaths(): string | null {
   const known: readonly string[] = ['all', ...FAST_PATH_NAMES];

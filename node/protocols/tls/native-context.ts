@@ -4,7 +4,7 @@
 
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { assert } from '../../base/assert.ts';
-import { defineFastPath } from '../../base/fast-paths/fast-path.ts';
+import { defineFastPath, nodeFlags } from '../../base/fast-paths/fast-path.ts';
 import { functionAt, registerCallback } from '../media/openssl-calls.ts';
 import { ChainVerifier } from './chain-verifier.ts';
 import { contextAddressOf, TlsLibrary } from './tls-calls.ts';
@@ -21,8 +21,12 @@ const CONTEXT_HEAD_BYTES = 320;
 const SELF_TEST_TIMEOUT_S = 4321;
 const HANDSHAKE_RECORD = 22;
 const ACCESS_DENIED_ALERT = [21, 3, 3, 0, 2, 2, 49];
+/** Node's flags for debugging TLS, which see only the connections of node:tls. */
+const DEBUG_FLAG = /--(tls[-_]keylog|trace[-_]tls)\b/;
 
 export const tlsFastPath = defineFastPath('tls', () => {
+  const debugFlag = DEBUG_FLAG.exec(nodeFlags());
+  if (debugFlag !== null) throw new Error(`${debugFlag[0]} needs node:tls`);
   const library = new TlsLibrary();
   const { calls } = library;
   // The empty list saves loading the root certificates.
