@@ -13,7 +13,9 @@ export function serializeSession(library: TlsLibrary, ssl: number): Buffer {
   const { calls } = library;
   // OpenSSL invalidates the original if its connection ends without close_notify.
   const copy = checkResult(calls.SSL_SESSION_dup(calls.SSL_get_session(ssl)));
-  const session = library.derOf(calls.i2d_SSL_SESSION, copy);
+  const der = library.derOf(calls.i2d_SSL_SESSION, copy);
+  // A user keeps its session, and a slice of Node's buffer pool would retain the whole pool.
+  const session = Buffer.allocUnsafeSlow(der.length).fill(der);
   parsedSessions.set(session, copy);
   if (parsedSessions.size > PARSED_SESSIONS_MAX) {
     const [oldest] = parsedSessions.keys();

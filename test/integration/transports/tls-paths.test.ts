@@ -18,6 +18,7 @@ import { loadConnectionSettings } from '../../../node/protocols/http/transport/c
 import type { SocketMetrics } from '../../../node/protocols/http/transport/sockets.ts';
 import type { TlsHandshake } from '../../../node/protocols/http/transport/tls-handshakes.ts';
 import { createHttpTransport } from '../../../node/protocols/http/transport/transport.ts';
+import { DirectTlsSocket } from '../../../node/protocols/tls/direct-tls-socket.ts';
 import { tlsFastPath } from '../../../node/protocols/tls/native-context.ts';
 import { TlsClient } from '../../../node/protocols/tls/tls-client.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
@@ -283,6 +284,23 @@ describe.each(tlsFastPath.get() === null ? ['node:tls'] : ['node:tls', 'the fast
     await send(port);
     expect(errors.map(networkFields)).toEqual([{ code: 'CERT_HAS_EXPIRED', tlsError: 'certificate has expired' }]);
   });
+
+  it('refuses a wrong certificate in a renegotiation', async () => {
+    const onRequest = (socket: TLSSocket): void => {
+      socket.setKeyCert(SITES.named);
+      socket.renegotiate({}, () => socket.write(OK));
+    };
+    const port = await serve(onRequest, { maxVersion: 'TLSv1.2', secureOptions: constants.SSL_OP_NO_SESSION_RESUMPTION_ON_RENEGOTIATION });
+    expect(await openGroup().send(port)).toBe(WRONG_NAME);
+  });
+
+  if (isFast)
+    it('keeps a session outside the buffer pool', async () => {
+      const emit = vi.spyOn(DirectTlsSocket.prototype, 'emit');
+      await openGroup().send(await serve((socket) => socket.write(OK)));
+      const session: Buffer = emit.mock.calls.find(([event]) => event === 'session')?.[1];
+      expect(session.buffer.byteLength).toBe(session.length);
+    });
 
   it('checks the signature of a handshake with a known certificate', async () => {
     let isDamaged = false;
