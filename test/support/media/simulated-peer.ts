@@ -37,7 +37,7 @@ export async function startSimulatedPeer({ codec = 'PCMU', packetsPerStep = 1, s
   const expectations = new CallExpectations(account, 5000);
   const stamps = new SendStamps('run', 0);
   const timeouts: string[] = [];
-  const streamInit: MediaStreamInit = {
+  const stream = engine.openStream({
     port,
     remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: null },
     ssrc: OWN_SSRC,
@@ -55,8 +55,7 @@ export async function startSimulatedPeer({ codec = 'PCMU', packetsPerStep = 1, s
     onUsable: (direction, ratio) => expectations.measure('audio', direction, ratio),
     onMediaTimeout: (detail) => void timeouts.push(detail),
     ...overrides,
-  };
-  const stream = engine.openStream(streamInit);
+  });
   expectations.setExpecting('audio', true);
   const deliver = (bytes: Uint8Array, fromPort = 4000): void =>
     manual.receive(port.rtp.port, bytes, manual.address('127.0.0.1', fromPort), nowMs);
@@ -101,7 +100,7 @@ export async function startSimulatedPeer({ codec = 'PCMU', packetsPerStep = 1, s
     return { mos, lostPercent: percent(lost, lost + kept), incoming: deliveryOf('audio-in'), outgoing: deliveryOf('audio-out') };
   }
 
-  return { engine, streamInit, peer, port, stream, series, timeouts, send, run, report, end };
+  return { peer, port, stream, series, timeouts, send, run, report, end };
 }
 
 export type SimulatedPeer = Awaited<ReturnType<typeof startSimulatedPeer>>;

@@ -14,7 +14,7 @@ import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
 import { QUALITY_INTERVAL_MS } from '../emodel.ts';
 import { audibleScriptOf } from '../marks/payloads.ts';
-import { alignToGrid, type CompiledScript, compileScript, GRID_MS, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
+import { alignToGrid, type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import { type PacketNetwork, type PacketSink, type PayloadStore, RECEIVE_BATCH_PACKETS } from '../packet-batch.ts';
 import type { PacketScript, ScriptPacket } from '../packet-script.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
@@ -60,11 +60,6 @@ const SILENCE_FRAME_BYTES_MAX = 2;
 const TASK_HORIZON_MS = 50;
 /** A periodic task waits this long for a pass that runs anyway. */
 const TASK_SLACK_MS = 8;
-/**
- * Streams that start together also end their quality intervals together, and scoring thousands at once would delay the
- * packets. Intervals beyond this rate are extended, and end at half of it, which leaves room for those that are on time.
- */
-const INTERVALS_PER_MS_MAX = 20;
 /** Statistics use the kernel's receive times, so reading late delays only the reaction to a keyframe request or a digit. */
 export const RECEIVE_DELAY_MS = 4;
 /**
@@ -106,9 +101,6 @@ class Engine implements MediaEngine, PacketSink {
   #skipped = 0;
   #socketDrops: number;
   #nowMs: number;
-  /** The number of quality intervals that may still end in this pass. */
-  #intervalBudget = 0;
-  #lastExtendedEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(init: MediaEngineInit) {
     const { nowMs, network, random } = init;
@@ -227,7 +219,6 @@ class Engine implements MediaEngine, PacketSink {
   }
 
   #pace(nowMs: number): number {
-    this.#intervalBudget = INTERVALS_PER_MS_MAX * Math.max(GRID_MS, nowMs - this.#nowMs);
     this.#nowMs = nowMs;
     const nextMs = this.#pacer.advance(nowMs);
     this.#tasks.advance(nowMs, this.#runTask);
@@ -236,10 +227,8 @@ class Engine implements MediaEngine, PacketSink {
 
   readonly #runTask = (entry: number, dueMs: number): void => {
     const stream = this.#streams[entry >> 1];
-    if ((entry & 1) === 1) return stream?.sendReport(this.#nowMs);
-    if (this.#intervalBudget-- > 0) return stream?.endInterval(dueMs);
-    this.#lastExtendedEndMs = Math.max(this.#lastExtendedEndMs, this.#nowMs) + 2 / INTERVALS_PER_MS_MAX;
-    this.#tasks.insert(entry, this.#lastExtendedEndMs);
+    if ((entry & 1) === 0) stream?.endInterval(dueMs);
+    else stream?.sendReport(this.#nowMs);
   };
 
   #sendPacket(

@@ -156,20 +156,3 @@ it.each([
   }
   expect(series.values.mos).toEqual(Array(peer.outages).fill(1));
 });
-
-it('spreads the interval ends of streams that started together, without skipping one or drifting', async () => {
-  let ended = 0;
-  const onUsable = (direction: string): void => {
-    if (direction === 'in') ended++;
-  };
-  const { engine, streamInit, run } = await startSimulatedPeer({ stream: { script: null, onUsable } });
-  const streams = 1000;
-  for (let index = 1; index < streams; index++) engine.openStream({ ...streamInit, ssrc: OWN_SSRC + index });
-  const endedAfter = (seconds: number): number => {
-    ended = 0;
-    run('pause', seconds);
-    return ended;
-  };
-  expect([5, 0.02, 0.08].map(endedAfter)).toEqual([400, expect.closeTo(200, -1), expect.closeTo(400, -1)]);
-  expect([4.9, 0.1].map(endedAfter)).toEqual([400, 600]);
-});
