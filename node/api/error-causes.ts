@@ -13,7 +13,7 @@ export const COMMON_CAUSES: ErrorCauses = {
   'connect-timeout': 'The connection was not established in time.',
   unreachable: 'There is no route to the host, or the host is down.',
   dns: 'The host name does not exist, or the name server is not responding. A failed lookup is cached for 1 s.',
-  tls: 'TLS failed, for example because the certificate is not trusted.',
+  tls: 'TLS failed, for example because the certificate is not trusted. A few certificate errors have their code as the cause, such as `unable-to-verify-leaf-signature`.',
   'proxy-refused': 'The forward proxy refused the connection.',
   reset: 'The peer reset or closed the connection unexpectedly.',
   garbage: 'The received data was not valid in the protocol.',

@@ -67,37 +67,45 @@ export function networkCause(error: { readonly code?: unknown; readonly name?: s
   return { side: 'target', cause: code === '' ? 'error' : code.toLowerCase().replaceAll('_', '-') };
 }
 
-/** Removes the certificate advice of Node.js, which names a flag that our commands do not accept. */
-const withoutAdvice = (message: string): string => message.replace(/; if the root CA is installed locally.*/, '');
+/** OpenSSL surrounds its reason with a thread id, an error number, a function and a source position. */
+const OPENSSL_FRAME = /[\dA-F]+:error:[\dA-F]+:[^:]*:[^:]*:([^:]+):.*/s;
+/** The certificate advice of Node.js names a flag that our commands do not accept. */
+const NODE_ADVICE = /; if the root CA is installed locally.*/;
+
+const plainMessage = (message: string): string => message.replace(NODE_ADVICE, '').replace(OPENSSL_FRAME, '$1');
 
 /** Returns the system's error message without the trailing address, which the caller already shows. */
 export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, address: string): string {
   // Node appends the local address even if the socket could not be created.
-  const fullMessage = withoutAdvice(error.message ?? '').replace(' - Local (undefined:undefined)', '');
+  const fullMessage = plainMessage(error.message ?? '').replace(' - Local (undefined:undefined)', '');
   const detail = fullMessage.endsWith(` ${address}`) ? fullMessage.slice(0, -address.length - 1) : fullMessage;
   return detail || (typeof error.code === 'string' ? error.code : 'no reason given');
 }
 
-/** Codes of the two TLS failures that trusting the certificate does not fix. */
+/** Codes of the two TLS failures that are also recognized by their messages. */
 export const TLS_CODES = { notTls: 'ERR_SSL_WRONG_VERSION_NUMBER', wrongName: 'ERR_TLS_CERT_ALTNAME_INVALID' } as const;
 /** Node's and OpenSSL's messages for a server that does not use TLS. Their codes vary, and may be just EPROTO. */
 const NOT_TLS = /wrong version|packet length|unknown protocol|http request|before secure TLS connection was established/i;
-/** OpenSSL surrounds its message with a thread id, an error number and a source position. */
-const OPENSSL_FRAME = /^[\dA-F]+:error:[\dA-F]+:[^:]*:(.*?):[^: ]+:\d+:\s*$/s;
 
 interface SystemError {
   readonly code?: unknown;
   readonly message?: string;
 }
 
+/** The refusals of a certificate whose cause is their code instead of `tls`. Thresholds may select them by that name. */
+const OTHER_CERTIFICATE_CODES = /^(UNABLE_TO_\w+|INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|UNSPECIFIED)$/;
+
+export const isTlsError = (error: SystemError): boolean =>
+  networkCause(error).cause === 'tls' || OTHER_CERTIFICATE_CODES.test(String(error.code));
+
 export function tlsFields({ code: rawCode, message = '' }: SystemError): ErrorFields {
   const code = NOT_TLS.test(message) ? TLS_CODES.notTls : /altnames/i.test(message) ? TLS_CODES.wrongName : rawCode;
-  const tlsError = withoutAdvice(message).replace(OPENSSL_FRAME, '$1');
+  const tlsError = plainMessage(message);
   return { ...(typeof code === 'string' && { code }), ...(tlsError !== '' && { tlsError }) };
 }
 
 /** The fields that a system error contributes to an error sample. */
 export function networkFields(error: SystemError): ErrorFields {
   if (typeof error.code !== 'string') return {};
-  return networkCause(error).cause === 'tls' ? tlsFields(error) : { code: error.code };
+  return isTlsError(error) ? tlsFields(error) : { code: error.code };
 }

@@ -242,7 +242,7 @@ export const tlsSummarySchema = rows('TLS handshakes with the target, by group a
   group: text('Group name.'),
   version: text('TLS version.'),
   cipher: text('OpenSSL name of the cipher suite.'),
-  keyExchange: text('Key exchange group, or none.'),
+  keyExchange: text('Key exchange group, or else DHE, RSA or none.'),
   alpn: text('Application protocol that the server chose, or none.'),
   full: count('Full handshakes.'),
   resumed: count('Handshakes that resumed a session.'),

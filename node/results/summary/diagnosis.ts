@@ -164,15 +164,55 @@ const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
   [/^restart-refused$/, { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' }],
 ];
 
-const UNTRUSTED: DiagnosisText = {
-  text: 'the certificate is not trusted',
-  hint: 'for a private CA, set NODE_EXTRA_CA_CERTS=FILE in the environment or `tls: { ca: FILE }` in the behavior; `insecureTls: true` accepts any certificate',
-};
-const WRONG_NAME: DiagnosisText = {
-  text: 'certificate hostname mismatch',
-  hint: "use the certificate's name under `targets`, or set `tls: { serverName: NAME }`",
-};
-const NOT_TLS: DiagnosisText = { text: 'the port does not use TLS', hint: 'write http:// or ws://, or use the TLS port' };
+const TRUST_CA =
+  'for a private CA, set NODE_EXTRA_CA_CERTS=FILE in the environment or `tls: { ca: FILE }` in the behavior; `insecureTls: true` accepts any certificate';
+const UNTRUSTED = { text: 'the certificate is not trusted', hint: TRUST_CA };
+
+/** The first match applies. Trusting a CA helps only if the issuer is unknown. */
+const TLS_DIAGNOSES = [
+  { codes: new RegExp(TLS_CODES.notTls), text: 'the port does not use TLS', hint: 'write http:// or ws://, or use the TLS port' },
+  {
+    codes: new RegExp(TLS_CODES.wrongName),
+    text: 'certificate hostname mismatch',
+    hint: "use the certificate's name under `targets`, or set `tls: { serverName: NAME }`",
+  },
+  {
+    codes: /UNRECOGNIZED_NAME$/,
+    text: 'the server does not know this host name',
+    hint: 'use a name that it serves under `targets`, or set `tls: { serverName: NAME }`',
+  },
+  {
+    codes: /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/,
+    text: 'the server requires a valid client certificate',
+    hint: 'set `tls: { cert: FILE, key: FILE }` to a certificate that the server trusts, with its chain',
+  },
+  {
+    codes: /(ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL)$/,
+    text: 'the server supports none of the offered TLS versions',
+    hint: 'check `tls.minVersion`, `tls.maxVersion` and `tls.ciphers`; a server without TLS 1.2 needs `tls: { minVersion: TLSv1 }`',
+  },
+  {
+    codes: /ALERT_(HANDSHAKE_FAILURE|INSUFFICIENT_SECURITY)$/,
+    text: 'the server refused the TLS handshake',
+    hint: 'check that it supports one of `tls.ciphers` and of `tls.groups`, and whether it requires a client certificate (`tls.cert`)',
+  },
+  { codes: /^(ERR_SSL|ERR_TLS|EPROTO)/, text: 'the TLS connection failed', hint: "check the target's log and its TLS settings" },
+  {
+    codes: /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/,
+    text: UNTRUSTED.text,
+    hint: "check the dates of the server's certificates, and the load machines' clocks; `insecureTls: true` accepts any certificate",
+  },
+  {
+    codes: /^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/,
+    text: UNTRUSTED.text,
+    hint: `check that the server sends its intermediate certificates; ${TRUST_CA}`,
+  },
+  {
+    codes: /^(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|UNSPECIFIED)$/,
+    text: UNTRUSTED.text,
+    hint: "replace the server's certificate or its chain; `insecureTls: true` accepts any certificate",
+  },
+];
 
 const NO_NAME_SERVER: DiagnosisText = {
   text: 'the name server is not responding',
@@ -205,13 +245,16 @@ export interface ErrorDiagnosis {
   readonly isNoResponse: boolean;
 }
 
-function noResponseDiagnosis(cause: string, { stage, code, tlsError = code }: ErrorFields): DiagnosisText | undefined {
+function tlsDiagnosis({ code, tlsError = code }: ErrorFields): DiagnosisText {
+  const { text, hint } = TLS_DIAGNOSES.find(({ codes }) => codes.test(code ?? '')) ?? UNTRUSTED;
+  return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
+}
+
+function noResponseDiagnosis(cause: string, fields: ErrorFields): DiagnosisText | undefined {
+  const { stage, code } = fields;
   if (stage === 'body') return undefined;
   if (cause === 'dns' && code === 'EAI_AGAIN') return NO_NAME_SERVER;
-  if (cause === 'tls') {
-    const { text, hint } = code === TLS_CODES.notTls ? NOT_TLS : code === TLS_CODES.wrongName ? WRONG_NAME : UNTRUSTED;
-    return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
-  }
+  if (cause === 'tls' || fields.tlsError !== undefined) return tlsDiagnosis(fields);
   const byStage = stage !== undefined && TIMEOUTS.has(cause) ? TIMEOUT_DIAGNOSES[stage] : undefined;
   return byStage ?? (Object.hasOwn(NO_RESPONSE_DIAGNOSES, cause) ? NO_RESPONSE_DIAGNOSES[cause] : undefined);
 }

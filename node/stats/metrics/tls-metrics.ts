@@ -21,10 +21,16 @@ const GROUP_NAMES: Readonly<Record<string, string>> = {
   secp521r1: 'P-521',
 };
 
+/** Before TLS 1.3, the cipher suite can imply a key exchange without a named group. OpenSSL's names omit RSA. */
+function keyExchangeOf(cipher: string): string {
+  if (cipher.startsWith('DHE-')) return 'DHE';
+  return /^(AES|ARIA|CAMELLIA|DES)/.test(cipher) ? 'RSA' : NONE;
+}
+
 export const negotiatedTags = ({ version, cipher, keyExchange, alpn }: NegotiatedTls): Tags => ({
   tls_version: version,
   cipher,
-  key_exchange: GROUP_NAMES[keyExchange] ?? (keyExchange || NONE),
+  key_exchange: GROUP_NAMES[keyExchange] ?? (keyExchange || keyExchangeOf(cipher)),
   alpn: alpn || NONE,
 });
 

@@ -5,7 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
-import { networkCause, TLS_CODES, tlsFields } from '../../../base/network-cause.ts';
+import { isTlsError, networkCause, TLS_CODES, tlsFields } from '../../../base/network-cause.ts';
 import { Failover } from '../../dns/failover.ts';
 import { preferFamily, resolverOf } from '../../dns/resolver.ts';
 import {
@@ -71,8 +71,7 @@ export function linkFailureOfError(phase: 'ice' | 'turn', address: string, throw
   const streamCause = STREAM_CAUSES[error.code ?? ''];
   if (streamCause !== undefined) return linkTargetFailure(`${phase}-${streamCause}`, `${address} ${error.message}`);
   const { side, cause } = networkCause(error);
-  if (cause === 'tls' || error.code === 'UNABLE_TO_VERIFY_LEAF_SIGNATURE')
-    return linkTargetFailure(`${phase}-tls`, `${address}: ${tlsDetail(error)}`);
+  if (isTlsError(error)) return linkTargetFailure(`${phase}-tls`, `${address}: ${tlsDetail(error)}`);
   const detail = `${address}: ${error.code ?? error.message}`;
   // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
   if (error.code === 'EADDRNOTAVAIL' && address.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);

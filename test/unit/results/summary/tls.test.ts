@@ -1,12 +1,15 @@
-// Tests the report of TLS handshakes, from the workers' counters to the table and the note.
+// Tests the report of TLS handshakes, from the workers' counters to the table and the note, and the diagnosis of failed ones.
 
 import { expect, it } from 'vitest';
+import { networkCause, networkDetail, networkFields } from '../../../../node/base/network-cause.ts';
 import { handshakeCounter } from '../../../../node/protocols/http/transport/tls-handshakes.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { tlsTable } from '../../../../node/results/render/view/tls.ts';
 import { tlsSummarySchema } from '../../../../node/results/schemas/summary-sections.ts';
+import { diagnoseError } from '../../../../node/results/summary/diagnosis.ts';
 import { tlsNotes, tlsSummary } from '../../../../node/results/summary/summary-tls.ts';
 import { isAdditive } from '../../../../node/stats/merged-rows.ts';
+import { negotiatedTags } from '../../../../node/stats/metrics/tls-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
@@ -42,4 +45,33 @@ it('names a few of the nodes that differ', () => {
 it('blames no node for a mix of servers', () => {
   expect(tlsNotes(summaryOf(3, 100, (_node, at) => (at % 2 === 0 ? 'P-384' : 'X25519')))).toEqual([]);
   expect(tlsNotes(summaryOf(3, 100, (node, at) => (node + at === 0 ? 'P-384' : 'X25519')))).toEqual([]);
+});
+
+it.each([
+  ['DHE-RSA-AES128-GCM-SHA256', 'DHE'],
+  ['AES128-SHA', 'RSA'],
+  [USUAL.cipher, 'none'],
+])('reports the key exchange of %s without a group as %s', (cipher, expected) => {
+  expect(negotiatedTags({ ...USUAL, cipher, keyExchange: '' }).key_exchange).toBe(expected);
+});
+
+it.each([
+  ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', 'ssl/tls alert handshake failure', 'refused the TLS handshake', 'tls.groups'],
+  ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'tlsv13 alert certificate required', 'client certificate', 'cert: FILE'],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'tlsv1 alert unknown ca', 'client certificate', 'cert: FILE'],
+  ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'tlsv1 alert protocol version', 'TLS versions', 'minVersion'],
+  ['ERR_SSL_TLSV1_UNRECOGNIZED_NAME', 'tlsv1 unrecognized name', 'host name', 'serverName'],
+  ['ERR_SSL_BAD_RECORD_TYPE', 'bad record type', 'connection failed', "target's log"],
+  ['CERT_HAS_EXPIRED', 'certificate has expired', 'not trusted', 'dates'],
+  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'unable to verify the first certificate', 'not trusted', 'intermediate'],
+  ['INVALID_PURPOSE', 'unsuitable certificate purpose', 'not trusted', 'replace'],
+  ['UNSPECIFIED', 'EE certificate key too weak', 'not trusted', 'replace'],
+])('explains %s', (code, reason, text, hint) => {
+  const framed = `407D030A4E7F0000:error:0A000410:SSL routines:ssl3_read_bytes:${reason}:../ssl/record/rec_layer_s3.c:918:SSL alert number 40\n`;
+  const error = { code, message: code.startsWith('ERR_SSL') ? framed : reason };
+  const example = networkDetail(error, 'shop.example');
+  expect(example).toBe(reason);
+  const diagnosis = diagnoseError({ cause: networkCause(error).cause, example, fields: networkFields(error) });
+  expect(diagnosis.text).toContain(`${text} (${reason})`);
+  expect(diagnosis.hint).toContain(hint);
 });
