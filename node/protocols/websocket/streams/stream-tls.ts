@@ -2,6 +2,7 @@
 // layer then takes over, so that an idle connection keeps little more than its keys.
 
 import type { ConnectionSettings } from '../../http/transport/connection-settings.ts';
+import { BurstMemory } from '../../tls/burst-memory.ts';
 import { nativeContextOf } from '../../tls/native-context.ts';
 import { RecordLayer } from '../../tls/record-layer.ts';
 import { type NativeContext, TlsClient, type TlsClientListener } from '../../tls/tls-client.ts';
@@ -20,6 +21,8 @@ export function withTls(plain: ByteStreamFactory, portable: ByteStreamFactory): 
     },
   };
 }
+
+const burstMemory = new BurstMemory();
 
 /** State that is kept until the server is accepted. */
 interface Handshake {
@@ -49,6 +52,7 @@ class TlsStream implements ByteStream, ByteStreamListener, TlsClientListener {
     this.#listener = listener;
     this.#tls = client;
     this.#handshake = { context, client, link, unsent: first };
+    burstMemory.onHandshakeStart();
   }
 
   /** Returns false if the settings allow no handshake, which node:tls then reports. */
@@ -79,6 +83,8 @@ class TlsStream implements ByteStream, ByteStreamListener, TlsClientListener {
     this.#tcp?.finish();
   }
   destroy(): void {
+    if (this.#isOver) return;
+    if (this.#handshake !== null) burstMemory.onHandshakeEnd();
     this.#isOver = true;
     this.#tls.free();
     this.#tcp?.destroy();
@@ -103,6 +109,7 @@ class TlsStream implements ByteStream, ByteStreamListener, TlsClientListener {
     const negotiated = client.negotiated();
     const keys = loggedKeys(negotiated.cipher);
     this.#handshake = null;
+    burstMemory.onHandshakeEnd();
     link.onHandshake?.(negotiated);
     if (keys === null) return this.write(unsent);
     client.free();
