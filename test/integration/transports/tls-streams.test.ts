@@ -21,6 +21,7 @@ import { withTls } from '../../../node/protocols/websocket/streams/stream-tls.ts
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { freePort } from '../../../tools/lab/ports.ts';
 import { issueCertificate, selfSigned } from '../../../tools/self-signed.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { needFor, needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
@@ -47,9 +48,9 @@ async function listen(server: Server): Promise<number> {
 
 const echoServer = (options: TlsOptions) => createTlsServer({ ...site, ...options }, (socket) => socket.on('error', () => {}).pipe(socket));
 
-function open(path: string, port: number, options: Parameters<typeof loadConnectionSettings>[0] = {}, pollIntervalMs = 1, host = HOST) {
+function open(path: string, port: number, options: Parameters<typeof loadConnectionSettings>[0] = {}, clock?: ManualClock, host = HOST) {
   const timers = createTimers({ nowMs: monotonicNowMs, onFired() {}, onError: (error) => expect.fail(String(error)) });
-  const plain = new LinuxStreams(linuxCalls() as LinuxCalls, timers, 'batched', pollIntervalMs);
+  const plain = new LinuxStreams(linuxCalls() as LinuxCalls, clock ?? timers, 'batched', 1);
   const streams = path === 'fast' ? withTls(plain, { open: () => expect.unreachable() }) : new NodeStreams(timers, null);
   const link = loadConnectionSettings({ ...options, tls: { ca: root.cert, ...options.tls } }, () => expect.unreachable());
   const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
@@ -177,13 +178,13 @@ describe.skipIf(systemCalls.isMissing).each(['fast', 'portable'])(systemCalls.ti
     expect(await open(path, await start()).ended).toBe(code);
   });
 
-  it('does not pause between the round trips of a handshake that the server restarts', async () => {
-    await open(path, await listen(echoServer({ ecdhCurve: 'P-384' })), {}, HOUR_MS).received('hello');
+  it('waits for no timer between the round trips of a handshake that the server restarts', async () => {
+    await open(path, await listen(echoServer({ ecdhCurve: 'P-384' })), {}, new ManualClock(0)).received('hello');
   });
 
   // The name of a device on the local network can resolve to a link-local address, which has a zone.
   it('connects to an IPv6 address with a zone', async () => {
-    await open(path, await listen(echoServer({})), { insecureTls: true }, 1, `::ffff:${HOST}%lo`).received('hello');
+    await open(path, await listen(echoServer({})), { insecureTls: true }, undefined, `::ffff:${HOST}%lo`).received('hello');
   });
 
   it.each(SCRIPTS)('handles %s', async (_, script, text, end) => {

@@ -19,8 +19,8 @@ const GOAL_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
 const SECURE_GOAL_KB = 25;
-/** The server makes its handshakes on one core. */
-const SECURE_JOIN_PER_S = 500;
+/** A join costs each side over a millisecond, and each side has one core. */
+const SECURE_JOIN_PER_S = 250;
 
 /** The viewers verify a chain with an intermediate certificate, as that of a public site has. */
 function secureService(harness: BenchHarness, maxVersion: string): AudienceService {

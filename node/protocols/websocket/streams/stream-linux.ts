@@ -107,7 +107,7 @@ export class LinuxStreams implements ByteStreamFactory {
   readonly #epoll: Epoll;
   #handle: PollHandle | null = null;
   #isWatching = false;
-  /** Set when a read filled the buffer. Sleeping then would apply backpressure to the target and count as its latency. */
+  /** Set when a turn left events or bytes unread. Sleeping then would apply backpressure to the target and count as its latency. */
   #hasMore = false;
   #pollTimer: TimerEntry | null = null;
 
@@ -170,9 +170,8 @@ export class LinuxStreams implements ByteStreamFactory {
       return this.#failLater(stream, error);
     }
     if (stream.failover !== null) this.#limitAttempt(stream, socket, stream.failover);
-    if (this.#isPrompt) this.#watch(true);
-    else if (this.#urgent.size === 0) this.#wakeIn(POLL_INTERVAL_MS_OPENING);
-    else if (!this.#isWatching) this.#wakeIn(0);
+    if (this.#maySleep) this.#wakeIn(POLL_INTERVAL_MS_OPENING);
+    else this.#wakeWhenReady();
   }
 
   #limitAttempt(stream: LinuxStream, socket: DialedSocket, failover: Failover): void {
@@ -269,12 +268,22 @@ export class LinuxStreams implements ByteStreamFactory {
     let ready = this.#pollOnce();
     const wasIdle = ready === 0;
     while (ready === EVENTS_PER_WAIT && this.#clock.nowMs() < untilMs) ready = this.#pollOnce();
-    // The poll handle of a prompt loop stays active, and fires again for any remaining events.
-    if (this.#isPrompt || this.#openCount === 0) return;
-    if (ready === EVENTS_PER_WAIT || this.#hasMore) this.#wakeIn(0);
-    else if (!wasIdle && this.#urgent.size === 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : this.#pollIntervalMs);
-    else if (this.#pollTimer === null) this.#watch(true);
+    if (this.#openCount === 0) return;
+    this.#hasMore ||= ready === EVENTS_PER_WAIT;
+    if (wasIdle || !this.#maySleep) this.#wakeWhenReady();
+    else this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : this.#pollIntervalMs);
   };
+
+  get #maySleep(): boolean {
+    return !this.#isPrompt && !this.#hasMore && this.#urgent.size === 0;
+  }
+
+  /** In a busy worker, a timer would wait behind all overdue starts, while the open connections time out. */
+  #wakeWhenReady(): void {
+    if (this.#pollTimer !== null) this.#clock.cancel(this.#pollTimer);
+    this.#pollTimer = null;
+    this.#watch(true);
+  }
 
   #wakeIn(ms: number): void {
     const atMs = this.#clock.nowMs() + ms;
@@ -284,7 +293,7 @@ export class LinuxStreams implements ByteStreamFactory {
     this.#pollTimer = this.#clock.at(atMs, this.#runTurn);
   }
 
-  /** While idle, waits for the kernel to signal readiness instead of polling. */
+  /** Waits for the kernel to signal readiness instead of polling. */
   #watch(isWatching: boolean): void {
     if (isWatching === this.#isWatching) return;
     this.#isWatching = isWatching;
