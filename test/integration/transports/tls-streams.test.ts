@@ -15,6 +15,7 @@ import { type LinuxCalls, linuxCalls } from '../../../node/protocols/media/udp/l
 import { RecordLayer } from '../../../node/protocols/tls/record-layer.ts';
 import { TlsClient } from '../../../node/protocols/tls/tls-client.ts';
 import { type CipherSuite, CONTENT_TYPE, cipherSuiteOf, TrafficKey } from '../../../node/protocols/tls/traffic-key.ts';
+import { SourceAddresses } from '../../../node/protocols/websocket/streams/source-addresses.ts';
 import { LinuxStreams } from '../../../node/protocols/websocket/streams/stream-linux.ts';
 import { NodeStreams } from '../../../node/protocols/websocket/streams/stream-node.ts';
 import { withTls } from '../../../node/protocols/websocket/streams/stream-tls.ts';
@@ -211,4 +212,14 @@ describe.skipIf(systemCalls.isMissing).each(['fast', 'portable'])(systemCalls.ti
     server.type('c');
     await server.printed(/<<< .*Certificate\n/);
   });
+});
+
+it.skipIf(systemCalls.isMissing)(systemCalls.title('keeps the default source address until it has no free port'), async () => {
+  const take = vi.spyOn(SourceAddresses.prototype, 'take');
+  await open('fast', await listen(echoServer({}))).received('hello');
+  expect(take.mock.calls).toEqual([[true]]);
+  const sources = take.mock.contexts[0] as SourceAddresses;
+  expect(new Set(Array.from({ length: 3000 }, () => sources.take(true)))).toEqual(new Set([0]));
+  sources.markExhausted(0);
+  expect(sources.take(true)).toBe(1);
 });

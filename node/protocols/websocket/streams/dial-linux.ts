@@ -47,10 +47,10 @@ export class LinuxDialer {
   }
 
   /** `address` is an IP literal. */
-  dial(address: string, port: number): DialedSocket | Error {
+  dial(address: string, port: number, keepsDefaultSource = false): DialedSocket | Error {
     const { sources } = this.#sourcesToward(address, port);
     for (;;) {
-      const source = sources.take();
+      const source = sources.take(keepsDefaultSource);
       if (source < 0) {
         sources.clearExhausted();
         return Object.assign(new Error(`connect EADDRNOTAVAIL ${address}:${port}`), { code: 'EADDRNOTAVAIL' });

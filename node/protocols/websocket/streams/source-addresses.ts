@@ -65,10 +65,13 @@ export class SourceAddresses {
   }
 
   /** Reserves an address with free ports and returns its index, which must be released later. Returns -1 if all are exhausted. */
-  take(): number {
+  take(keepsDefault = false): number {
     if (this.#isExhausted.every(Boolean)) return -1;
     for (;;) {
-      const slot = this.#used.findIndex((used, index) => used < this.#portsPerAddress && !this.#isExhausted[index]);
+      const slot =
+        keepsDefault && !this.#isExhausted[0]
+          ? 0
+          : this.#used.findIndex((used, index) => used < this.#portsPerAddress && !this.#isExhausted[index]);
       if (slot >= 0) {
         this.#used[slot] = (this.#used[slot] as number) + 1;
         return slot;

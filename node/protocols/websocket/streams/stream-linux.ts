@@ -60,6 +60,7 @@ class LinuxStream implements ByteStream {
   /** Set while connecting to a host name. */
   failover: Failover | null = null;
   address: string | undefined;
+  keepsDefaultSource = false;
   hasFailedOver = false;
   isConnected = false;
   /** True until the first bytes are received. */
@@ -130,9 +131,10 @@ export class LinuxStreams implements ByteStreamFactory {
     words[IOVEC_AT / 4 + IOV_LEN] = BUFFER_BYTES;
   }
 
-  open({ host, port, first }: ByteStreamInit, listener: ByteStreamListener): ByteStream {
+  open({ host, port, first, keepsDefaultSource = false }: ByteStreamInit, listener: ByteStreamListener): ByteStream {
     const stream = new LinuxStream(this, listener);
     stream.waiting = first;
+    stream.keepsDefaultSource = keepsDefaultSource;
     this.#openingCount++;
     if (listener.isUrgent) this.#urgent.add(stream);
     if (isIP(host) === 0) this.#dialName(stream, host, port);
@@ -150,7 +152,7 @@ export class LinuxStreams implements ByteStreamFactory {
   }
 
   #dial(stream: LinuxStream, address: string, port: number): void {
-    const socket = this.#dialer.dial(address, port);
+    const socket = this.#dialer.dial(address, port, stream.keepsDefaultSource);
     if (socket instanceof Error) {
       if (stream.failover?.advance('refused')) this.#dial(stream, stream.failover.address, port);
       else this.#failLater(stream, socket);

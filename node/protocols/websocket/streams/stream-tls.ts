@@ -58,7 +58,7 @@ class TlsStream implements ByteStream, ByteStreamListener, TlsClientListener {
   /** Returns false if the settings allow no handshake, which node:tls then reports. */
   connect(plain: ByteStreamFactory, { host, port }: ByteStreamInit): boolean {
     this.#handshake?.client.start();
-    if (!this.#isOver) this.#tcp = plain.open({ host, port, link: null, first: this.#takeOutput() }, this);
+    if (!this.#isOver) this.#tcp = plain.open({ host, port, link: null, first: this.#takeOutput(), keepsDefaultSource: true }, this);
     return !this.#isOver;
   }
 

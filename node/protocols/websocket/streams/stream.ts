@@ -13,6 +13,8 @@ export interface ByteStreamInit {
   readonly first: Buffer;
   /** The protocols that a TLS handshake offers. The default is HTTP/1.1. */
   readonly alpn?: readonly string[];
+  /** Uses other source addresses only when the default one has no free port, because a firewall may admit only that one. */
+  readonly keepsDefaultSource?: boolean;
 }
 
 /** No callback is called synchronously from open(), or after destroy(). */
