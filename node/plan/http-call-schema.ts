@@ -164,6 +164,15 @@ export const TLS_GROUPS = [
   ...(['P-521', 'X448', 'SecP256r1MLKEM768', 'SecP384r1MLKEM1024', 'ffdhe2048', 'ffdhe3072', 'ffdhe4096'] as const),
 ] as const;
 
+/** OpenSSL cannot send a longer name in SNI. */
+const SERVER_NAME_BYTES_MAX = 255;
+export const serverNameSchema = z
+  .string()
+  .min(1)
+  .refine((name) => new TextEncoder().encode(name).length <= SERVER_NAME_BYTES_MAX, {
+    message: `must be a host name of at most ${SERVER_NAME_BYTES_MAX} bytes`,
+  });
+
 /** Connection options, shared by all endpoint types that connect to a target. */
 export const linkFields = {
   insecureTls: z.boolean().optional().describe('Skips certificate verification.'),
@@ -200,7 +209,7 @@ export const linkFields = {
           "With `false`, every connection makes a full handshake. By default, a user's new HTTP connection resumes its previous " +
             'TLS session. Shared, WebSocket and SIP connections never resume.',
         ),
-      serverName: z.string().min(1).optional().describe('Name to send in SNI and to verify, instead of the host in the URL.'),
+      serverName: serverNameSchema.optional().describe('Name to send in SNI and to verify, instead of the host in the URL.'),
     })
     .refine((tls) => 'cert' in tls === 'key' in tls, { message: 'cert and key must be given together' })
     .refine((tls) => !('pfx' in tls && 'cert' in tls), { message: 'give the client certificate either as pfx or as cert and key' })

@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
-import { hookCallSchema, linkFields } from '../../plan/http-call-schema.ts';
+import { hookCallSchema, linkFields, serverNameSchema } from '../../plan/http-call-schema.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
 import { picturesSchema } from '../../protocols/media/pictures/options.ts';
 import { expectReportsSchema } from '../../protocols/media/stream-options.ts';
@@ -43,9 +43,7 @@ const iceServerSchema = z
       .describe('A `stun:`, `turn:` or `turns:` URL, such as `turn:HOST:3478?transport=tcp`.'),
     username: z.string().optional().describe('User name for TURN.'),
     credential: z.string().optional().describe('Password for TURN.'),
-    serverName: z
-      .string()
-      .min(1)
+    serverName: serverNameSchema
       .optional()
       .describe(
         'For `turns:`, the name to send in SNI and to verify, instead of the host in the URL. `tls.serverName` applies only to signaling.',

@@ -69,6 +69,7 @@ it.each([
   ['error', { tls: { groups: ['X25519', 'X25519'] } }, {}, 'lists a group twice'],
   ['error', { tls: { groups: ['X2551'] } }, {}, 'X25519'],
   ['error', { tls: { maxVersion: 'TLSv1.2', groups: ['X25519MLKEM768'] } }, {}, 'has only groups for TLSv1.3'],
+  ['error', { tls: { serverName: 'é'.repeat(128) } }, {}, 'at most 255 bytes'],
   ['error', { tls: { resumption: true }, connections: 'shared' }, {}, 'sessions of other users'],
   ['error', {}, { stream: { captures: { code: { status: true } } } }, 'only an HTTP response has a status'],
   ['warning', { http2: true }, {}, 'has no effect on http://'],
