@@ -46,7 +46,7 @@ async function compare(work: string, contenders: readonly Contender[], goals: Go
 const inHarness = (work: string, contendersOf: (harness: BenchHarness, seconds: number) => Contender[], goals: Goals) => (rounds: number) =>
   withBenchHarness((harness) => compare(work, contendersOf(harness, SECONDS), goals, rounds));
 
-function overHttps(title: string, work: HttpsWork, goal: number): Comparison {
+function overHttps(title: string, work: HttpsWork, goal: number | null): Comparison {
   const program = work.protocol === 'HTTP/2.0' ? 'h2load' : 'wrk';
   return {
     needs: ['nginx', 'k6', program],
@@ -58,6 +58,7 @@ export const COMPARISONS: Readonly<Record<string, Comparison>> = {
   https: overHttps('HTTP/1.1 requests over TLS per CPU-second', HTTPS_WORK.http1, 5),
   'https-h2': overHttps('HTTP/2 requests over TLS per CPU-second', HTTPS_WORK.http2, 3.5),
   'https-handshake': overHttps('Requests with a full TLS handshake per CPU-second', HTTPS_WORK.handshake, 1),
+  'https-x25519': overHttps('Full TLS handshakes with only an X25519 key share', HTTPS_WORK.classicalHandshake, null),
   'sip-calls': { needs: ['sipp'], measure: inHarness('Calls per CPU-second of the SIP stack', sipCalls.contendersOf, { SIPp: 1 }) },
   'media-calls': { needs: ['sipp', 'cc'], measure: inHarness('Calls with audio per core', mediaCalls.contendersOf, { SIPp: 1.5 }) },
   'srtp-cost': { needs: ['sipp', 'cc'], measure: inHarness('SRTP calls per core', srtpCost.contendersOf, { 'our plain RTP': 0.8 }) },

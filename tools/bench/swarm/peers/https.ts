@@ -1,5 +1,5 @@
 // The HTTPS comparisons of the `peers` benchmark, in requests per CPU-second of whole programs. quilt-swarm and k6 verify
-// the certificate and its host name, which wrk and h2load cannot. Each program makes its default offer.
+// the certificate and its host name, which wrk and h2load cannot.
 
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,12 +15,15 @@ export const WARM_UP_MS = { ours: 6_000, peers: 1_500 } as const;
 export interface HttpsWork {
   readonly protocol: 'HTTP/1.1' | 'HTTP/2.0';
   readonly keepAlive: boolean;
+  /** Replaces the groups that quilt-swarm offers by default. */
+  readonly groups?: readonly string[];
 }
 
 export const HTTPS_WORK = {
   http1: { protocol: 'HTTP/1.1', keepAlive: true },
   http2: { protocol: 'HTTP/2.0', keepAlive: true },
   handshake: { protocol: 'HTTP/1.1', keepAlive: false },
+  classicalHandshake: { protocol: 'HTTP/1.1', keepAlive: false, groups: ['X25519'] },
 } as const satisfies Record<string, HttpsWork>;
 
 export type HttpsLab = HttpLab & HttpsServer;
@@ -34,10 +37,10 @@ export const withHttpsLab = <T>(work: (lab: HttpsLab) => Promise<T>): Promise<T>
     }),
   );
 
-export const httpsLoadOf = ({ protocol, keepAlive }: HttpsWork): Load => ({
+export const httpsLoadOf = ({ protocol, keepAlive, groups }: HttpsWork): Load => ({
   users: CONNECTIONS,
   thinkS: 0,
-  behavior: { keepAlive, http2: protocol === 'HTTP/2.0', tls: { ca: './ca.pem', resumption: false } },
+  behavior: { keepAlive, http2: protocol === 'HTTP/2.0', tls: { ca: './ca.pem', resumption: false, groups } },
   k6Options: { noConnectionReuse: !keepAlive },
 });
 
