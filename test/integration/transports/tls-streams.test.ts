@@ -15,6 +15,7 @@ import { type LinuxCalls, linuxCalls } from '../../../node/protocols/media/udp/l
 import { RecordLayer } from '../../../node/protocols/tls/record-layer.ts';
 import { TlsClient } from '../../../node/protocols/tls/tls-client.ts';
 import { type CipherSuite, CONTENT_TYPE, cipherSuiteOf, TrafficKey } from '../../../node/protocols/tls/traffic-key.ts';
+import { LinuxDialer } from '../../../node/protocols/websocket/streams/dial-linux.ts';
 import { SourceAddresses } from '../../../node/protocols/websocket/streams/source-addresses.ts';
 import { LinuxStreams } from '../../../node/protocols/websocket/streams/stream-linux.ts';
 import { NodeStreams } from '../../../node/protocols/websocket/streams/stream-node.ts';
@@ -222,4 +223,11 @@ it.skipIf(systemCalls.isMissing)(systemCalls.title('keeps the default source add
   expect(new Set(Array.from({ length: 3000 }, () => sources.take(true)))).toEqual(new Set([0]));
   sources.markExhausted(0);
   expect(sources.take(true)).toBe(1);
+});
+
+it.skipIf(systemCalls.isMissing)(systemCalls.title('looks for other source addresses if the first dial finds no port'), async () => {
+  const noPort = Object.assign(new Error('connect EADDRNOTAVAIL'), { code: 'EADDRNOTAVAIL' });
+  const dial = vi.spyOn(LinuxDialer.prototype, 'dial').mockReturnValueOnce(noPort);
+  await open('fast', await listen(echoServer({}))).received('hello');
+  expect(dial.mock.calls[1]).toEqual(dial.mock.calls[0]);
 });

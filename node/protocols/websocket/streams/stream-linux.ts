@@ -151,10 +151,12 @@ export class LinuxStreams implements ByteStreamFactory {
     });
   }
 
-  #dial(stream: LinuxStream, address: string, port: number): void {
+  #dial(stream: LinuxStream, address: string, port: number, hasAllSources = false): void {
     const socket = this.#dialer.dial(address, port, stream.keepsDefaultSource);
     if (socket instanceof Error) {
-      if (stream.failover?.advance('refused')) this.#dial(stream, stream.failover.address, port);
+      const hasNoPort = (socket as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL';
+      if (hasNoPort && !hasAllSources) void this.#dialFromAllSources(stream, address, port);
+      else if (stream.failover?.advance('refused')) this.#dial(stream, stream.failover.address, port);
       else this.#failLater(stream, socket);
       return;
     }
@@ -174,6 +176,12 @@ export class LinuxStreams implements ByteStreamFactory {
     if (stream.failover !== null) this.#limitAttempt(stream, socket, stream.failover);
     if (this.#maySleep) this.#wakeIn(POLL_INTERVAL_MS_OPENING);
     else this.#wakeWhenReady();
+  }
+
+  /** Other processes may have used up the default address before this one has discovered the others. */
+  async #dialFromAllSources(stream: LinuxStream, address: string, port: number): Promise<void> {
+    await this.#dialer.findSources(address, port);
+    if (!stream.isOver) this.#dial(stream, address, port, true);
   }
 
   #limitAttempt(stream: LinuxStream, socket: DialedSocket, failover: Failover): void {
