@@ -98,12 +98,12 @@ function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags
   const levels = completeKeys.map((key) => levelAt(key, field));
   const levelMax = keys.reduce((highest, key) => Math.max(highest, levelAt(key, field)), 0);
   const current = liveLoad(aggregate, groups);
-  const reported = peakLevelOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? PEAK_OF_ALL_GROUPS);
+  const metric = field === 'owned' ? METRIC.planned : METRIC.active;
   return {
     kind: 'gauge',
     value: current[field],
     min: levels.reduce((lowest, level) => Math.min(lowest, level), levelMax),
-    max: Math.max(levelMax, reported),
+    max: peakLevelOf(aggregate.peaks, metric, tags.group ?? PEAK_OF_ALL_GROUPS, levelMax),
   };
 }
 

@@ -25,9 +25,10 @@ export interface Peaks {
   readonly pages: Map<string, Map<number, Float64Array>>;
   readonly told: Map<NodeId, Map<string, number>>;
   readonly highest: Map<string, number>;
+  readonly highestByNode: Map<string, Map<NodeId, number>>;
 }
 
-export const createPeaks = (): Peaks => ({ pages: new Map(), told: new Map(), highest: new Map() });
+export const createPeaks = (): Peaks => ({ pages: new Map(), told: new Map(), highest: new Map(), highestByNode: new Map() });
 
 const levelKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}`);
 /** The key strings are cached, because all nodes use the same ones and each keeps `reportsMax` of them. */
@@ -53,6 +54,8 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
   const previous = reported.get(reportKey) ?? 0;
   if (level <= previous) return;
   reported.set(reportKey, level);
+  const byNode = getOrCreate(peaks.highestByNode, key, () => new Map<NodeId, number>());
+  if (level > (byNode.get(node) ?? 0)) byNode.set(node, level);
   evictOldest(reported, PEAK_LIMITS.reportsMax);
   const pages = getOrCreate(peaks.pages, key, () => new Map<number, Float64Array>());
   const pageNumber = Math.floor(second / PAGE_SECONDS);
@@ -64,5 +67,14 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
   peaks.highest.set(key, Math.max(peaks.highest.get(key) ?? 0, sum));
 }
 
-/** Returns 0 if no window reported a level. */
-export const peakLevelOf = (peaks: Peaks, metric: string, group: string): number => peaks.highest.get(levelKey(metric, group)) ?? 0;
+/**
+ * `sampledMax` is the highest mean level of a second. It is too high where a clock correction makes a node's windows
+ * overlap, so the sum of the nodes' own peaks limits it.
+ */
+export function peakLevelOf(peaks: Peaks, metric: string, group: string, sampledMax: number): number {
+  const key = levelKey(metric, group);
+  const byNode = peaks.highestByNode.get(key);
+  if (byNode === undefined) return sampledMax;
+  const possibleMax = byNode.values().reduce((total, level) => total + level, 0);
+  return Math.max(peaks.highest.get(key) ?? 0, Math.min(sampledMax, possibleMax));
+}

@@ -127,6 +127,19 @@ it('computes the peak of concurrent endpoints, and ignores seconds without load'
   expect(results.map(({ observed }) => observed)).toEqual([100, 100, 10, 10, 0, 0]);
 });
 
+it('does not count endpoints twice where windows overlap', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const level = 100_000;
+  const series: Series[] = [{ metric: 'ep_active', tags: {}, data: { kind: 'gauge', last: level, min: level, max: level } }];
+  for (const [index, startMs] of [1500, 2500, 3499].entries())
+    addWindowToAggregate(aggregate, 'a', {
+      ...makeWindow({ number: index + 1, startMs, load: [{ owned: level, active: level }] }),
+      series,
+    });
+  const [peak] = evaluateThresholds(aggregate, [threshold('ep_active', 'max>0')], { elapsedMs: 5000, metrics: METRICS });
+  expect(peak?.observed).toBe(level);
+});
+
 describe('abortOnFail', () => {
   const failing = threshold('http_req_duration', 'max<1000', { abortOnFail: true, delayAbortEvalMs: 5000 });
   it('waits for its delay, then names the threshold', () => {
