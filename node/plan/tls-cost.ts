@@ -6,8 +6,11 @@ export const TLS_CPU_MS = {
   /** A whole request on an open connection. */
   http1Request: 0.02,
   http2Request: 0.021,
-  /** Opening and closing a connection, with a full handshake. A resumed one still has the key exchange. */
-  connection: 0.85,
+  /**
+   * Opening and closing a connection, with a full handshake. A resumed one still has the key exchange. The value lies
+   * between the cost in a saturated worker and the higher one of single arrivals.
+   */
+  connection: 0.95,
 } as const;
 
 /** Resident memory of a listener on the lightweight WebSocket client. With TLS 1.2 or a client certificate, it keeps OpenSSL's state. */
