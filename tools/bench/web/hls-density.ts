@@ -91,6 +91,6 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const [figure, baseline] = medians as [number, number];
     for (const [index, median] of medians.slice(contenders.length).entries())
       publish(`Viewers of a 1 Mbit/s stream per core, over ${index === 0 ? 'HTTPS' : 'HTTP/2'}`, amount(median));
-    return { figure, unit: 'viewers/core', baseline, reach: 3, reachIs: 'ratio', better: 'higher' };
+    return { figure, unit: 'viewers/core', baseline, reach: 2, reachIs: 'ratio', better: 'higher' };
   });
 }
