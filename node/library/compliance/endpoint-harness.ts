@@ -8,6 +8,7 @@ import { createRng } from '../../base/rng.ts';
 import { createAdmission } from '../../runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
 import { DeliveryAccount, type OpenExpectation } from '../../stats/delivery-account.ts';
+import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../stats/stats.ts';
 import type { ErrorCount, MetricKind, Recorder, Tags } from '../../stats/stats-types.ts';
 
@@ -43,7 +44,9 @@ function createCheckingRecorder(
   recorded: Map<string, number[]>,
   violations: string[],
 ): Recorder {
-  const declared = new Map([...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
+  // The shared TLS code records this built-in metric through the recorder of any type.
+  const shared = BUILTIN_METRICS.filter(({ name }) => name === METRIC.handshakes);
+  const declared = new Map([...shared, ...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
   const checkDeclared = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
     const metric = declared.get(name);
     if (metric === undefined) violations.push(`${name} is not declared`);
