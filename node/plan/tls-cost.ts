@@ -4,7 +4,7 @@
 /** CPU time in milliseconds. */
 export const TLS_CPU_MS = {
   /** A whole request on an open connection. */
-  http1Request: 0.02,
+  http1Request: 0.019,
   http2Request: 0.021,
   /**
    * Opening and closing a connection, with a full handshake. A resumed one still has the key exchange. The value lies
