@@ -71,7 +71,7 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
  * `sampledMax` is the highest mean level of a second. It is too high where a clock correction makes a node's windows
  * overlap, so the sum of the nodes' own peaks limits it.
  */
-export function peakLevelOf(peaks: Peaks, metric: string, group: string, sampledMax: number): number {
+export function peakLevelOf(peaks: Peaks, metric: string, group: string, sampledMax = 0): number {
   const key = levelKey(metric, group);
   const byNode = peaks.highestByNode.get(key);
   if (byNode === undefined) return sampledMax;
