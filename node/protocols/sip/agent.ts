@@ -131,8 +131,7 @@ export class Agent implements SipAgent, StackAgent {
     for (const call of [...calls]) call.drop();
     for (const registration of this.#registrations) registration.drop();
     this.#registrations.clear();
-    this.#identity.history?.close();
-    this.#identity.history = undefined;
+    this.#identity.close();
     const { agents, agentsByPort, paths } = this.#core;
     if (agents.get(init.contactUser) === this) agents.delete(init.contactUser);
     if (init.localSocket !== 'own') return;

@@ -49,7 +49,7 @@ export class AgentIdentity implements ClientTransactionOwner {
   delaysOffers = false;
   readonly core: SipCore;
   readonly port: SipPort;
-  readonly init: SipAgentInit;
+  init: SipAgentInit;
   readonly contactUri: string;
   /** The address for From and To headers, without a tag. */
   readonly fromAddress: string;
@@ -111,6 +111,13 @@ export class AgentIdentity implements ClientTransactionOwner {
       { name: 'supported', value: extensions },
       { name: 'server', value: init.userAgentName },
     ];
+  }
+
+  /** Lets go of the session and its callbacks, because transactions keep the identity in memory for another 32 s. */
+  close(): void {
+    this.history?.close();
+    this.history = undefined;
+    this.init = { ...this.init, session: undefined, onInvite: undefined, onMessage: undefined };
   }
 
   /** A call that overlaps another, as in a transfer, continues its history. */

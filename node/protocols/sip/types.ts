@@ -124,7 +124,7 @@ export type CreateSipStack = (init: SipStackInit) => Promise<SipStack>;
 
 export interface SipAgentInit {
   /** The session that may ask for the agent's recent messages. */
-  readonly session?: SessionHistory;
+  readonly session?: SessionHistory | undefined;
   /** Address of record, a URI: sip:alice@example.test. */
   readonly aor: string;
   /** User part of the Contact, which routes requests to this agent on a shared socket. Must be unique in the stack. */
@@ -144,9 +144,9 @@ export interface SipAgentInit {
   /** Use of RFC 3262 as the caller: 'supported' offers it, 'required' requires it, and 'off' (the default) omits it. */
   readonly reliableProvisionals?: 'off' | 'supported' | 'required';
   /** If absent, calls are rejected with 480. */
-  readonly onInvite?: (call: SipIncomingCall) => void;
+  readonly onInvite?: ((call: SipIncomingCall) => void) | undefined;
   /** Receives an out-of-dialog MESSAGE, which already has its 200 response. */
-  readonly onMessage?: (text: string, request: SipRequest) => void;
+  readonly onMessage?: ((text: string, request: SipRequest) => void) | undefined;
 }
 
 export interface SessionTimerOptions {

@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import type { SipIncomingCall } from '../../../../node/protocols/sip/types.ts';
+import { isRetained } from '../../../support/garbage.ts';
 import { recordedSession, transcriptOf } from '../../../support/results/recorded-session.ts';
 import { agentInit, createSipHarness } from '../../../support/sip/sipstack-harness.ts';
 import { SDP } from '../../../support/sip/sipstack-wire.ts';
@@ -65,4 +66,22 @@ it('keeps the start and the end of a long call', async () => {
   call.hangUp();
   const transcript = transcriptOf(caller.example());
   expect([transcript[0], transcript.at(-1), transcript.length, caller.example().omittedEvents]).toEqual(['> INVITE', '> BYE', 28, 76]);
+});
+
+it('frees the session of a closed agent whose transactions still linger', async () => {
+  const { host, clock } = createSipHarness();
+  const { stack } = await host('10.0.0.1');
+  await (await host('10.0.0.2')).stack.createAgent(agentInit('bob', '10.0.0.2', { onInvite: (call) => call.answer(SDP) }));
+  const callAndLeave = async () => {
+    const session = recordedSession();
+    const agent = await stack.createAgent(agentInit('ann', '10.0.0.1', { session, onInvite: () => void session.example() }));
+    const call = agent.invite({ target: 'sip:bob@10.0.0.2', sdp: SDP, onEvent() {} });
+    clock.runTo(clock.nowMs() + 100);
+    call.hangUp();
+    clock.runTo(clock.nowMs() + 2000);
+    agent.close();
+    return new WeakRef(session);
+  };
+  expect(await isRetained(await callAndLeave())).toBe(false);
+  expect(stack.gauges().transactions).toBeGreaterThan(0);
 });
