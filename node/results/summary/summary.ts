@@ -415,10 +415,11 @@ const nodesOf = (aggregate: Aggregate, facts: SummaryFacts): readonly NodeFacts[
     : withErrorTroubles(facts.nodes, withoutMeetingErrors(aggregate, commonFactorsOf(aggregate, facts.nodes)));
 
 /** A partial summary has no `node-trouble` note. */
-const commonFactorNotes = ({ commonFactors = [] }: Summary['errors'], aggregate: Aggregate, facts: SummaryFacts): string[] =>
-  commonFactors
-    .filter((factor) => facts.isPartial === true || !isNodeTrouble(factor, withoutMeetingErrors(aggregate, commonFactors), facts.nodes))
-    .map(commonFactorText);
+function commonFactorNotes({ commonFactors = [] }: Summary['errors'], aggregate: Aggregate, facts: SummaryFacts): string[] {
+  if (facts.isPartial === true) return commonFactors.map(commonFactorText);
+  const nodeErrors = withoutMeetingErrors(aggregate, commonFactors);
+  return commonFactors.filter((factor) => !isNodeTrouble(factor, nodeErrors, facts.nodes)).map(commonFactorText);
+}
 
 /** A stored run keeps the rules of its revision. */
 function verdictOf(aggregate: Aggregate, facts: SummaryFacts, found: VerdictFacts): Summary['verdict'] {
