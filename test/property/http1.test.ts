@@ -6,7 +6,7 @@ import { request, type Server } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/protocols/http/codec/http1.ts';
+import { fieldsOf, HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/protocols/http/codec/http1.ts';
 
 interface ParsedResponse {
   readonly status: number;
@@ -23,7 +23,7 @@ function parseChunks(
 ): { parsedResponses: ParsedResponse[]; problem: string | null } {
   const parsedResponses: ParsedResponse[] = [];
   const parser = new ResponseParser({
-    onHead: (status, fields) => void parsedResponses.push({ status, fields: fields.all(), body: '', isKept: null }),
+    onHead: (status, fields) => void parsedResponses.push({ status, fields: fieldsOf(fields.text), body: '', isKept: null }),
     onData: (data) => {
       (parsedResponses.at(-1) as ParsedResponse).body += data.toString('latin1');
     },

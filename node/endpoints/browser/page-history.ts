@@ -3,7 +3,7 @@
 
 import type { Response } from 'playwright-core';
 import type { ExampleWriter, HistorySource } from '../../base/trace/session-history.ts';
-import { identifyExchange } from '../../protocols/http/request-history.ts';
+import { identifyExchange } from '../../protocols/http/history/request-record.ts';
 import { sessionAddressOf } from '../../protocols/http/transport/connection-route.ts';
 
 const RESPONSES_MAX = 20;

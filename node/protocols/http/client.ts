@@ -8,8 +8,8 @@ import { assert } from '../../base/assert.ts';
 import type { SessionHistory } from '../../base/trace/session-history.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
+import { RequestHistory } from './history/request-history.ts';
 import { redirectedRequest } from './redirect.ts';
-import { RequestHistory } from './request-history.ts';
 import { traceRequest, traceResponse } from './trace.ts';
 import { continueTrace, startTrace, traceparentIn, withTraceparent } from './trace-context.ts';
 import { type CertificateOwner, type ConnectionSettings, settingsFor } from './transport/connection-settings.ts';
@@ -117,7 +117,7 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
     transport.sweeper.remove(exchange);
-    if (this.history !== null) exchange.requestNumber = this.history.add(exchange, options.isBodySecret);
+    this.history?.add(exchange, options.isBodySecret);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);

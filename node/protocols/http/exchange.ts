@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
+import { fieldsOf } from './codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import { IN_FLIGHT_MS } from './recent-max-latency.ts';
 import { redirectedRequest } from './redirect.ts';
@@ -65,6 +66,11 @@ export interface AbortableTransfer {
   abort(error: Error): void;
 }
 
+/** The text of an HTTP/1 head, which is only one object for the garbage collector, or a function that returns the headers. */
+export type ResponseHead = string | (() => IncomingHttpHeaders);
+
+export const headersOfHead = (head: ResponseHead): IncomingHttpHeaders => (typeof head === 'string' ? fieldsOf(head) : head());
+
 /** Enough to tell a file format by its first bytes. */
 const SIGNATURE_BYTES = 16;
 const NO_TEXT: BodyText = { text: '', problem: null };
@@ -84,6 +90,7 @@ export class HttpExchange implements HttpResponse {
   /** The same, unless the user set it. The connection adds it, so that the cached encoding of the other headers stays valid. */
   generatedTraceparent: string | undefined;
   status = 0;
+  head: ResponseHead = noFields;
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
@@ -114,7 +121,6 @@ export class HttpExchange implements HttpResponse {
   /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
   #isDispatching = false;
   #transfer: AbortableTransfer | null = null;
-  #fields: () => IncomingHttpHeaders = noFields;
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
   #text: BodyText | null = null;
@@ -190,16 +196,17 @@ export class HttpExchange implements HttpResponse {
     this.#body = body;
     this.#expect = expect;
     this.#transfer = null;
-    this.#fields = noFields;
+    this.head = noFields;
   }
 
   /** Response headers, parsed on first use. */
   get headers(): IncomingHttpHeaders {
-    return this.#fields();
+    return headersOfHead(this.head);
   }
 
   get lazyHeaders(): () => IncomingHttpHeaders {
-    return this.#fields;
+    const { head } = this;
+    return () => headersOfHead(head);
   }
 
   text(): string {
@@ -298,10 +305,10 @@ export class HttpExchange implements HttpResponse {
     this.route = route;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
-  begin(status: number, fields: () => IncomingHttpHeaders, atMs = this.#clock.nowMs()): void {
+  begin(status: number, head: ResponseHead, atMs = this.#clock.nowMs()): void {
     if (this.isAbandoned) return;
     this.status = status;
-    this.#fields = fields;
+    this.head = head;
     this.firstByteMs = atMs;
     const isExpected = this.#expect === undefined ? status < 400 : isStatusIn(status, this.#expect);
     if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';

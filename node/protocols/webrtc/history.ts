@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import { BoundedLog } from '../../base/trace/bounded-log.ts';
 import type { ExampleWriter, HistorySource, IdentifierKind, SessionAddress } from '../../base/trace/session-history.ts';
 import type { TraceDirection, TraceEvent } from '../../base/trace/trace.ts';
-import { identifyExchange } from '../http/request-history.ts';
+import { identifyExchange } from '../http/history/request-record.ts';
 
 const FIRST_EVENTS = 36;
 const LAST_EVENTS = 12;

@@ -3,7 +3,7 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { networkDetail } from '../../base/network-cause.ts';
-import { requestHead, type UpgradeResponse } from '../http/codec/http1.ts';
+import { fieldsOf, requestHead, type UpgradeResponse } from '../http/codec/http1.ts';
 import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import type { ConnectFailure, RejectedHandshake, WebSocketConnectionInit } from './connection.ts';
 
@@ -56,7 +56,7 @@ export function parseRejectedHandshake(
   { status, fields, length }: UpgradeResponse,
   bytes: Buffer,
 ): RejectedHandshake & { readonly isBodyDue: boolean } {
-  const headers = Object.fromEntries(Object.entries(fields.all()).filter(([, value]) => typeof value === 'string'));
+  const headers = Object.fromEntries(Object.entries(fieldsOf(fields.text)).filter(([, value]) => typeof value === 'string'));
   const rest = bytes.subarray(length);
   if (headers['transfer-encoding'] === undefined)
     return { status, headers, body: rest, isBodyDue: rest.length === 0 && Number(headers['content-length']) > 0 };
@@ -73,7 +73,7 @@ export function validateUpgradeResponse(
   subprotocols: readonly string[],
 ): ConnectFailure | null {
   if (typeof response === 'string') return malformedResponse(host, response);
-  const fields = response.fields.all();
+  const fields = fieldsOf(response.fields.text);
   const field = (name: string): string | undefined => (typeof fields[name] === 'string' ? fields[name] : undefined);
   if (field('upgrade')?.toLowerCase() !== 'websocket') return malformedResponse(host, 'Invalid Upgrade header');
   if (!/\bupgrade\b/i.test(String(fields.connection))) return malformedResponse(host, 'Invalid Connection header');

@@ -6,7 +6,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { ExampleWriter, HistorySource, SessionHistory } from '../../base/trace/session-history.ts';
 import type { TraceDirection, TraceProtocol } from '../../base/trace/trace.ts';
 import type { HttpExchange } from '../http/exchange.ts';
-import { copyBodyStart, identifyExchange, REQUEST_ID_HEADERS, RequestRecord } from '../http/request-history.ts';
+import { identifyExchange, REQUEST_ID_HEADERS, RequestRecord } from '../http/history/request-record.ts';
+import { copyBodyStart, rowOf } from '../http/history/request-table.ts';
 import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
 import { TRACEPARENT, traceparentIn } from '../http/trace-context.ts';
 import { sessionAddressOf } from '../http/transport/connection-route.ts';
@@ -65,29 +66,48 @@ class HandshakeRecord {
   }
 }
 
+/** What most connections do not have. */
+class SocketDetails {
+  traceparent: string | undefined;
+  sessionId: string | undefined;
+  /** The `socket.id` of Socket.IO, which applications log. Proxies log the session ID. */
+  socketId: string | undefined;
+  /** Absent unless the scenario asks for bodies. */
+  bodies: Uint8Array[] | undefined;
+}
+
+const START_MS_AT = 0;
+const OPEN_MS_AT = 1;
+const MESSAGES_AT = 2;
+
 export class SocketHistory implements HistorySource, ConnectionObserver {
   connection: ConnectionState | null = null;
   readonly #url: string;
-  readonly #startMs: number;
-  #openMs = Number.NaN;
   /** The handshakes and the requests of HTTP transports that have not succeeded. */
   #exchanges: (HandshakeRecord | RequestRecord)[] | null = null;
-  #traceparent: string | undefined;
   #requestId: string | undefined;
-  #sessionId: string | undefined;
-  /** The `socket.id` of Socket.IO, which applications log. Proxies log the session ID. */
-  #socketId: string | undefined;
-  /** A ring with two numbers for each message: its time, and its size, which for a sent message is stored as -1 - size. */
-  readonly #messages: number[];
-  /** Null unless the scenario asks for bodies. */
-  readonly #bodies: Uint8Array[] | null;
+  #details: SocketDetails | undefined;
+  /**
+   * The times of the start and the opening, which would take three times the memory as fields. A ring follows, with two
+   * numbers for each message: its time, and its size, which for a sent message is stored as -1 - size.
+   */
+  readonly #numbers: number[];
   #count = 0;
 
   private constructor(url: string, startMs: number, messagesMax: number, keepsBodies: boolean) {
     this.#url = url;
-    this.#startMs = startMs;
-    this.#messages = new Array<number>(2 * messagesMax).fill(Number.NaN);
-    this.#bodies = keepsBodies ? [] : null;
+    this.#numbers = new Array<number>(MESSAGES_AT + 2 * messagesMax).fill(Number.NaN);
+    this.#numbers[START_MS_AT] = startMs;
+    if (keepsBodies) this.#ownDetails().bodies = [];
+  }
+
+  #ownDetails(): SocketDetails {
+    this.#details ??= new SocketDetails();
+    return this.#details;
+  }
+
+  #slotCount(): number {
+    return (this.#numbers.length - MESSAGES_AT) / 2;
   }
 
   /** Returns undefined if the session keeps no history. */
@@ -104,44 +124,46 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
 
   onRejected({ status, headers, body }: RejectedHandshake, atMs: number): void {
     const handshake = this.#exchanges?.findLast((exchange) => exchange instanceof HandshakeRecord);
-    if (handshake !== undefined) handshake.rejection = { status, headers, atMs, body: this.#bodies ? copyBodyStart(body) : undefined };
+    if (handshake !== undefined)
+      handshake.rejection = { status, headers, atMs, body: this.#details?.bodies ? copyBodyStart(body) : undefined };
   }
 
   onUpgraded({ headers: sent }: WebSocketConnectionInit, received: IncomingHttpHeaders): void {
     this.#exchanges = null;
-    this.#traceparent = traceparentIn(sent);
+    const traceparent = traceparentIn(sent);
+    if (traceparent !== undefined) this.#ownDetails().traceparent = traceparent;
     const name = REQUEST_ID_HEADERS.find((known) => sent.includes(known) || known in received);
     this.#requestId = name && detached(String(received[name] ?? sent[sent.indexOf(name) + 1]));
   }
 
   onRequestFailed(exchange: HttpExchange): void {
     // The secrets of a transport's messages cannot be masked inside its framing.
-    this.#addExchange(new RequestRecord().copy(exchange, this.#bodies !== null && exchange.request.body === undefined));
+    this.#addExchange(new RequestRecord(rowOf(exchange, this.#details?.bodies !== undefined && exchange.request.body === undefined)));
   }
 
   onSessionId(sessionId: string): void {
-    this.#sessionId = sessionId;
+    this.#ownDetails().sessionId = sessionId;
   }
 
   /** Forgets the transports that failed, because a later error is not about them. */
   onOpen(atMs: number): void {
-    this.#openMs = atMs;
+    this.#numbers[OPEN_MS_AT] = atMs;
     this.#exchanges = null;
   }
 
   addMessage(direction: TraceDirection, data: string | Buffer, atMs: number): void {
-    const slot = this.#count++ % (this.#messages.length / 2);
-    this.#messages[2 * slot] = atMs;
-    this.#messages[2 * slot + 1] = direction === 'sent' ? -1 - Buffer.byteLength(data) : data.length;
-    if (this.#bodies !== null) this.#bodies[slot] = copyBodyStart(data);
+    const slot = this.#count++ % this.#slotCount();
+    this.#numbers[MESSAGES_AT + 2 * slot] = atMs;
+    this.#numbers[MESSAGES_AT + 2 * slot + 1] = direction === 'sent' ? -1 - Buffer.byteLength(data) : data.length;
+    if (this.#details?.bodies !== undefined) this.#details.bodies[slot] = copyBodyStart(data);
     if (this.#count <= GREETING_MESSAGES_MAX && direction === 'received') this.#readGreeting(data);
   }
 
   #readGreeting(data: string | Buffer): void {
     const { type, id } = GREETING.exec(data.toString('utf8', 0, GREETING_BYTES_MAX))?.groups ?? {};
     if (id === undefined) return;
-    if (type === '0') this.#sessionId ??= detached(id);
-    else this.#socketId = detached(id);
+    if (type === '0') this.#ownDetails().sessionId ??= detached(id);
+    else this.#ownDetails().socketId = detached(id);
   }
 
   /** Lets go of a connection that has ended, because the session keeps this history across reconnections. */
@@ -160,11 +182,12 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     const { transport, protocol = 'websocket' } = this.connection;
     this.#identify(writer, this.connection);
     for (const exchange of this.#exchanges ?? []) exchange.writeEvents(writer);
-    if (Number.isNaN(this.#openMs)) return;
+    const [startMs, openMs] = this.#numbers as [number, number];
+    if (Number.isNaN(openMs)) return;
     const summary = transport === undefined ? statusLine('1.1', 101) : `open (now over ${transport})`;
-    const timingsMs = { total: Math.max(0, this.#openMs - this.#startMs) };
-    writer.traceAt(this.#startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${this.#url}` });
-    writer.traceAt(this.#openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: this.#url, timingsMs });
+    const timingsMs = { total: Math.max(0, openMs - startMs) };
+    writer.traceAt(startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${this.#url}` });
+    writer.traceAt(openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: this.#url, timingsMs });
     this.#writeMessages(writer, protocol);
   }
 
@@ -172,22 +195,22 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     const subject = this.#exchanges?.at(-1);
     if (subject === undefined) {
       // Over HTTP, the request that is waiting for messages stands for the connection.
-      const traceparent = pending.traceparent ?? this.#traceparent ?? '';
+      const traceparent = pending.traceparent ?? this.#details?.traceparent ?? '';
       identifyExchange(writer, requestHeaders([TRACEPARENT, traceparent, REQUEST_ID_HEADERS[0], this.#requestId ?? '']));
       writer.address(sessionAddressOf(this.#url, server));
     } else subject.identify(writer);
-    for (const id of [this.#socketId, this.#sessionId]) if (id !== undefined) writer.identify('sessionId', id);
+    for (const id of [this.#details?.socketId, this.#details?.sessionId]) if (id !== undefined) writer.identify('sessionId', id);
   }
 
   #writeMessages(writer: ExampleWriter, protocol: TraceProtocol): void {
-    const slots = this.#messages.length / 2;
+    const slots = this.#slotCount();
     const first = Math.max(0, this.#count - slots);
     writer.omit(first);
     for (let index = first; index < this.#count; index++) {
       const slot = index % slots;
-      const [atMs = 0, size = 0] = this.#messages.slice(2 * slot);
+      const [atMs = 0, size = 0] = this.#numbers.slice(MESSAGES_AT + 2 * slot);
       const [direction, bodyBytes] = size < 0 ? (['sent', -1 - size] as const) : (['received', size] as const);
-      writer.traceAt(atMs)({ kind: 'message', protocol, direction, summary: 'message', body: this.#bodies?.[slot], bodyBytes });
+      writer.traceAt(atMs)({ kind: 'message', protocol, direction, summary: 'message', body: this.#details?.bodies?.[slot], bodyBytes });
     }
   }
 }

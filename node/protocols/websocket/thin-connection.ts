@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../../base/clock.ts';
 import type { AttemptLabel } from '../../stats/attempt-rows.ts';
-import { parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
+import { fieldsOf, parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
 import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
 import {
   CLOSE,
@@ -163,7 +163,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     if (failure !== null || typeof handshakeResponse === 'string') return this.#failConnect(failure ?? CLOSED_EARLY);
     this.#opening = null;
     this.#cancelTimer();
-    const headers = handshakeResponse.fields.all();
+    const headers = fieldsOf(handshakeResponse.fields.text);
     opening.init.history?.onUpgraded(opening.init, headers);
     this.#listener.onOpen(this.#atMs, headers);
     if (received.length > handshakeResponse.length && !this.#isOver) this.#read(received.subarray(handshakeResponse.length));

@@ -281,7 +281,9 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
 
   #addHistory(source: HistorySource): void {
     if (source === this.#latestSource) return;
-    if (this.#latestSource !== null) {
+    // Two sources often alternate, such as a socket and an HTTP client.
+    if (this.#earlierSources?.[0] === source) this.#earlierSources[0] = this.#latestSource as HistorySource;
+    else if (this.#latestSource !== null) {
       this.#earlierSources = this.historySources.filter((known) => known !== source);
       // The oldest source stays, because it is the login or the phone.
       if (this.#earlierSources.length > EARLIER_SOURCES_MAX) this.#earlierSources.splice(-2, 1);
@@ -511,7 +513,7 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
     timers.cancel(this.#leaveTimer);
     group.sessions.attend(this.planned.meetingIndex, -1);
     group.sampler?.onEnd(this);
-    // Lingering SIP transactions keep the session in memory.
+    // A waiting example keeps the session in memory.
     this.#latestSource = this.#earlierSources = null;
     this.mediaHistory = undefined;
     group.load.active--;

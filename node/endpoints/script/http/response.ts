@@ -4,7 +4,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ErrorFields } from '../../../base/error-fields.ts';
 import { bodySuffix, secretsSent } from '../../../protocols/http/excerpt.ts';
-import { RequestHistory } from '../../../protocols/http/request-history.ts';
+import { RequestHistory } from '../../../protocols/http/history/request-history.ts';
 import { bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
 import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
 import { INTENDED_REQUESTS } from '../../../stats/metrics/intended-requests.ts';

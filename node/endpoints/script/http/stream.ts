@@ -3,7 +3,7 @@
 
 import type { StreamEvent as ParsedEvent } from '../../../protocols/http/codec/event-stream.ts';
 import type { HttpExchange } from '../../../protocols/http/exchange.ts';
-import { RequestHistory } from '../../../protocols/http/request-history.ts';
+import { RequestHistory } from '../../../protocols/http/history/request-history.ts';
 import type { StreamReader } from '../../../protocols/http/stream/reader.ts';
 import type { HttpResponse } from '../../../protocols/http/types.ts';
 import type { StreamEvent, StreamedResponse } from '../public.ts';

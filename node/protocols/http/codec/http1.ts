@@ -12,11 +12,8 @@ export interface ResponseSink {
 }
 
 export interface ResponseFields {
-  /**
-   * Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list.
-   * Responses with the same head may share the result.
-   */
-  readonly all: () => Readonly<Record<string, string | string[]>>;
+  /** The whole head, for `fieldsOf`. */
+  readonly text: string;
   /** How long the server keeps an idle connection, from Keep-Alive. Infinity if unspecified. */
   readonly idleMsMax: number;
   /** Content-Encoding in lower case. */
@@ -32,7 +29,6 @@ type Framing =
   | { readonly kind: 'until-close' };
 
 interface Head {
-  readonly text: string;
   readonly status: number;
   readonly framing: Framing;
   /** Whether the connection can be reused, unless the body is delimited by its closing. */
@@ -73,7 +69,7 @@ const recentHeads = new Array<Head | undefined>(64).fill(undefined);
 function headOf(text: string): Head | string {
   const slot = text.length % recentHeads.length;
   const recent = recentHeads[slot];
-  if (recent !== undefined && recent.text === text) return recent;
+  if (recent !== undefined && recent.fields.text === text) return recent;
   const head = parseHead(text);
   if (typeof head !== 'string') recentHeads[slot] = head;
   return head;
@@ -90,12 +86,12 @@ function parseHead(head: string): Head | string {
   const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
   const fields = {
-    all: () => fieldsOf(head),
+    text: head,
     idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000,
     contentCoding: CONTENT_ENCODING.exec(head)?.[1]?.trim().toLowerCase(),
     hasLength: framing.kind === 'length',
   };
-  return { text: head, status, framing, isReusable, fields };
+  return { status, framing, isReusable, fields };
 }
 
 /**
@@ -114,7 +110,11 @@ function framingOf(head: string): Framing | string {
 /** The fields of recent heads, by their length. Keeping them with each response would cost memory during think times. */
 const recentFields = recentHeads.map(() => ({ head: '', fields: parseFields('') }));
 
-function fieldsOf(head: string): Record<string, string | string[]> {
+/**
+ * Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list.
+ * Responses with the same head may share the result.
+ */
+export function fieldsOf(head: string): Readonly<Record<string, string | string[]>> {
   const recent = recentFields[head.length % recentFields.length] as (typeof recentFields)[number];
   if (recent.head !== head) Object.assign(recent, { head, fields: parseFields(head) });
   return recent.fields;

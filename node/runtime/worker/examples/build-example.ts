@@ -6,7 +6,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { extendRedactor, type Redactor } from '../../../base/redactor.ts';
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import type { TraceEvent, TraceMessage } from '../../../base/trace/trace.ts';
-import { REQUEST_ID_HEADERS } from '../../../protocols/http/request-history.ts';
+import { REQUEST_ID_HEADERS } from '../../../protocols/http/history/request-record.ts';
 import { TRACEPARENT } from '../../../protocols/http/trace-context.ts';
 import { linksOf } from '../../../stats/examples/example-links.ts';
 import { EXAMPLE_BYTES_MAX, jsonBytes } from '../../../stats/examples/example-set.ts';

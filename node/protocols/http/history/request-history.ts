@@ -1,0 +1,89 @@
+// Remembers the latest HTTP requests of a session, in case it becomes an example. All clients of the session share one
+// ring of rows, which are overwritten in place, so an ordinary request allocates nothing for it.
+
+import type { ExampleWriter, HistorySource, SessionHistory } from '../../../base/trace/session-history.ts';
+import type { HttpExchange } from '../exchange.ts';
+import type { HttpTransport } from '../transport/transport.ts';
+import { identifyExchange, RequestRecord } from './request-record.ts';
+import { type RequestRow, RequestTable, rowOf } from './request-table.ts';
+
+/** Each row takes 136 bytes in every session, and keeps its headers alive. */
+const REQUESTS_MAX = 8;
+
+const histories = new WeakMap<SessionHistory, RequestHistory>();
+
+/** It is its own table, because each further object would be a cache miss in every request. */
+export class RequestHistory extends RequestTable implements HistorySource {
+  readonly keepsBodies: boolean;
+  readonly #session: SessionHistory;
+  #count = 0;
+  #latestSlot = REQUESTS_MAX - 1;
+  #latestPath = '';
+  #isLatestRepetition = false;
+  /** The number of the request that an example would be about, or the row of a stream. */
+  #subject: number | RequestRow = -1;
+  /** They already list the requests in flight, so the start of a request costs nothing here. */
+  #transports: readonly HttpTransport[] = [];
+
+  private constructor(session: SessionHistory) {
+    super(REQUESTS_MAX);
+    this.#session = session;
+    this.keepsBodies = session.keepsBodies === true;
+    session.addHistory?.(this);
+  }
+
+  /** Returns null if the session keeps no history. */
+  static of(session: SessionHistory | undefined): RequestHistory | null {
+    if (session?.addHistory === undefined) return null;
+    const history = histories.get(session) ?? new RequestHistory(session);
+    histories.set(session, history);
+    return history;
+  }
+
+  addTransport(transport: HttpTransport): void {
+    if (!this.#transports.includes(transport)) this.#transports = this.#transports.concat(transport);
+  }
+
+  /** Returns a function that makes an open stream the subject of what the session reports next. */
+  selectorOf(stream: HttpExchange): () => void {
+    const row: RequestRow = { ...rowOf(stream, false), ended: 'answered' };
+    return () => this.select(row);
+  }
+
+  /**
+   * Gives the exchange its number. Of consecutive repetitions, only the first and the last stay. Polling thus does not
+   * displace what led to it, and a tight loop keeps fewer headers alive for the garbage collector to copy.
+   */
+  add(exchange: HttpExchange, isBodySecret = false): void {
+    const { path } = exchange.request;
+    const isRepetition = path === this.#latestPath && this.isRepeatedBy(this.#latestSlot, exchange);
+    const slot = isRepetition && this.#isLatestRepetition ? this.#latestSlot : (this.#latestSlot + 1) % REQUESTS_MAX;
+    this.#latestSlot = slot;
+    this.#latestPath = path;
+    this.#isLatestRepetition = isRepetition;
+    exchange.requestNumber = this.#count++;
+    this.write(slot, exchange, this.keepsBodies && !isBodySecret);
+    this.select(exchange.requestNumber);
+  }
+
+  /** Makes a request the subject of what the session reports next. Parallel requests may have ended since. */
+  select(subject: number | RequestRow = -1): void {
+    this.#subject = subject;
+    this.#session.addHistory?.(this);
+  }
+
+  writeHistory(writer: ExampleWriter): void {
+    const slots = Array.from({ length: REQUESTS_MAX }, (_, slot) => this.read(slot));
+    const rows = slots.filter(({ requestNumber }) => requestNumber >= 0).sort((left, right) => left.requestNumber - right.requestNumber);
+    const subject = typeof this.#subject === 'number' ? rows.find(({ requestNumber }) => requestNumber === this.#subject) : this.#subject;
+    writer.omit(2 * (this.#count - rows.length));
+    if (subject !== undefined) new RequestRecord(subject).identify(writer);
+    else if (this.#count > 0) identifyExchange(writer, []);
+    for (const row of rows) new RequestRecord(row).writeEvents(writer);
+    for (const { sweeper, clock } of this.#transports) {
+      const pending = sweeper.inFlight.filter((exchange) => exchange.belongsTo(this));
+      writer.omit(pending.splice(REQUESTS_MAX).length);
+      for (const exchange of pending) new RequestRecord(rowOf(exchange, false)).writePending(writer, clock.nowMs());
+    }
+  }
+}
