@@ -1,6 +1,6 @@
 // example-cost: measures what examples cost with default settings, against `examples: false`. Both variants run at the same
 // time on one core, so that noise affects them alike, and each round has new workers, because V8 never compiles twice in
-// the same way. HTTP goes to nginx with request IDs, and SIP calls of 100 ms to SIPp. The warm-up, in which a worker
+// the same way. HTTP goes to nginx with request IDs, and SIP calls of 2 s to SIPp. The warm-up, in which a worker
 // builds its first examples, is not counted. Memory is measured as in `ws-memory`.
 
 import { globSync, readFileSync } from 'node:fs';
@@ -58,35 +58,48 @@ async function runRound(harness: BenchHarness, workload: Workload, variants: rea
   });
 }
 
-/** Returns whether the goal was missed. */
-async function compareCpu(harness: BenchHarness, workload: Workload): Promise<boolean> {
-  const percents: number[] = [];
-  const baselinesUs: number[] = [];
-  for (let round = 0; round < workload.rounds; round++) {
-    const ordered = <T>(pair: readonly T[]): readonly T[] => (round % 2 === 0 ? pair : pair.toReversed());
-    const [costUs, baselineUs] = ordered(await runRound(harness, workload, ordered(VARIANTS))) as [number, number];
-    out(`  ${costUs.toFixed(2)} µs with examples, ${baselineUs.toFixed(2)} µs without`);
-    percents.push(100 * (costUs / baselineUs - 1));
-    baselinesUs.push(baselineUs);
-  }
-  const percent = mean(percents);
-  const standardError = Math.sqrt(mean(percents.map((each) => (each - percent) ** 2)) / (percents.length - 1));
-  const precision = percents.length > 1 ? ` (standard error ${standardError.toFixed(1)} %)` : '';
-  publish(`CPU per ${workload.name}`, `${signed(percent)} of ${mean(baselinesUs).toFixed(1)} µs${precision}`);
-  return percent > CPU_PERCENT_MAX;
+interface Comparison {
+  readonly title: string;
+  readonly unit: string;
+  readonly rounds: number;
+  readonly percentMax: number;
+  /** Returns the cost of each variant. */
+  readonly measure: (variants: readonly object[]) => Promise<number[]>;
 }
 
-/** Returns whether the goal was missed. */
-async function compareMemory(harness: BenchHarness, few: number, many: number): Promise<boolean> {
-  const sizesKb: number[] = [];
-  for (const scenario of VARIANTS) {
-    const hold = (viewers: number) => holdByWorker(harness, { viewers, scenario, everyMs: 2_000, joinPerS: 3_000 }, 1);
-    sizesKb.push(growthKb(await hold(few), await hold(many), many - few));
+/** Returns whether the mean of all rounds missed the goal. */
+async function compare({ title, unit, rounds, percentMax, measure }: Comparison): Promise<boolean> {
+  const percents: number[] = [];
+  const baselines: number[] = [];
+  for (let round = 0; round < rounds; round++) {
+    const ordered = <T>(pair: readonly T[]): readonly T[] => (round % 2 === 0 ? pair : pair.toReversed());
+    const [cost, baseline] = ordered(await measure(ordered(VARIANTS))) as [number, number];
+    out(`  ${cost.toFixed(2)} ${unit} with examples, ${baseline.toFixed(2)} ${unit} without`);
+    percents.push(100 * (cost / baseline - 1));
+    baselines.push(baseline);
   }
-  const [sizeKb, baselineKb] = sizesKb as [number, number];
-  const percent = 100 * (sizeKb / baselineKb - 1);
-  publish('Memory per WebSocket listener', `${signed(percent)} of ${baselineKb.toFixed(2)} kB`);
-  return percent > MEMORY_PERCENT_MAX;
+  const percent = mean(percents);
+  const standardError = Math.sqrt(mean(percents.map((each) => (each - percent) ** 2)) / (rounds - 1));
+  const precision = rounds > 1 ? ` (standard error ${standardError.toFixed(1)} %, ${rounds} rounds)` : '';
+  publish(title, `${signed(percent)} of ${mean(baselines).toFixed(1)} ${unit}${precision}`);
+  return percent > percentMax;
+}
+
+function compareCpu(harness: BenchHarness, workload: Workload): Promise<boolean> {
+  const measure = (variants: readonly object[]): Promise<number[]> => runRound(harness, workload, variants);
+  return compare({ title: `CPU per ${workload.name}`, unit: 'µs', rounds: workload.rounds, percentMax: CPU_PERCENT_MAX, measure });
+}
+
+function compareMemory(harness: BenchHarness, rounds: number, few: number, many: number): Promise<boolean> {
+  const measure = async (variants: readonly object[]): Promise<number[]> => {
+    const sizesKb: number[] = [];
+    for (const scenario of variants) {
+      const hold = (viewers: number) => holdByWorker(harness, { viewers, scenario, everyMs: 2_000, joinPerS: 3_000 }, 1);
+      sizesKb.push(growthKb(await hold(few), await hold(many), many - few));
+    }
+    return sizesKb;
+  };
+  return compare({ title: 'Memory per WebSocket listener', unit: 'kB', rounds, percentMax: MEMORY_PERCENT_MAX, measure });
 }
 
 const requestsTo = (urls: readonly string[], rounds: number): Omit<Workload, 'name'> => ({
@@ -115,7 +128,8 @@ const callsTo = (address: string, rounds: number): Workload => ({
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
-  const [httpRounds, sipRounds] = quick ? [1, 1] : [8, 3];
+  // Single rounds differ by as much as the goals allow. These take half an hour.
+  const [httpRounds, sipRounds, memoryRounds] = quick ? [1, 1, 1] : [16, 12, 8];
   return withBenchHarness(async (harness) => {
     const misses: boolean[] = [];
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
@@ -136,7 +150,7 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const uas = await startUas(harness, port);
     misses.push(await compareCpu(harness, { ...callsTo(`${HOST}:${port}`, sipRounds), ...(quick && { warmUpS: 3, measuredS: 4 }) }));
     await uas.stop('SIGKILL');
-    misses.push(await compareMemory(harness, 1_000, quick ? 6_000 : 16_000));
+    misses.push(await compareMemory(harness, memoryRounds, 1_000, quick ? 6_000 : 16_000));
     return { figure: misses.filter(Boolean).length, unit: 'goals missed', baseline: null, reach: 0, better: 'lower' };
   });
 }
