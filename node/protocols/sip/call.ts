@@ -188,6 +188,7 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   drop(): void {
     this.phase = 'over';
     this.listener = null;
+    this.offerSource = undefined;
     this.core.calls.delete(this.localTag);
     this.core.wheel.schedule(this, NEVER);
     this.identity.removeCall(this);
@@ -277,9 +278,13 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   }
 
   onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
-    if (this.phase === 'over') return;
     const { status } = response;
     if (status < 200) return;
+    if (this.phase === 'over') {
+      // The peer would otherwise retransmit the 2xx for a re-INVITE for 32 s (RFC 3261, 13.2.2.4; RFC 5407, 3.2.3).
+      if (request.method === 'INVITE' && status < 300) this.acknowledge(response.cseq);
+      return;
+    }
     if (request !== this.#offer && request.method === 'INVITE') return this.#onRetransmitted2xx(response);
     if (this.#answerChallenge(request, response)) return;
     if (request === this.#offer) return this.#onOfferResponse(request, response, atMs);

@@ -41,7 +41,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
   routeLines: string;
   hopUri: string;
 
-  readonly #init: InviteInit;
+  readonly #headers: InviteInit['headers'];
   #invite: SipOutgoingRequest;
   #route: SipCallRoute | undefined;
   #earlyDialogs: EarlyDialogs | null = null;
@@ -63,7 +63,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   constructor(identity: AgentIdentity, init: InviteInit) {
     super(identity, identity.core.ids.callId(), init.dueMs ?? identity.core.clock.nowMs());
-    this.#init = init;
+    this.#headers = init.headers;
     this.listener = init.onEvent;
     this.offerSource = init.offerSource;
     this.localSdp = init.sdp;
@@ -95,7 +95,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     const { identity } = this;
     const timerOptions = identity.init.sessionTimer ?? null;
     const timer = timerOptions === null ? '' : sessionTimerLines(timerOptions, Math.max(timerOptions.expiresS, this.requiredIntervalS));
-    const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
+    const lines = headerLines(this.#headers) + timer + identity.inviteLines + identity.reliableLines;
     return newRequest('INVITE', cseq, lines, contentTypeOf(this.localSdp), this.localSdp, this.startedAtMs);
   }
 

@@ -32,7 +32,7 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
   requestUri: string;
   hopUri: string;
   readonly #identity: AgentIdentity;
-  readonly #init: SipRegisterInit;
+  #init: SipRegisterInit;
   #state: 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered' = 'registering';
   #expiresS: number;
   #cseq = 0;
@@ -85,6 +85,8 @@ export class AgentRegistration implements SipRegistration, ClientTransactionOwne
     this.#disarm();
     if (this.#pending !== null) this.#pending.isDropped = true;
     this.#state = 'unregistered';
+    // An unanswered REGISTER must not keep the listener's session in memory.
+    this.#init = { ...this.#init, onState: () => {} };
   }
 
   #disarm(): void {

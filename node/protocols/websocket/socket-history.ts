@@ -131,7 +131,7 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
   onUpgraded({ headers: sent }: WebSocketConnectionInit, received: IncomingHttpHeaders): void {
     this.#exchanges = null;
     const traceparent = traceparentIn(sent);
-    if (traceparent !== undefined) this.#ownDetails().traceparent = traceparent;
+    if (traceparent !== this.#details?.traceparent) this.#ownDetails().traceparent = traceparent;
     const name = REQUEST_ID_HEADERS.find((known) => sent.includes(known) || known in received);
     this.#requestId = name && detached(String(received[name] ?? sent[sent.indexOf(name) + 1]));
   }

@@ -39,6 +39,16 @@ it('has both sides of a call, with retransmissions, also after the agent is clos
   expect(callee.example().events[0]).toMatchObject({ body: expect.stringContaining('m=audio 4000') });
 });
 
+it('has the ACK of a 2xx for a re-INVITE that arrives after the call has ended', async () => {
+  const { caller, network, dial, wait } = await twoPhones();
+  const call = dial();
+  network.deliveryPolicy = (text) => [text.startsWith('SIP/2.0 200') && text.includes('CSeq: 2 INVITE') ? 50 : 1];
+  call.reinvite(SDP);
+  call.hangUp();
+  wait();
+  expect(transcriptOf(caller.example()).join(' ')).toBe('> INVITE < 200 > ACK > INVITE > BYE < 200 < 200 > ACK');
+});
+
 it('has a canceled call', async () => {
   const { caller, callee, dial, wait } = await twoPhones((call) => call.ring());
   dial().hangUp();
@@ -68,14 +78,21 @@ it('keeps the start and the end of a long call', async () => {
   expect([transcript[0], transcript.at(-1), transcript.length, caller.example().omittedEvents]).toEqual(['> INVITE', '> BYE', 28, 76]);
 });
 
-it('frees the session of a closed agent whose transactions still linger', async () => {
-  const { host, clock } = createSipHarness();
+it.each(['answered', 'unanswered'])('frees the session of a closed agent whose %s transactions remain', async (outcome) => {
+  const { host, clock, network } = createSipHarness();
   const { stack } = await host('10.0.0.1');
   await (await host('10.0.0.2')).stack.createAgent(agentInit('bob', '10.0.0.2', { onInvite: (call) => call.answer(SDP) }));
+  const loseAll = () => [];
   const callAndLeave = async () => {
     const session = recordedSession();
-    const agent = await stack.createAgent(agentInit('ann', '10.0.0.1', { session, onInvite: () => void session.example() }));
-    const call = agent.invite({ target: 'sip:bob@10.0.0.2', sdp: SDP, onEvent() {} });
+    const listener = () => void session.example();
+    const agent = await stack.createAgent(agentInit('ann', '10.0.0.1', { session, onInvite: listener }));
+    const offerSource = { onRequest: listener, onAnswer: listener };
+    const call = agent.invite({ target: 'sip:bob@10.0.0.2', sdp: SDP, onEvent: listener, offerSource });
+    clock.runTo(clock.nowMs() + 100);
+    if (outcome === 'unanswered') network.deliveryPolicy = loseAll;
+    agent.register({ registrar: 'sip:10.0.0.2', expiresS: 60, onState: listener });
+    call.reinvite(SDP);
     clock.runTo(clock.nowMs() + 100);
     call.hangUp();
     clock.runTo(clock.nowMs() + 2000);
