@@ -8,7 +8,7 @@ export interface LoggedMessage<Path> {
   readonly atMs: number;
   readonly direction: TraceDirection;
   /** A string shares no memory with a socket's buffer. A binary message has one character for each byte. */
-  readonly text: string;
+  text: string;
   readonly path: Path;
   /** Says why the message had no effect, or is incomplete. */
   readonly remark?: string;
@@ -21,6 +21,11 @@ export class MessageLog<Path> extends BoundedLog<LoggedMessage<Path>> {
   add(atMs: number, direction: TraceDirection, text: string, path: Path): void {
     if (text.length > MESSAGE_LENGTH_MAX) this.omittedCount++;
     else this.push({ atMs, direction, text, path });
+  }
+
+  /** V8 allocates the entries in its old generation, and would move the last texts there even after the log is unreachable. */
+  release(): void {
+    for (const entry of this.entries) entry.text = '';
   }
 
   /** Writes the addresses, and the events that `convert` reports. A datagram that equals an earlier one is a retransmission. */

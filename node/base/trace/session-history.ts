@@ -43,6 +43,8 @@ export interface ExampleWriter {
 /** An object that a session already has, such as its call or its HTTP client, and that remembers its recent past. */
 export interface HistorySource {
   writeHistory(writer: ExampleWriter): void;
+  /** The session has ended, and will not ask for the history again. */
+  releaseHistory?(): void;
 }
 
 /** The part of a session's context that collects its history. It is absent where no examples are kept. */

@@ -13,7 +13,7 @@ import { sipCauseOf } from './failure.ts';
 import { glareWaitMs } from './glare.ts';
 import type { AgentIdentity } from './identity.ts';
 import { withPath } from './next-hop.ts';
-import { newRequest } from './outgoing-request.ts';
+import { newRequest, responseFields } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
 import { ReferNotifier, ReferSubscription, referLines, referTargetOf } from './refer.ts';
 import { headerLine, requestText } from './request-text.ts';
@@ -600,9 +600,4 @@ export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransa
   protected onPrack(_request: SipRequest, transaction: ServerTransaction): void {
     this.core.servers.respond(transaction, { status: 481 });
   }
-}
-
-function responseFields(request: SipOutgoingRequest, atMs: number) {
-  const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE' | 'REFER';
-  return { kind: 'response', method, atMs, responseMs: atMs - request.startedAtMs } as const;
 }

@@ -91,6 +91,10 @@ export class SipHistory implements HistorySource {
     for (const recorder of [this.call, this.#registration]) if (recorder !== undefined) recorder.log = null;
   }
 
+  releaseHistory(): void {
+    this.#callLog?.release();
+  }
+
   writeHistory(writer: ExampleWriter): void {
     const logs = [this.#callLog, this.#registrationLog];
     const [lastOfCall, last] = logs.map((log) => log?.entries.at(-1));

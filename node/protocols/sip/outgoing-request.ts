@@ -22,3 +22,9 @@ export const newRequest = (
   isRefresh,
   isDropped: false,
 });
+
+/** Returns the fields that the 'response' event of a request has, whatever its outcome. */
+export function responseFields(request: SipOutgoingRequest, atMs: number) {
+  const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE' | 'REFER';
+  return { kind: 'response', method, atMs, responseMs: atMs - request.startedAtMs } as const;
+}

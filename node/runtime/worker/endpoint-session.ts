@@ -513,6 +513,8 @@ class EndpointSession implements RunningSession, ClientHost, MeetingHost, MediaH
     timers.cancel(this.#leaveTimer);
     group.sessions.attend(this.planned.meetingIndex, -1);
     group.sampler?.onEnd(this);
+    this.#latestSource?.releaseHistory?.();
+    if (this.#earlierSources !== null) for (const source of this.#earlierSources) source.releaseHistory?.();
     // A waiting example keeps the session in memory.
     this.#latestSource = this.#earlierSources = null;
     this.mediaHistory = undefined;
