@@ -15,6 +15,7 @@ import { startRequestIdServer } from '../shared/request-id-nginx.ts';
 import { growthKb, holdByWorker } from '../web/websocket/audience.ts';
 
 export const about = 'CPU time for HTTP and SIP, and memory per listener, with examples and without them';
+export const minutesMax = 40;
 
 const CPU_PERCENT_MAX = 3;
 const MEMORY_PERCENT_MAX = 10;
@@ -120,8 +121,8 @@ const callsTo = (address: string, rounds: number): Workload => ({
   },
   rounds,
   warmUpS: 11.5,
-  // One major garbage collection is a tenth of the CPU time of ten seconds, so the span must contain several.
-  measuredS: 40,
+  // Major garbage collections are expensive and about 30 s apart, so the span must contain several.
+  measuredS: 90,
   countOf: (totals) => totals.count('ep_join_duration'),
 });
 
@@ -129,7 +130,7 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
   // Single rounds differ by as much as the goals allow. These take half an hour.
-  const [httpRounds, sipRounds, memoryRounds] = quick ? [1, 1, 1] : [16, 12, 8];
+  const [httpRounds, sipRounds, memoryRounds] = quick ? [1, 1, 1] : [12, 8, 6];
   return withBenchHarness(async (harness) => {
     const misses: boolean[] = [];
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
