@@ -21,7 +21,9 @@ function megabytesAfterAllocating() {
 const limited = megabytesAfterAllocating();
 resolve();
 await promise;
-console.log(JSON.stringify([limited, megabytesAfterAllocating()]));
+// V8 may have shrunk the young generation just before, and then needs more collections to double it three times.
+const lifted = Math.max(megabytesAfterAllocating(), megabytesAfterAllocating(), megabytesAfterAllocating());
+console.log(JSON.stringify([limited, lifted]));
 `;
 
 it('keeps the young generation from growing until the limit is lifted', () => {
