@@ -33,6 +33,12 @@ export interface HttpClientInit {
   readonly userLink?: ConnectionSettings | undefined;
 }
 
+/**
+ * A tight loop is a run of more independent requests than this, without cookies and without a pause. They are so cheap that
+ * remembering each would add several percent of CPU time, and one rarely explains the failure of another.
+ */
+const TIGHT_LOOP_REQUESTS = 100;
+
 export class HttpClient implements ExchangeOwner {
   readonly #init: HttpClientInit;
   readonly #connections: EndpointConnections;
@@ -45,6 +51,8 @@ export class HttpClient implements ExchangeOwner {
   #reader: BodyReader | null = null;
   #resolve: (response: HttpResponse) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
+  /** How many consecutive requests may belong to a tight loop. */
+  #loopLength = 0;
   /** The slowest request of the latest chain of redirects. */
   #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
 
@@ -52,7 +60,7 @@ export class HttpClient implements ExchangeOwner {
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
     this.history = RequestHistory.of(init.session);
-    this.history?.addTransport(init.transport);
+    this.history?.addClient(init.transport);
     const { transport, user } = init;
     const userLink = init.userLink ?? (user && transport.link.userContextOf && settingsFor(transport.link, user));
     this.#connections =
@@ -69,6 +77,10 @@ export class HttpClient implements ExchangeOwner {
     assert(this.#options === null, 'an HTTP client handles one request at a time');
     this.#options = options;
     this.#reader = reader;
+    if (this.history !== null) {
+      const continuesLoop = options.isIndependent === true && this.#init.cookies === null && dueMs <= this.#exchange.endMs;
+      this.#loopLength = continuesLoop ? this.#loopLength + 1 : 0;
+    }
     return new Promise((resolve) => {
       this.#resolve = resolve;
       this.#start(request, dueMs, 0, options);
@@ -117,14 +129,16 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
     transport.sweeper.remove(exchange);
-    this.history?.add(exchange, options.isBodySecret);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
     if (ended === 'answered') cookies?.store(request, exchange.headers, exchange.endMs);
     const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
-    if (next !== undefined || redirects > 0) this.#noteHop(exchange);
+    const isHop = next !== undefined || redirects > 0;
+    if (this.#loopLength >= TIGHT_LOOP_REQUESTS && ended === 'answered' && !isHop) this.history?.addBriefly(exchange, options.isBodySecret);
+    else this.history?.add(exchange, options.isBodySecret);
+    if (isHop) this.#noteHop(exchange);
     const isRefused = next !== undefined && redirection === 'followed' && !transport.isAdmitted(next.origin);
     if (ended !== 'refused') observer?.onRequestEnd(exchange, isRefused ? 'refused' : redirection);
     // Deferred, because the connection may still be processing the bytes that ended this response.

@@ -145,6 +145,7 @@ export function compileRequest(
       redirectsMax: defaults.redirectsMax ?? 0,
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
+      isIndependent: (method === 'GET' || method === 'HEAD') && captures.length === 0 && stream === undefined,
     },
     expect,
     retries: source.retries ?? defaults.retries ?? 0,

@@ -39,6 +39,8 @@ export interface HttpSendOptions {
   readonly body: 'text' | 'beginning' | 'signature' | 'count';
   /** Keeps the body out of examples. */
   readonly isBodySecret?: boolean;
+  /** The request only reads, and no later one uses its response. */
+  readonly isIndependent?: boolean;
   /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
   readonly expect?: readonly StatusRange[];
   /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */

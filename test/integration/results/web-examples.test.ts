@@ -148,6 +148,33 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
     expect(idOf(failed, 'requestId')).toBe(isKept ? /fine (\w+)/.exec(JSON.stringify(failed.reason))![1] : undefined);
   });
 
+  describe('after 150 requests without a pause', () => {
+    const pathsFrom = (first: number, length: number) => Array.from({ length }, (_, index) => `/${first + index}`);
+    const pathsOf = (example: Example) => exchangesOf(example).map((exchange) => new URL(exchange.url).pathname);
+    const runLoop = ({ step = {}, behavior = {}, settings = {} }) => {
+      const requests = [...pathsFrom(0, 150), '/fail'].map((path, index) => ({ url: url + path, name: 'get', ...(index === 75 && step) }));
+      return run('http', { repeat: 1, requests, ...behavior }, settings);
+    };
+
+    it('shows the failed request, and marks the gap before it', async () => {
+      const { failed } = await runLoop({});
+      expect(pathsOf(failed)).toEqual([...pathsFrom(92, 8), '/fail']);
+      expect(failed.events.at(-4)).toMatchObject({ kind: 'state', text: '50 requests not kept' });
+      expect(failed.omittedEvents).toBe(2 * (151 - 9));
+      expect(await loggedFor(failed)).toMatchObject({ path: '/fail', client: failed.addresses[0]?.local });
+    });
+
+    it.each([
+      ['a think time', { step: { think: '1ms' } }],
+      ['a POST', { step: { method: 'POST' } }],
+      ['a capture', { step: { captures: { id: { header: 'x-request-id' } } } }],
+      ['cookies', { behavior: { cookies: true } }],
+      ['bodies', { settings: { examples: { bodies: true } } }],
+    ])('keeps the latest requests of a journey with %s', async (_, variant) => {
+      expect(pathsOf((await runLoop(variant)).failed)).toEqual([...pathsFrom(143, 7), '/fail']);
+    });
+  });
+
   it('keeps the latest requests, with their own IDs and on request their bodies', async () => {
     const requests = [
       ...Array.from({ length: 10 }, (_, index) => ({ url: `${url}/${index}` })),

@@ -1,6 +1,7 @@
 // example-cost: measures what examples cost with default settings, against `examples: false`. Both variants run at the same
 // time on one core, so that noise affects them alike, and each round has new workers, because V8 never compiles twice in
-// the same way. HTTP goes to nginx with request IDs, and SIP calls of 2 s to SIPp. The warm-up, in which a worker
+// the same way. HTTP goes to nginx with request IDs, and SIP calls of 2 s to SIPp. No journey has think times,
+// so the first three are tight loops, in which most requests are not remembered. The warm-up, in which a worker
 // builds its first examples, is not counted. Memory is measured as in `ws-memory`.
 
 import { globSync, readFileSync } from 'node:fs';
@@ -103,12 +104,24 @@ function compareMemory(harness: BenchHarness, rounds: number, few: number, many:
   return compare({ title: 'Memory per WebSocket listener', unit: 'kB', rounds, percentMax: MEMORY_PERCENT_MAX, measure });
 }
 
-const requestsTo = (urls: readonly string[], rounds: number): Omit<Workload, 'name'> => ({
-  group: { type: 'http', load: { endpoints: 100, shape: SHAPE }, behavior: { requests: urls.map((url) => ({ url })) } },
+const httpWorkload = (behavior: object, rounds: number): Omit<Workload, 'name'> => ({
+  group: { type: 'http', load: { endpoints: 100, shape: SHAPE }, behavior },
   rounds,
   warmUpS: 10.5,
   measuredS: 3,
   countOf: (totals) => totals.sum('http_reqs'),
+});
+
+/** Unlike a tight loop of independent requests, this journey has each of its requests remembered. */
+const statefulJourney = (baseUrl: string): object => ({
+  baseUrl,
+  cookies: true,
+  requests: [
+    { url: '/a' },
+    { url: '/b', method: 'POST', json: { item: 1 }, captures: { id: { header: 'x-request-id' } } },
+    { url: '/c/${captured.id}', name: 'c' },
+    { url: '/d' },
+  ],
 });
 
 const callsTo = (address: string, rounds: number): Workload => ({
@@ -136,14 +149,14 @@ export function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const nginx = await startRequestIdServer(harness.folder, { isLogged: false });
     try {
       pinProcess('peer', nginx.pid);
+      const baseUrl = `http://${nginx.plain}`;
       const requestsOf = (...paths: string[]) =>
-        requestsTo(
-          paths.map((path) => `http://${nginx.plain}/${path}`),
-          httpRounds,
-        );
+        httpWorkload({ requests: paths.map((path) => ({ url: `${baseUrl}/${path}` })) }, httpRounds);
       misses.push(await compareCpu(harness, { ...requestsOf(''), name: 'HTTP request' }));
       misses.push(await compareCpu(harness, { ...requestsOf('a', 'b', 'c', 'd'), name: 'HTTP request, in a journey of four' }));
       misses.push(await compareCpu(harness, { ...requestsOf('fail'), name: 'HTTP request, if all fail', expectedCause: 'status-503' }));
+      const stateful = httpWorkload(statefulJourney(baseUrl), httpRounds);
+      misses.push(await compareCpu(harness, { ...stateful, name: 'HTTP request, in a journey with a POST and a capture' }));
     } finally {
       await nginx.stop();
     }

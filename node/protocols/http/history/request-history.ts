@@ -2,6 +2,7 @@
 // ring of rows, which are overwritten in place, so an ordinary request allocates nothing for it.
 
 import type { ExampleWriter, HistorySource, SessionHistory } from '../../../base/trace/session-history.ts';
+import { plural } from '../../../stats/units.ts';
 import type { HttpExchange } from '../exchange.ts';
 import type { HttpTransport } from '../transport/transport.ts';
 import { identifyExchange, RequestRecord } from './request-record.ts';
@@ -12,11 +13,24 @@ const REQUESTS_MAX = 8;
 
 const histories = new WeakMap<SessionHistory, RequestHistory>();
 
+/** Marks the gaps, because the requests on both sides of one would otherwise look consecutive. */
+function writeRows(writer: ExampleWriter, rows: readonly RequestRow[]): void {
+  for (const [index, row] of rows.entries()) {
+    new RequestRecord(row).writeEvents(writer);
+    const next = rows[index + 1];
+    const missing = next === undefined ? 0 : next.requestNumber - row.requestNumber - 1;
+    if (missing > 0) writer.traceAt(row.endMs)({ kind: 'state', protocol: 'http', text: `${plural(missing, 'request')} not kept` });
+  }
+}
+
 /** It is its own table, because each further object would be a cache miss in every request. */
 export class RequestHistory extends RequestTable implements HistorySource {
   readonly keepsBodies: boolean;
   readonly #session: SessionHistory;
   #count = 0;
+  #clientCount = 0;
+  /** The latest exchange, if it has no row. */
+  #unstored: HttpExchange | null = null;
   #latestSlot = REQUESTS_MAX - 1;
   #latestPath = '';
   #isLatestRepetition = false;
@@ -40,7 +54,8 @@ export class RequestHistory extends RequestTable implements HistorySource {
     return history;
   }
 
-  addTransport(transport: HttpTransport): void {
+  addClient(transport: HttpTransport): void {
+    this.#clientCount++;
     if (!this.#transports.includes(transport)) this.#transports = this.#transports.concat(transport);
   }
 
@@ -58,11 +73,21 @@ export class RequestHistory extends RequestTable implements HistorySource {
     const { path } = exchange.request;
     const isRepetition = path === this.#latestPath && this.isRepeatedBy(this.#latestSlot, exchange);
     const slot = isRepetition && this.#isLatestRepetition ? this.#latestSlot : (this.#latestSlot + 1) % REQUESTS_MAX;
+    this.#unstored = null;
     this.#latestSlot = slot;
     this.#latestPath = path;
     this.#isLatestRepetition = isRepetition;
     exchange.requestNumber = this.#count++;
     this.write(slot, exchange, this.keepsBodies && !isBodySecret);
+    this.select(exchange.requestNumber);
+  }
+
+  /** Remembers the exchange only until its client starts the next request, which needs no copy. Errors and durations are reported before that. */
+  addBriefly(exchange: HttpExchange, isBodySecret?: boolean): void {
+    // Another client's request could end first, and a body could be released.
+    if (this.#clientCount > 1 || this.keepsBodies) return this.add(exchange, isBodySecret);
+    this.#unstored = exchange;
+    exchange.requestNumber = this.#count++;
     this.select(exchange.requestNumber);
   }
 
@@ -75,11 +100,12 @@ export class RequestHistory extends RequestTable implements HistorySource {
   writeHistory(writer: ExampleWriter): void {
     const slots = Array.from({ length: REQUESTS_MAX }, (_, slot) => this.read(slot));
     const rows = slots.filter(({ requestNumber }) => requestNumber >= 0).sort((left, right) => left.requestNumber - right.requestNumber);
+    if (this.#unstored !== null && !Number.isNaN(this.#unstored.endMs)) rows.push(rowOf(this.#unstored, false));
     const subject = typeof this.#subject === 'number' ? rows.find(({ requestNumber }) => requestNumber === this.#subject) : this.#subject;
     writer.omit(2 * (this.#count - rows.length));
     if (subject !== undefined) new RequestRecord(subject).identify(writer);
     else if (this.#count > 0) identifyExchange(writer, []);
-    for (const row of rows) new RequestRecord(row).writeEvents(writer);
+    writeRows(writer, rows);
     for (const { sweeper, clock } of this.#transports) {
       const pending = sweeper.inFlight.filter((exchange) => exchange.belongsTo(this));
       writer.omit(pending.splice(REQUESTS_MAX).length);
