@@ -6,7 +6,7 @@ import { getHeapSpaceStatistics } from 'node:v8';
 import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 
-/** Both semi-spaces of a worker (`WORKER_FLAGS`). */
+/** Both semi-spaces of a worker (`SEMI_SPACE_FLAG`). */
 const YOUNG_BYTES_MAX = 16 * 1024 * 1024;
 const CHECK_INTERVAL_MS = 1000;
 

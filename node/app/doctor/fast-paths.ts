@@ -66,8 +66,8 @@ const ROWS: Readonly<Record<FastPathName, FastPathRow>> = {
   },
   'v8-flags': {
     path: v8FlagsFastPath,
-    fast: 'V8 flags that save memory',
-    fallback: "nodes and scouts run with V8's defaults, and use more memory",
+    fast: 'V8 flags that save memory and CPU time',
+    fallback: "nodes, workers and scouts run with V8's defaults, and use more memory or CPU time",
   },
   gc: {
     path: gcFastPath,

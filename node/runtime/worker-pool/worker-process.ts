@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
+import { v8FlagsFastPath } from '../../base/fast-paths/v8-flags.ts';
 import { killedWithParent } from '../../base/programs/setpriv.ts';
 import { OUT_OF_MEMORY, type SpawnWorker } from '../dependencies.ts';
 
@@ -20,7 +21,9 @@ export interface WorkerProcessInit {
  * Under load, V8 would grow the young generation to three times 16 MB and keep it, which is half the memory of 2,000
  * phones. Halving it has no measurable CPU cost.
  */
-export const WORKER_FLAGS: readonly string[] = ['--max-semi-space-size=8'];
+const SEMI_SPACE_FLAG = '--max-semi-space-size=8';
+
+export const workerFlags = (): string[] => [SEMI_SPACE_FLAG, ...(v8FlagsFastPath.get()?.workerHeapFlags ?? [])];
 
 const READ_BYTES_MAX = 64 * 1024;
 /** Together these keep the output within the 4,096 bytes that a message in the swarm's log may have. */
@@ -65,7 +68,7 @@ export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
   return (_workerIndex, handlers) => {
     const logFd = openSync(init.logPath, 'a', 0o600);
     const logOffset = fstatSync(logFd).size;
-    const [command = '', ...args] = killedWithParent([init.runtimePath, ...WORKER_FLAGS, init.scriptPath]);
+    const [command = '', ...args] = killedWithParent([init.runtimePath, ...workerFlags(), init.scriptPath]);
     const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
     closeSync(logFd);
     let hasExited = false;

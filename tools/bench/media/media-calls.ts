@@ -8,7 +8,7 @@
 
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
-import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../node/runtime/worker-pool/worker-process.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { measureDeltas } from './harness/deltas.ts';
 import { METRICS } from './harness/engine-load.ts';
@@ -110,7 +110,7 @@ function startSipp(harness: BenchHarness, calls: number, seconds: number): Bench
 
 const startAudioOnly = (harness: BenchHarness, calls: number): BenchProcess =>
   harness.start('generator', process.execPath, [
-    ...WORKER_FLAGS,
+    ...workerFlags(),
     join(root, 'tools/bench/media/harness/audio-only.ts'),
     HOST,
     ECHO_PORT,

@@ -7,7 +7,7 @@
 // with the better C variant.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../node/runtime/worker-pool/worker-process.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { measureCounter, measureDeltas } from './harness/deltas.ts';
 import { METRICS, startEngineLoad } from './harness/engine-load.ts';
@@ -78,7 +78,7 @@ const networkOnly = (harness: BenchHarness, seconds: number): Contender => ({
   name: UPPER_BOUND,
   async run() {
     const script = `${root}tools/bench/media/harness/receive-only.ts`;
-    const receiver = harness.start('generator', process.execPath, [...WORKER_FLAGS, script, HOST, PORT, GATHER_US / 1000]);
+    const receiver = harness.start('generator', process.execPath, [...workerFlags(), script, HOST, PORT, GATHER_US / 1000]);
     await receiver.line();
     const sender = harness.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, PACED_PER_S]);
     await sleep(WARM_UP_MS);

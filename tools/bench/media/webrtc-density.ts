@@ -6,7 +6,7 @@
 // is that count divided by the generator process's CPU usage, including its idle overhead.
 
 import { out } from '../../../node/adapters/terminal.ts';
-import { WORKER_FLAGS } from '../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../node/runtime/worker-pool/worker-process.ts';
 import { amount, type BenchOptions, type BenchResult, publish } from '../../bench-helpers.ts';
 import { ROOM } from '../../lab/janus/configuration.ts';
 import { measureCounter, measureDeltas } from './harness/deltas.ts';
@@ -74,7 +74,7 @@ const measureSubscribers = (seconds: number): Promise<Measurement> =>
 export const contendersOf = (seconds: number): Contender[] => [
   { name: 'quilt webrtc', run: () => measureParticipants(seconds) },
   { name: 'node-datachannel', run: () => measureMinimal('library-echo.ts', seconds) },
-  { name: UPPER_BOUND, run: () => measureMinimal('transport-echo.ts', seconds, WORKER_FLAGS) },
+  { name: UPPER_BOUND, run: () => measureMinimal('transport-echo.ts', seconds, workerFlags()) },
 ];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {

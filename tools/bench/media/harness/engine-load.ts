@@ -3,7 +3,7 @@
 // a worker without signaling.
 
 import type { Impairment } from '../../../../node/plan/impairment.ts';
-import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 
 /** `like-file` is synthetic video with the rates of `file`. */
@@ -35,7 +35,7 @@ export async function startEngineLoad(
   harness: BenchHarness,
   load: EngineLoadInit,
 ): Promise<{ program: BenchProcess; network: 'mmsg' | 'dgram' }> {
-  const program = harness.fork('generator', 'tools/bench/media/harness/engine-child.ts', WORKER_FLAGS);
+  const program = harness.fork('generator', 'tools/bench/media/harness/engine-child.ts', workerFlags());
   await nextMessage(program, (received) => ((received as FromChild).type === 'started' ? true : null));
   const opened = nextMessage(program, (received) =>
     (received as FromChild).type === 'opened' ? (received as FromChild & { type: 'opened' }) : null,

@@ -6,7 +6,7 @@ import { scenarioFiles } from '../../../../node/app/plan/read-scenario.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
-import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { derivedFilesIn } from '../../shared/derived-files.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
@@ -32,7 +32,7 @@ export async function startLoadedWorker(
     derived: derivedFilesIn(harness.folder),
   });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
-  const program = harness.fork('generator', 'node/runtime/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
+  const program = harness.fork('generator', 'node/runtime/worker/worker.ts', [...workerFlags(), ...nodeFlags]);
   const send = (request: ToWorker): boolean => program.child.send(request);
   program.child.on('message', (message: FromWorker) => {
     if (message.type === 'provisioned') send({ type: 'meetings', facts: message.facts });

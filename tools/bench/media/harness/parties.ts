@@ -1,6 +1,6 @@
 // Starts call-party.ts as a caller on the generator's core or as a callee on the others, and receives the caller's result.
 
-import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
+import { workerFlags } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import type { PartyConfig, PartyResult } from './call-party.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 
@@ -8,7 +8,7 @@ const CALLS_MS_MAX = 60_000;
 
 /** Resolves when a callee is listening, or when a caller has warmed up. */
 export async function startParty(harness: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
-  const party = harness.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts', WORKER_FLAGS);
+  const party = harness.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts', workerFlags());
   await nextMessage(party, (received) => received === 'started' || null);
   party.child.send(config);
   await nextMessage(party, (received) => received === 'ready' || null);
