@@ -73,8 +73,10 @@ export function handshakeConnectorFor(kind: WebSocketClientKind, group: WebSocke
   const connect = trace === undefined ? client : traceHandshake(client, trace, subprotocols);
   return (given, listener) => {
     const init = withTraceContext(withJarCookies(given, clock), group);
+    // A nearby server can respond before `connect` returns.
+    const startMs = clock.nowMs();
     const connection = connect(init, listener);
-    init.history?.onHandshake(init, connection, clock.nowMs());
+    init.history?.onHandshake(init, connection, startMs);
     return connection;
   };
 }

@@ -60,7 +60,9 @@ class HandshakeRecord {
     const { url, headers: fields } = this.#init;
     writer.traceAt(this.#startMs)({ ...message, direction: 'sent', summary: `GET ${url}`, headers: requestHeaders(fields) });
     if (this.rejection === null) return;
-    const { atMs, status, headers, body } = this.rejection;
+    const { status, headers, body } = this.rejection;
+    // The arrival time may come from the kernel's clock.
+    const atMs = Math.max(this.#startMs, this.rejection.atMs);
     const response = { summary: statusLine('1.1', status), peer: url, headers: responseHeaders(headers), body };
     writer.traceAt(atMs)({ ...message, direction: 'received', ...response, timingsMs: { total: atMs - this.#startMs } });
   }

@@ -70,13 +70,17 @@ const contentOf = (message: Message | undefined) => ({
   ...(message?.bodyTruncated && { comment: 'The body is truncated.' }),
 });
 
+/** Removes the noise of floating-point sums. */
+const roundToMicroseconds = (ms: number): number => Math.round(ms * 1000) / 1000;
+
 /** In HAR, `connect` includes `ssl`, and `time` is the sum of the other phases. */
 function timesOf({ request, response, failure }: Exchange) {
-  const elapsedMs = (response ?? failure ?? request).atMs - request.atMs;
+  const elapsedMs = roundToMicroseconds((response ?? failure ?? request).atMs - request.atMs);
   const { queued, lookup, connecting, tls, waiting = elapsedMs, receiving = 0 } = response?.timingsMs ?? {};
-  const connect = connecting === undefined ? (tls ?? UNKNOWN) : connecting + (tls ?? 0);
+  const connect = connecting === undefined ? (tls ?? UNKNOWN) : roundToMicroseconds(connecting + (tls ?? 0));
   const phases = { blocked: queued ?? UNKNOWN, dns: lookup ?? UNKNOWN, connect, send: 0, wait: waiting, receive: receiving };
-  return { time: Object.values(phases).reduce((sum, ms) => sum + Math.max(0, ms), 0), timings: { ...phases, ssl: tls ?? UNKNOWN } };
+  const totalMs = Object.values(phases).reduce((sum, ms) => sum + Math.max(0, ms), 0);
+  return { time: roundToMicroseconds(totalMs), timings: { ...phases, ssl: tls ?? UNKNOWN } };
 }
 
 /** As in a browser's export, a request without a response has the status 0. */
