@@ -53,12 +53,14 @@ export class HttpClient implements ExchangeOwner {
   #leaveByMs = Number.POSITIVE_INFINITY;
   /** How many consecutive requests may belong to a tight loop. */
   #loopLength = 0;
+  #hasCookies: boolean;
   /** The slowest request of the latest chain of redirects. */
   #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
 
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
+    this.#hasCookies = init.cookies !== null;
     this.history = RequestHistory.of(init.session);
     this.history?.addClient(init.transport);
     const { transport, user } = init;
@@ -78,7 +80,9 @@ export class HttpClient implements ExchangeOwner {
     this.#options = options;
     this.#reader = reader;
     if (this.history !== null) {
-      const continuesLoop = options.isIndependent === true && this.#init.cookies === null && dueMs <= this.#exchange.endMs;
+      const continuesLoop = options.isIndependent === true && !this.#hasCookies && dueMs === this.#exchange.endMs;
+      // What ends a loop may be the retry of its last request.
+      if (!continuesLoop && this.#loopLength >= TIGHT_LOOP_REQUESTS) this.history.storeLatest();
       this.#loopLength = continuesLoop ? this.#loopLength + 1 : 0;
     }
     return new Promise((resolve) => {
@@ -170,6 +174,11 @@ export class HttpClient implements ExchangeOwner {
     this.#leaveByMs = atMs;
     this.#exchange.leaveByMs = atMs;
     if (atMs <= this.#init.transport.clock.nowMs()) this.#exchange.abandon();
+  }
+
+  /** The server sets cookies, although there is no jar. An example masks only those of the responses that it remembers. */
+  noteDroppedCookie(): void {
+    this.#hasCookies = true;
   }
 
   pendingLookupError(origin: string): Error | null {

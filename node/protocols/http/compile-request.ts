@@ -114,6 +114,8 @@ export function compileRequest(
   const compiled = compileBody(source, defaults.readFile);
   const body = compiled?.body;
   const auth = source.auth ?? defaults.auth;
+  const digest = auth === undefined ? null : digestLoginOf(auth);
+  const isRead = method === 'GET' || method === 'HEAD';
   const { stream } = source;
   const { recorder, overdueAfterMs } = defaults;
   const timeoutMs = source.timeout ?? defaults.timeoutMs;
@@ -145,11 +147,11 @@ export function compileRequest(
       redirectsMax: defaults.redirectsMax ?? 0,
       body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
       expect,
-      isIndependent: (method === 'GET' || method === 'HEAD') && captures.length === 0 && stream === undefined,
+      isIndependent: isRead && captures.length === 0 && stream === undefined && digest === null,
     },
     expect,
     retries: source.retries ?? defaults.retries ?? 0,
-    digest: auth === undefined ? null : digestLoginOf(auth),
+    digest,
     checks,
     captures,
     stream: stream && recorder && compileStream(stream, { name, timeoutMs, overdueAfterMs }, recorder),

@@ -368,6 +368,7 @@ export class HttpSession implements RequestObserver {
     const isPost = response.request.method === 'POST';
     const isChecked = isPost ? this.#postResponses++ < COOKIE_CHECKS_MAX.post : this.#responses++ < COOKIE_CHECKS_MAX.any;
     if (!isChecked || response.headers['set-cookie'] === undefined) return;
+    this.#client.noteDroppedCookie();
     if (this.#ignoredCookie === 'none') this.#ignoredCookie = 'dropped';
     this.#hasDroppedLoginCookie ||= isPost && response.status < 400;
   }

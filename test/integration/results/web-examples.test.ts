@@ -110,6 +110,7 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
     expect(failed.identifiers.map(({ value }) => value)).toEqual([logged?.traceparent.slice(3, 35), logged?.id]);
     expect(failed.reason).toMatchObject({ text: expect.stringContaining(`busy ${logged?.id}`) });
     expect(failed.addresses[0]?.remote).toBe(nginx.plain);
+    expect(exchangesOf(failed).map(({ response }) => response?.summary)).toContain('HTTP/1.1 503 Service Unavailable');
   });
 
   const browser = needs('chromium');
@@ -162,6 +163,24 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
       expect(failed.events.at(-4)).toMatchObject({ kind: 'state', text: '50 requests not kept' });
       expect(failed.omittedEvents).toBe(2 * (151 - 9));
       expect(await loggedFor(failed)).toMatchObject({ path: '/fail', client: failed.addresses[0]?.local });
+    });
+
+    it('shows the response that led to a retry', async () => {
+      const { failed } = await runLoop({ behavior: { retries: 1 } });
+      expect(pathsOf(failed)).toEqual([...pathsFrom(94, 6), '/fail', '/fail']);
+      expect(failed.omittedEvents).toBe(2 * (152 - 8));
+    });
+
+    it('masks a cookie of the previous response, although the journey drops it', async () => {
+      let cookie = '';
+      const server = createServer((request, response) => {
+        if (request.url === '/fail') return void response.writeHead(500, { 'x-debug': `lost ${cookie}` }).end();
+        cookie = randomUUID();
+        response.writeHead(200, { 'set-cookie': `sid=${cookie}` }).end();
+      });
+      const baseUrl = (await listen(server)).replace('ws:', 'http:');
+      const { failed } = await run('http', { baseUrl, repeat: 1, requests: [{ url: '/', repeat: 150 }, { url: '/fail' }] });
+      expect(messagesOf(failed).at(-1)?.headers).toContainEqual(['x-debug', 'lost ***']);
     });
 
     it.each([

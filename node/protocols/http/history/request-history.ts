@@ -16,10 +16,10 @@ const histories = new WeakMap<SessionHistory, RequestHistory>();
 /** Marks the gaps, because the requests on both sides of one would otherwise look consecutive. */
 function writeRows(writer: ExampleWriter, rows: readonly RequestRow[]): void {
   for (const [index, row] of rows.entries()) {
+    const previous = rows[index - 1] ?? row;
+    const missing = row.requestNumber - previous.requestNumber - 1;
+    if (missing > 0) writer.traceAt(row.dispatchedMs)({ kind: 'state', protocol: 'http', text: `${plural(missing, 'request')} not kept` });
     new RequestRecord(row).writeEvents(writer);
-    const next = rows[index + 1];
-    const missing = next === undefined ? 0 : next.requestNumber - row.requestNumber - 1;
-    if (missing > 0) writer.traceAt(row.endMs)({ kind: 'state', protocol: 'http', text: `${plural(missing, 'request')} not kept` });
   }
 }
 
@@ -89,6 +89,13 @@ export class RequestHistory extends RequestTable implements HistorySource {
     this.#unstored = exchange;
     exchange.requestNumber = this.#count++;
     this.select(exchange.requestNumber);
+  }
+
+  /** Gives a row to the exchange that was added briefly. Its client must not have reused it yet. */
+  storeLatest(): void {
+    if (this.#unstored === null) return;
+    this.#count--;
+    this.add(this.#unstored);
   }
 
   /** Makes a request the subject of what the session reports next. Parallel requests may have ended since. */
