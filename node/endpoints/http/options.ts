@@ -160,7 +160,7 @@ const journeySchema = z.strictObject({
     .optional()
     .describe('Credentials for requests that have no `auth`. A bearer token is not sent in `before`, where it is normally obtained.'),
   retries: callFields.retries.describe(
-    'Number of retries after status 429 or 503. The delay comes from `Retry-After`, or else is 1 s, 2 s, 4 s ' +
+    'Number of retries after status 429 or 503. The delay comes from a positive `Retry-After`, or else is 1 s, 2 s, 4 s ' +
       'and so on. A response that is retried counts as a request, but not as a failure.',
   ),
   expect: statusesSchema

@@ -31,6 +31,7 @@ export const errorsSummarySchema = named(
       count: count('Number of occurrences.'),
       example: text('Message of one occurrence.'),
       exampleId: text('ID of an example session with this cause, for `quilt-swarm examples`.').optional(),
+      exampleMessage: text('Message of the error in that session, which may be another occurrence than `example`.').optional(),
       identifier: z
         .strictObject({ kind: z.enum(IDENTIFIER_KINDS).describe('Kind of the identifier.'), value: text('The identifier.') })
         .describe("An identifier of that session to search for in the target's logs.")

@@ -7,13 +7,16 @@ export interface CauseExample {
   readonly group: string;
   readonly cause: string;
   readonly exampleId: string;
+  readonly exampleMessage: string;
   readonly identifier?: Example['identifiers'][number];
 }
 
 /** Prefers an example with an identifier that can be searched for in a server's log. */
 export function causeExamplesOf(examples: readonly Example[]): CauseExample[] {
   const candidates = examples.flatMap(({ id, group, reason, identifiers: [identifier] }): CauseExample[] =>
-    reason.kind === 'error' ? [{ side: reason.side, group, cause: reason.cause, exampleId: id, ...(identifier && { identifier }) }] : [],
+    reason.kind === 'error'
+      ? [{ side: reason.side, group, cause: reason.cause, exampleId: id, exampleMessage: reason.text, ...(identifier && { identifier }) }]
+      : [],
   );
   const byCause = Map.groupBy(candidates, ({ side, group, cause }) => `${side}\n${group}\n${cause}`);
   return [...byCause.values()].map((same) => same.find(({ identifier }) => identifier !== undefined) ?? same[0]!);

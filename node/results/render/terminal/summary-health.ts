@@ -27,19 +27,21 @@ interface Cause {
   count: number;
 }
 
-/** Returns what to search for in the target's logs, or an empty text. The trace ID comes first, because it belongs to the message shown. */
-function identifierOf({ fields, identifier, exampleId }: ErrorsSummary['causes'][number]): string {
+/** Returns a message and what to search for in the target's logs, both of the same occurrence. The latter may be empty. */
+function occurrenceOf(error: ErrorsSummary['causes'][number]): Pick<Cause, 'example' | 'identifier'> {
+  const { example, fields, identifier, exampleId, exampleMessage = example } = error;
   const trace = traceText(fields);
-  if (trace !== '') return `trace ID ${trace}`;
-  return identifier === undefined ? '' : sanitizeLine(`${identifierText(identifier)} (example ${exampleId})`);
+  if (trace !== '') return { example, identifier: `trace ID ${trace}` };
+  if (identifier === undefined) return { example, identifier: '' };
+  return { example: exampleMessage, identifier: sanitizeLine(`${identifierText(identifier)} (example ${exampleId})`) };
 }
 
 /** Sums each cause over all groups, and sorts by count in descending order. The example and its identifier are of the first group. */
 function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   const merged = new Map<string, Cause>();
   for (const error of causes) {
-    const { side, group, cause, count, example } = error;
-    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, identifier: identifierOf(error), groups: [], count: 0 };
+    const { side, group, cause, count } = error;
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, ...occurrenceOf(error), groups: [], count: 0 };
     merged.set(`${side} ${cause}`, found);
     found.count += count;
     found.groups.push(group);

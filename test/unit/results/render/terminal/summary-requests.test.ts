@@ -97,3 +97,11 @@ it("never prints one group's error with the identifier of another", () => {
   expect(textOf(identified, error)).toContain('id-17');
   expect(textOf(error, identified)).not.toContain('id-17');
 });
+
+it('prints an identifier with the message of its own session', () => {
+  const session = { exampleId: 'a1', exampleMessage: 'returned 500', identifier: { kind: 'requestId', value: 'id-17' } } as const;
+  const causes = [{ ...sample.errors.causes[0]!, example: 'returned 200', ...session }];
+  const text = renderCompactSummary({ ...sample, errors: { ...sample.errors, causes } }, FORMAT).join();
+  expect(text).toMatch(/returned 500.*id-17/);
+  expect(text).not.toContain('returned 200');
+});
