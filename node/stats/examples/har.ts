@@ -114,11 +114,14 @@ export const hasRequests = (example: Example): boolean => exchangesOf(example).l
 
 /** `version` is the version of quilt-swarm. */
 export function harOf(examples: readonly Example[], version: string) {
-  const pages = examples.filter(hasRequests).map(({ id, group, reason, startedAtUnixMs }) => ({
+  const pages = examples.filter(hasRequests).map(({ id, group, reason, startedAtUnixMs, omittedEvents }) => ({
     id,
     title: `${group}: ${reason.kind === 'error' ? reason.cause : reason.kind} (${id})`,
     startedDateTime: new Date(startedAtUnixMs).toISOString(),
     pageTimings: {},
+    ...(omittedEvents > 0 && {
+      comment: `Events of this session that were not kept: ${omittedEvents}. The entries may not be consecutive requests.`,
+    }),
   }));
   const entries = examples.flatMap((example) => exchangesOf(example).map((exchange) => entryOf(example, exchange)));
   entries.sort((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime));

@@ -37,3 +37,11 @@ it('does not blame a parallel request for an incomplete response', () => {
     { status: 200, comment: expect.stringContaining('timed out') },
   ]);
 });
+
+it.each([
+  [0, undefined],
+  [284, 'Events of this session that were not kept: 284. The entries may not be consecutive requests.'],
+])('says whether a page is incomplete (%i omitted events)', (omittedEvents, comment) => {
+  const example = { id: 'a', reason: { kind: 'healthy' }, startedAtUnixMs: 0, events: [{ ...sent('/'), atMs: 0 }], omittedEvents };
+  expect(harOf([example as never], '1').log.pages.map((page) => page.comment)).toEqual([comment]);
+});
