@@ -68,12 +68,14 @@ export interface HttpResponse {
   /** The request's `traceparent` header, which contains its trace ID. Undefined without `traceContext`. */
   readonly traceparent?: string | undefined;
   /** Identifies the connection that the request was sent on, or that it waited for. */
-  readonly route?: AttemptRoute | undefined;
+  readonly route?: (AttemptRoute & { readonly local?: string | undefined }) | undefined;
   /** Its number in the history of its session. */
   readonly requestNumber?: number;
   /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
+  /** Known without parsing the headers. */
+  readonly setsCookie: boolean;
   /** Parses the headers on first use. Unlike the rest, it stays valid after the next request. */
   readonly lazyHeaders: () => IncomingHttpHeaders;
   /** Returns the kept part of the body, decompressed and decoded: its first 16 MiB, or the beginning for an error example. */

@@ -1,8 +1,10 @@
-// Converts an IP literal to the arguments of the Linux system calls that open a TCP connection.
+// Converts between IP literals and the socket addresses of the Linux system calls for TCP.
 
+import type { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { addressText } from '../../base/host-port.ts';
 import type { Arena } from '../media/udp/arena.ts';
-import { parseIpv4, parseIpv6 } from '../media/udp/ip-text.ts';
+import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from '../media/udp/ip-text.ts';
 import { AF_INET, AF_INET6, SOCKADDR_IN_BYTES, SOCKADDR_IN6_BYTES } from '../media/udp/linux-layout.ts';
 
 export const socketFamilyOf = (address: string): number => (address.includes(':') ? AF_INET6 : AF_INET);
@@ -20,3 +22,14 @@ export function writeSocketAddress({ view }: Arena, address: string, port: numbe
   view.setUint32(24, scopeId ?? 0, true);
   return SOCKADDR_IN6_BYTES;
 }
+
+/** Reads a sockaddr as IP:PORT. */
+export function readSocketAddress({ view }: Arena): string {
+  const isIpv4 = view.getUint16(0, true) === AF_INET;
+  const host = isIpv4 ? formatIpv4(view.getInt32(4)) : formatIpv6([8, 12, 16, 20].map((at) => view.getInt32(at)));
+  return addressText({ host, port: view.getUint16(2) });
+}
+
+/** Returns IP:PORT of this side of an open socket. */
+export const localAddressOf = ({ localAddress: host, localPort: port }: Socket): string | undefined =>
+  host === undefined || port === undefined ? undefined : addressText({ host, port });

@@ -117,6 +117,8 @@ export interface WebSocketConnection {
   readonly transport?: TransportName | undefined;
   /** The server that accepted the TCP connection, or the only one that was tried. */
   readonly server?: AttemptLabel | undefined;
+  /** IP:PORT of this side, once it is connected and also after the end. */
+  readonly local?: string | undefined;
   readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;

@@ -26,12 +26,13 @@ const GREETING_BYTES_MAX = 200;
 /** A substring would keep the whole response head alive. */
 const detached = (text: string): string => Buffer.from(text).toString();
 
-type ConnectionState = Pick<WebSocketConnection, 'protocol' | 'transport' | 'server' | 'pending'>;
+type ConnectionState = Pick<WebSocketConnection, 'protocol' | 'transport' | 'server' | 'local' | 'pending'>;
 
-const snapshotOf = ({ protocol, transport, server, pending }: ConnectionState): ConnectionState => ({
+const snapshotOf = ({ protocol, transport, server, local, pending }: ConnectionState): ConnectionState => ({
   protocol,
   transport,
   server,
+  local,
   pending,
 });
 
@@ -49,10 +50,10 @@ class HandshakeRecord {
   }
 
   identify(writer: ExampleWriter): void {
-    const { pending, server } = this.connection;
+    const { pending, server, local } = this.connection;
     const headers = [...requestHeaders(this.#init.headers), ...responseHeaders(this.rejection?.headers ?? {})];
     identifyExchange(writer, pending.stage === 'upgrade' ? headers : []);
-    writer.address(sessionAddressOf(this.#init.url, server));
+    writer.address(sessionAddressOf(this.#init.url, server, local));
   }
 
   writeEvents(writer: ExampleWriter): void {
@@ -193,13 +194,13 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     this.#writeMessages(writer, protocol);
   }
 
-  #identify(writer: ExampleWriter, { server, pending }: ConnectionState): void {
+  #identify(writer: ExampleWriter, { server, local, pending }: ConnectionState): void {
     const subject = this.#exchanges?.at(-1);
     if (subject === undefined) {
       // Over HTTP, the request that is waiting for messages stands for the connection.
       const traceparent = pending.traceparent ?? this.#details?.traceparent ?? '';
       identifyExchange(writer, requestHeaders([TRACEPARENT, traceparent, REQUEST_ID_HEADERS[0], this.#requestId ?? '']));
-      writer.address(sessionAddressOf(this.#url, server));
+      writer.address(sessionAddressOf(this.#url, server, local));
     } else subject.identify(writer);
     for (const id of [this.#details?.socketId, this.#details?.sessionId]) if (id !== undefined) writer.identify('sessionId', id);
   }

@@ -94,6 +94,9 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
   get pending(): PendingHandshake {
     return pendingAt(this.#host, this.#stream.isConnected, this.#opening?.init.traceparent);
   }
+  get local(): string | undefined {
+    return this.#stream.local;
+  }
   get server(): AttemptLabel | undefined {
     const { server } = this.#stream;
     return server === undefined ? undefined : { dimension: 'server', value: server, scope: this.#host };

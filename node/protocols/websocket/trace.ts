@@ -70,6 +70,9 @@ export function traceMessages(connect: WebSocketConnector, trace: Trace, protoco
       get transport() {
         return connection.transport;
       },
+      get local() {
+        return connection.local;
+      },
       get server() {
         return connection.server;
       },

@@ -9,6 +9,7 @@ import type { AttemptLabel } from '../../stats/attempt-rows.ts';
 import { resolverOf } from '../dns/resolver.ts';
 import { ConnectionRoute } from '../http/transport/connection-route.ts';
 import { dial } from '../http/transport/dial.ts';
+import { localAddressOf } from '../tcp/socket-address.ts';
 import { CLOSE } from './codec/websocket.ts';
 import {
   CLOSED_EARLY,
@@ -34,6 +35,7 @@ type NetworkError = Error & { readonly code?: string };
 type OnCreated = (error: Error | null, socket?: Socket) => void;
 
 export class WsConnection implements WebSocketConnection {
+  local: string | undefined;
   readonly #group: WebSocketConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
@@ -93,6 +95,7 @@ export class WsConnection implements WebSocketConnection {
     this.#abortDial = dial({ ...target, route: this.#route }, (error, socket) => {
       this.#abortDial = null;
       this.#isConnected = socket !== null;
+      if (socket !== null) this.local = localAddressOf(socket);
       onCreated(error, socket ?? undefined);
     });
   }

@@ -6,6 +6,7 @@ import { uriHost } from '../../../base/host-port.ts';
 import type { SessionAddress } from '../../../base/trace/session-history.ts';
 import type { AttemptLabel, AttemptRoute } from '../../../stats/attempt-rows.ts';
 import type { DialObserver } from '../../dns/connect-by-name.ts';
+import { localAddressOf } from '../../tcp/socket-address.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 
 const ADDRESS_ORIGIN = /\/\/(\[|[\d.]+(:|$))/;
@@ -31,7 +32,7 @@ export class ConnectionRoute implements AttemptRoute, DialObserver {
   /** Reading an address costs a system call, so a connection for a single request goes without its local one. */
   onConnected(socket: Socket, isPersistent: boolean): void {
     if (this.#scope !== null && this.labels.length === 0) this.onServer(socket.remoteAddress);
-    if (isPersistent && socket.localAddress !== undefined) this.local = `${uriHost(socket.localAddress)}:${socket.localPort}`;
+    if (isPersistent) this.local = localAddressOf(socket);
   }
 }
 

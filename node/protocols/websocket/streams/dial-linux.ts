@@ -16,7 +16,7 @@ import {
   SOL_SOCKET,
   TCP_NODELAY,
 } from '../../media/udp/linux-layout.ts';
-import { socketFamilyOf, writeSocketAddress } from '../../tcp/socket-address.ts';
+import { readSocketAddress, socketFamilyOf, writeSocketAddress } from '../../tcp/socket-address.ts';
 import { addressesToward, isLoopback, loopbackAddresses, SourceAddresses } from './source-addresses.ts';
 
 /** A socket that is connected or connecting. */
@@ -76,6 +76,12 @@ export class LinuxDialer {
   isConnected(fd: number): boolean {
     this.#arena.view.setUint32(VALUE_AT, SOCKADDR_BYTES, true);
     return this.#calls.getpeername(fd, this.#arena.addressOf(0), this.#arena.addressOf(VALUE_AT)) === 0;
+  }
+
+  localAddressOf(fd: number): string | undefined {
+    this.#arena.view.setUint32(VALUE_AT, SOCKADDR_BYTES, true);
+    const result = this.#calls.getsockname(fd, this.#arena.addressOf(0), this.#arena.addressOf(VALUE_AT));
+    return result === 0 ? readSocketAddress(this.#arena) : undefined;
   }
 
   #sourcesToward(address: string, port: number): Sources {

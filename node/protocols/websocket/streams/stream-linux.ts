@@ -60,6 +60,8 @@ class LinuxStream implements ByteStream {
   /** Set while connecting to a host name. */
   failover: Failover | null = null;
   address: string | undefined;
+  /** Until the socket is closed, the kernel is asked, which saves a string for each idle connection. */
+  localAtClose: string | undefined;
   keepsDefaultSource = false;
   hasFailedOver = false;
   isConnected = false;
@@ -75,6 +77,9 @@ class LinuxStream implements ByteStream {
   }
   get bufferedBytes(): number {
     return this.waiting?.length ?? 0;
+  }
+  get local(): string | undefined {
+    return this.localAtClose ?? this.#streams.localAddressOf(this);
   }
   get server(): string | undefined {
     return this.isConnected || !this.hasFailedOver ? this.address : undefined;
@@ -242,8 +247,13 @@ export class LinuxStreams implements ByteStreamFactory {
     if (socket !== null && waiting === null) this.#calls.shutdown(socket.fd, SHUT_WR);
   }
 
+  localAddressOf({ socket, isConnected }: LinuxStream): string | undefined {
+    return socket !== null && isConnected ? this.#dialer.localAddressOf(socket.fd) : undefined;
+  }
+
   close(stream: LinuxStream): void {
     if (stream.isOver) return;
+    stream.localAtClose = this.localAddressOf(stream);
     stream.isOver = true;
     stream.failover?.abandon();
     stream.waiting = null;

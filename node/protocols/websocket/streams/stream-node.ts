@@ -10,6 +10,7 @@ import { connectByName } from '../../dns/connect-by-name.ts';
 import { type Resolver, resolverOf } from '../../dns/resolver.ts';
 import { tlsOptionsFor } from '../../http/transport/dial.ts';
 import { reportHandshake } from '../../http/transport/tls-handshakes.ts';
+import { localAddressOf } from '../../tcp/socket-address.ts';
 import type { LinuxDialer } from './dial-linux.ts';
 import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
@@ -83,6 +84,7 @@ class NodeStream implements ByteStream {
   #isOver = false;
   isConnected = false;
   server: string | undefined;
+  local: string | undefined;
 
   constructor(listener: ByteStreamListener) {
     this.#listener = listener;
@@ -94,6 +96,7 @@ class NodeStream implements ByteStream {
     socket.setNoDelay(true);
     socket.once(ready, () => {
       this.isConnected = true;
+      this.local = localAddressOf(socket);
       socket.write(first);
     });
     socket.on('error', (error) => {

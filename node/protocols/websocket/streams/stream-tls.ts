@@ -65,6 +65,9 @@ class TlsStream implements ByteStream, ByteStreamListener, TlsClientListener {
   get isConnected(): boolean {
     return this.#handshake === null;
   }
+  get local(): string | undefined {
+    return this.#tcp?.local;
+  }
   get server(): string | undefined {
     return this.#tcp?.server;
   }

@@ -31,6 +31,8 @@ export interface ByteStream {
   readonly isConnected: boolean;
   /** The address that accepted, or the only one that was tried. It is known at least for a host name, and also after the end. */
   readonly server?: string | undefined;
+  /** IP:PORT of this side, once it is connected and also after the end. */
+  readonly local?: string | undefined;
   /** Bytes written that the network has not accepted yet. */
   readonly bufferedBytes: number;
   readonly write: (bytes: Buffer) => void;

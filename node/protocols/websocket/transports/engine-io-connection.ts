@@ -62,6 +62,9 @@ export class EngineIoConnection implements WebSocketConnection, WebSocketListene
   get protocol(): 'socket.io' {
     return 'socket.io';
   }
+  get local(): string | undefined {
+    return this.#carrier.local;
+  }
   get server(): AttemptLabel | undefined {
     return this.#carrier.server;
   }

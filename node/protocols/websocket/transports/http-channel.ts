@@ -77,6 +77,9 @@ export class HttpChannel implements BodyReader {
     this.#receive();
   }
 
+  get local(): string | undefined {
+    return (this.#sender?.hasFailed ? this.#sender : this.#receiver).response.route?.local;
+  }
   get server(): AttemptLabel | undefined {
     return (this.#sender?.hasFailed ? this.#sender : this.#receiver).server;
   }

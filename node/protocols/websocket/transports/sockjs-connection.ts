@@ -62,6 +62,9 @@ export class SockJsConnection implements WebSocketConnection, WebSocketListener,
   get protocol(): 'sockjs' {
     return 'sockjs';
   }
+  get local(): string | undefined {
+    return this.#carrier?.local;
+  }
   get server(): AttemptLabel | undefined {
     return (this.#carrier ?? this.#negotiation)?.server;
   }
