@@ -53,7 +53,7 @@ export class HttpClient implements ExchangeOwner {
   #leaveByMs = Number.POSITIVE_INFINITY;
   /** How many consecutive requests may belong to a tight loop. */
   #loopLength = 0;
-  #hasCookies: boolean;
+  readonly #hasCookies: boolean;
   /** The slowest request of the latest chain of redirects. */
   #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
 
@@ -136,11 +136,13 @@ export class HttpClient implements ExchangeOwner {
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
-    if (ended === 'answered') cookies?.store(request, exchange.headers, exchange.endMs);
+    if (ended === 'answered' && exchange.setsCookie) cookies?.store(request, exchange.headers, exchange.endMs);
     const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
     const isHop = next !== undefined || redirects > 0;
-    if (this.#loopLength >= TIGHT_LOOP_REQUESTS && ended === 'answered' && !isHop) this.history?.addBriefly(exchange, options.isBodySecret);
+    // An example masks only the cookies of the responses that it remembers.
+    const isRoutine = ended === 'answered' && !isHop && !exchange.setsCookie;
+    if (this.#loopLength >= TIGHT_LOOP_REQUESTS && isRoutine) this.history?.addBriefly(exchange, options.isBodySecret);
     else this.history?.add(exchange, options.isBodySecret);
     if (isHop) this.#noteHop(exchange);
     const isRefused = next !== undefined && redirection === 'followed' && !transport.isAdmitted(next.origin);
@@ -174,11 +176,6 @@ export class HttpClient implements ExchangeOwner {
     this.#leaveByMs = atMs;
     this.#exchange.leaveByMs = atMs;
     if (atMs <= this.#init.transport.clock.nowMs()) this.#exchange.abandon();
-  }
-
-  /** The server sets cookies, although there is no jar. An example masks only those of the responses that it remembers. */
-  noteDroppedCookie(): void {
-    this.#hasCookies = true;
   }
 
   pendingLookupError(origin: string): Error | null {

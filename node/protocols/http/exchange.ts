@@ -91,6 +91,7 @@ export class HttpExchange implements HttpResponse {
   generatedTraceparent: string | undefined;
   status = 0;
   head: ResponseHead = noFields;
+  setsCookie = false;
   httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
@@ -197,6 +198,7 @@ export class HttpExchange implements HttpResponse {
     this.#expect = expect;
     this.#transfer = null;
     this.head = noFields;
+    this.setsCookie = false;
   }
 
   /** Response headers, parsed on first use. */
@@ -305,10 +307,12 @@ export class HttpExchange implements HttpResponse {
     this.route = route;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
-  begin(status: number, head: ResponseHead, atMs = this.#clock.nowMs()): void {
+
+  begin(status: number, head: ResponseHead, atMs = this.#clock.nowMs(), setsCookie = 'set-cookie' in headersOfHead(head)): void {
     if (this.isAbandoned) return;
     this.status = status;
     this.head = head;
+    this.setsCookie = setsCookie;
     this.firstByteMs = atMs;
     const isExpected = this.#expect === undefined ? status < 400 : isStatusIn(status, this.#expect);
     if (this.#body !== 'text' && !isExpected) this.#body = 'beginning';

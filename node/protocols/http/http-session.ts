@@ -60,8 +60,6 @@ export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
 /** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
-/** Only a session's first responses, and its first ones to POST, are checked for cookies, because parsing headers costs CPU time. */
-const COOKIE_CHECKS_MAX = { any: 8, post: 4 } as const;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 const BEFORE_HINT_LENGTH_MAX = 150;
 
@@ -76,8 +74,6 @@ export class HttpSession implements RequestObserver {
   #hasDroppedLoginCookie = false;
   /** `dropped`: the next request of this iteration will lack a cookie. `counted`: one did. */
   #ignoredCookie: 'none' | 'dropped' | 'counted' = 'none';
-  #responses = 0;
-  #postResponses = 0;
   /** Receives the outcome of each request, if the endpoint type accounts for them. */
   readonly #expectation: RequestExpectation | null;
   #hasLastFailed = false;
@@ -365,12 +361,9 @@ export class HttpSession implements RequestObserver {
       this.#ignoredCookie = 'counted';
       metrics?.ignoreCookie?.();
     }
-    const isPost = response.request.method === 'POST';
-    const isChecked = isPost ? this.#postResponses++ < COOKIE_CHECKS_MAX.post : this.#responses++ < COOKIE_CHECKS_MAX.any;
-    if (!isChecked || response.headers['set-cookie'] === undefined) return;
-    this.#client.noteDroppedCookie();
+    if (!response.setsCookie) return;
     if (this.#ignoredCookie === 'none') this.#ignoredCookie = 'dropped';
-    this.#hasDroppedLoginCookie ||= isPost && response.status < 400;
+    this.#hasDroppedLoginCookie ||= response.request.method === 'POST' && response.status < 400;
   }
 
   /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server as SocketIoServer } from 'socket.io';
@@ -40,6 +40,8 @@ async function run(type: string, behavior: object, settings: object = {}, isDone
 
 const idOf = ({ identifiers }: Example, wanted: string) => identifiers.find(({ kind }) => kind === wanted)?.value;
 const messagesOf = ({ events }: Example): ExampleMessage[] => events.filter((event) => event.kind === 'message');
+
+const clientOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress}:${remotePort}`;
 
 function scriptOf(name: string, body: string): object {
   writeFileSync(join(folder, name), `export default async (user) => { ${body} };`);
@@ -109,8 +111,13 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
     expect(logged?.path).toMatch(/^\/fail/);
     expect(failed.identifiers.map(({ value }) => value)).toEqual([logged?.traceparent.slice(3, 35), logged?.id]);
     expect(failed.reason).toMatchObject({ text: expect.stringContaining(`busy ${logged?.id}`) });
-    expect(failed.addresses[0]?.remote).toBe(nginx.plain);
+    expect(failed.addresses[0]).toMatchObject({ local: logged?.client, remote: nginx.plain });
     expect(exchangesOf(failed).map(({ response }) => response?.summary)).toContain('HTTP/1.1 503 Service Unavailable');
+  });
+
+  it('has the local address of a WebSocket with TLS', async () => {
+    const { failed } = await run('websocket', { url: `wss://${nginx.secure}/fail`, insecureTls: true });
+    expect(failed.addresses[0]?.local).toBe((await loggedFor(failed))!.client);
   });
 
   const browser = needs('chromium');
@@ -171,10 +178,16 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
       expect(failed.omittedEvents).toBe(2 * (152 - 8));
     });
 
-    it('masks a cookie of the previous response, although the journey drops it', async () => {
+    it.each<[string, (count: number) => boolean]>([
+      ['every response', () => true],
+      ['one response before the loop is tight', (count) => count === 50],
+      ['one response of the tight loop', (count) => count === 120],
+    ])('masks a cookie of %s, although the journey drops it', async (_, setsCookie) => {
       let cookie = '';
+      let count = 0;
       const server = createServer((request, response) => {
         if (request.url === '/fail') return void response.writeHead(500, { 'x-debug': `lost ${cookie}` }).end();
+        if (!setsCookie(++count)) return void response.end();
         cookie = randomUUID();
         response.writeHead(200, { 'set-cookie': `sid=${cookie}` }).end();
       });
@@ -216,9 +229,21 @@ describe.each([false, true])('a WebSocket (compression: %s)', (compression) => {
     const upgrade = once(server, 'upgrade');
     const { harness, failed } = await run('websocket', { url: await listen(server), compression, connectTimeout: '1s' });
     const [{ headers }, socket] = await upgrade;
+    expect(failed.addresses[0]?.local).toBe(clientOf(socket));
     socket.destroy();
     expect(harness.errors()).toMatchObject([{ cause: 'connect-timeout', fields: { traceparent: headers.traceparent } }]);
     expect(idOf(failed, 'traceId')).toBe(headers.traceparent.slice(3, 35));
+  });
+
+  it('has the local address of a connection that was reset', async () => {
+    const server = createServer();
+    let client = '';
+    new WebSocketServer({ server }).on('connection', (webSocket, { socket }) => {
+      client = clientOf(socket);
+      webSocket.on('message', () => socket.resetAndDestroy());
+    });
+    const { failed } = await run('websocket', { url: await listen(server), compression, onOpen: [{ text: 'hello' }] });
+    expect(failed.addresses[0]?.local).toBe(client);
   });
 
   it('shows the handshake and the last messages of a connection that is lost', async () => {

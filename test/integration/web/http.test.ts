@@ -318,6 +318,7 @@ it('fails a download that does not finish, without calling the target unresponsi
 
 it.each([
   [{}, 2],
+  [{ requests: [{ url: '/a', repeat: 10 }, { url: '/login' }, { url: '/a' }] }, 2],
   [{ cookies: true }, 0],
   [{ cookies: false }, 0],
   [{ requests: [{ url: '/login' }] }, 0],

@@ -19,6 +19,7 @@ export interface ResponseFields {
   /** Content-Encoding in lower case. */
   readonly contentCoding: string | undefined;
   readonly hasLength: boolean;
+  readonly setsCookie: boolean;
 }
 
 /** How the body is delimited. */
@@ -49,6 +50,7 @@ const CONTENT_LENGTH = /\r\ncontent-length:[ \t]*([^\r\n]*)/i;
 const TRANSFER_ENCODING = /\r\ntransfer-encoding:[ \t]*([^\r\n]*)/i;
 const CONTENT_ENCODING = /\r\ncontent-encoding:[ \t]*([^\r\n]*)/i;
 const CONNECTION = /\r\nconnection:[ \t]*([^\r\n]*)/i;
+const SET_COOKIE = /\r\nset-cookie:/i;
 const ENDS_CHUNKED = /(^|,)\s*chunked\s*$/i;
 const IDLE_TIMEOUT = /\r\nkeep-alive:[^\r\n]*timeout=(\d{1,6})/i;
 
@@ -90,6 +92,7 @@ function parseHead(head: string): Head | string {
     idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000,
     contentCoding: CONTENT_ENCODING.exec(head)?.[1]?.trim().toLowerCase(),
     hasLength: framing.kind === 'length',
+    setsCookie: SET_COOKIE.test(head),
   };
   return { status, framing, isReusable, fields };
 }

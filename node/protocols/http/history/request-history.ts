@@ -34,6 +34,7 @@ export class RequestHistory extends RequestTable implements HistorySource {
   #latestSlot = REQUESTS_MAX - 1;
   #latestPath = '';
   #isLatestRepetition = false;
+  #didLatestSetCookie = false;
   /** The number of the request that an example would be about, or the row of a stream. */
   #subject: number | RequestRow = -1;
   /** They already list the requests in flight, so the start of a request costs nothing here. */
@@ -71,11 +72,13 @@ export class RequestHistory extends RequestTable implements HistorySource {
    */
   add(exchange: HttpExchange, isBodySecret = false): void {
     const { path } = exchange.request;
-    const isRepetition = path === this.#latestPath && this.isRepeatedBy(this.#latestSlot, exchange);
+    const isSimilar = path === this.#latestPath && exchange.setsCookie === this.#didLatestSetCookie;
+    const isRepetition = isSimilar && this.isRepeatedBy(this.#latestSlot, exchange);
     const slot = isRepetition && this.#isLatestRepetition ? this.#latestSlot : (this.#latestSlot + 1) % REQUESTS_MAX;
     this.#unstored = null;
     this.#latestSlot = slot;
     this.#latestPath = path;
+    this.#didLatestSetCookie = exchange.setsCookie;
     this.#isLatestRepetition = isRepetition;
     exchange.requestNumber = this.#count++;
     this.write(slot, exchange, this.keepsBodies && !isBodySecret);

@@ -373,7 +373,7 @@ export class Http1Client implements RequestDispatcher, AbortableTransfer, Respon
     // A server that has rejected a body may never read the rest, so the client stops sending it (RFC 9112, 9.5).
     if (status >= 300 && this.#upload?.isComplete === false) this.#mayReuse = false;
     const exchange = this.#exchange;
-    exchange?.begin(status, fields.text, this.#readMs);
+    exchange?.begin(status, fields.text, this.#readMs, fields.setsCookie);
     if (fields.contentCoding !== undefined) exchange?.expectCompressed(fields.contentCoding, fields.hasLength);
   }
 

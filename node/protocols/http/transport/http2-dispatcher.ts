@@ -314,7 +314,8 @@ class Stream implements Http2StreamSink, AbortableTransfer {
   }
   onHead(status: number, fields: readonly HeaderField[]): void {
     this.queued.exchange.httpVersion = '2';
-    this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs);
+    const setsCookie = fieldValue(fields, 'set-cookie') !== undefined;
+    this.queued.exchange.begin(status, () => headersOf(fields), this.#connection.readMs, setsCookie);
     const coding = fieldValue(fields, 'content-encoding');
     if (coding !== undefined)
       this.queued.exchange.expectCompressed(coding.toLowerCase(), fieldValue(fields, 'content-length') !== undefined);
