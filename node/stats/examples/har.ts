@@ -83,6 +83,14 @@ function timesOf({ request, response, failure }: Exchange) {
   return { time: roundToMicroseconds(totalMs), timings: { ...phases, ssl: tls ?? UNKNOWN } };
 }
 
+/** A request that is still open has waited until the example was taken, unless it is a handshake that was given up for a later request. */
+function withOutcome({ atMs }: Example, exchange: Exchange, next: Exchange | undefined): Exchange {
+  const { request, response, failure } = exchange;
+  if (response !== undefined || failure !== undefined) return exchange;
+  const endMs = request.protocol === 'websocket' ? (next?.request.atMs ?? atMs) : atMs;
+  return { ...exchange, failure: { atMs: Math.max(request.atMs, endMs), text: 'No response had arrived after this time.' } };
+}
+
 /** As in a browser's export, a request without a response has the status 0. */
 function entryOf({ id, startedAtUnixMs }: Example, exchange: Exchange) {
   const { method, url, request, response, failure } = exchange;
@@ -110,6 +118,9 @@ function entryOf({ id, startedAtUnixMs }: Example, exchange: Exchange) {
   };
 }
 
+const entriesOf = (example: Example) =>
+  exchangesOf(example).map((exchange, index, all) => entryOf(example, withOutcome(example, exchange, all[index + 1])));
+
 export const hasRequests = (example: Example): boolean => exchangesOf(example).length > 0;
 
 /** `version` is the version of quilt-swarm. */
@@ -123,7 +134,7 @@ export function harOf(examples: readonly Example[], version: string) {
       comment: `Events of this session that were not kept: ${omittedEvents}. The entries may not be consecutive requests.`,
     }),
   }));
-  const entries = examples.flatMap((example) => exchangesOf(example).map((exchange) => entryOf(example, exchange)));
+  const entries = examples.flatMap(entriesOf);
   entries.sort((left, right) => Date.parse(left.startedDateTime) - Date.parse(right.startedDateTime));
   return { log: { version: '1.2', creator: { name: 'quilt-swarm', version }, pages, entries } };
 }

@@ -45,3 +45,13 @@ it.each([
   const example = { id: 'a', reason: { kind: 'healthy' }, startedAtUnixMs: 0, events: [{ ...sent('/'), atMs: 0 }], omittedEvents };
   expect(harOf([example as never], '1').log.pages.map((page) => page.comment)).toEqual([comment]);
 });
+
+it('gives a request without a response the time that it has waited', () => {
+  const events = [
+    { ...sent('/websocket'), protocol: 'websocket', atMs: 0 },
+    { ...sent('/a'), atMs: 300 },
+    { ...sent('/b'), atMs: 400 },
+  ];
+  const example = { id: 'a', reason: { kind: 'healthy' }, startedAtUnixMs: 0, atMs: 1000, events };
+  expect(harOf([example as never], '1').log.entries.map(({ time }) => time)).toEqual([300, 700, 600]);
+});
