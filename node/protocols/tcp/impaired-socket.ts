@@ -137,6 +137,14 @@ class ImpairedSocket extends Duplex {
     this.#up.signal(() => this.#connect(host, port));
   }
 
+  get localAddress(): string | undefined {
+    return this.#socket?.localAddress;
+  }
+
+  get localPort(): number | undefined {
+    return this.#socket?.localPort;
+  }
+
   #connect(host: string, port: number): void {
     const socket = connectByName(resolverOf(this.#link.clock), { host, port }, (to) =>
       connect({ ...to, noDelay: true, allowHalfOpen: true }),

@@ -42,6 +42,8 @@ export interface ConnectionObserver {
   onUpgraded(init: WebSocketConnectionInit, headers: IncomingHttpHeaders): void;
   /** A request of an HTTP transport has failed. */
   onRequestFailed(exchange: HttpExchange): void;
+  /** The client has given up such a request. */
+  onRequestCanceled(exchange: HttpExchange): void;
   onSessionId(sessionId: string): void;
 }
 

@@ -144,6 +144,11 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     this.#addExchange(new RequestRecord(rowOf(exchange, this.#details?.bodies !== undefined && exchange.request.body === undefined)));
   }
 
+  /** Once the connection is open, a request always waits for messages, and its cancellation explains nothing. */
+  onRequestCanceled(exchange: HttpExchange): void {
+    if (Number.isNaN(this.#numbers[OPEN_MS_AT])) this.onRequestFailed(exchange);
+  }
+
   onSessionId(sessionId: string): void {
     this.#ownDetails().sessionId = sessionId;
   }
@@ -189,8 +194,9 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     if (Number.isNaN(openMs)) return;
     const summary = transport === undefined ? statusLine('1.1', 101) : `open (now over ${transport})`;
     const timingsMs = { total: Math.max(0, openMs - startMs) };
-    writer.traceAt(startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${this.#url}` });
-    writer.traceAt(openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: this.#url, timingsMs });
+    const url = transport === 'polling' ? this.#url.replace('transport=websocket', 'transport=polling') : this.#url;
+    writer.traceAt(startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${url}` });
+    writer.traceAt(openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: url, timingsMs });
     this.#writeMessages(writer, protocol);
   }
 

@@ -35,7 +35,6 @@ type NetworkError = Error & { readonly code?: string };
 type OnCreated = (error: Error | null, socket?: Socket) => void;
 
 export class WsConnection implements WebSocketConnection {
-  local: string | undefined;
   readonly #group: WebSocketConnectionGroup;
   readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
@@ -91,11 +90,12 @@ export class WsConnection implements WebSocketConnection {
     // The handshake's timer comes first, because it describes a timeout in the same way for both clients.
     const timeoutMs = 2 * options.connectTimeout;
     const target = { link, resolver: resolverOf(clock), origin, protocols: ['http/1.1'], session: undefined, timeoutMs, tcpLink };
-    this.#route = new ConnectionRoute(origin, link);
-    this.#abortDial = dial({ ...target, route: this.#route }, (error, socket) => {
+    const route = new ConnectionRoute(origin, link);
+    this.#route = route;
+    this.#abortDial = dial({ ...target, route }, (error, socket) => {
       this.#abortDial = null;
       this.#isConnected = socket !== null;
-      if (socket !== null) this.local = localAddressOf(socket);
+      if (socket !== null) route.local ??= localAddressOf(socket);
       onCreated(error, socket ?? undefined);
     });
   }
@@ -152,6 +152,9 @@ export class WsConnection implements WebSocketConnection {
 
   get #host(): string {
     return new URL(this.#socket.url).host;
+  }
+  get local(): string | undefined {
+    return this.#route?.local;
   }
   get server(): AttemptLabel | undefined {
     return this.#route?.labels[0];

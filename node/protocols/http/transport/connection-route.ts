@@ -29,10 +29,15 @@ export class ConnectionRoute implements AttemptRoute, DialObserver {
       this.labels = address === undefined ? NO_LABELS : [{ dimension: 'server', value: address, scope: this.#scope }];
   }
 
-  /** Reading an address costs a system call, so a connection for a single request goes without its local one. */
+  onTlsStart(socket: Socket, atMs: number): void {
+    this.tlsStartMs = atMs;
+    this.local = localAddressOf(socket);
+  }
+
+  /** Reading an address costs a system call, so a plain connection for a single request goes without its local one. */
   onConnected(socket: Socket, isPersistent: boolean): void {
     if (this.#scope !== null && this.labels.length === 0) this.onServer(socket.remoteAddress);
-    if (isPersistent) this.local = localAddressOf(socket);
+    if (isPersistent) this.local ??= localAddressOf(socket);
   }
 }
 

@@ -60,9 +60,9 @@ export function dial(init: DialInit, callback: DialCallback): () => void {
   const startTls = (socket: Socket | null): void => {
     const tlsSocket = (socket === null && connectDirectTls(init, address)) || connectNodeTls(init, address, socket);
     currentSocket = tlsSocket;
-    tlsSocket.once('connect', () => {
-      if (route !== undefined) route.tlsStartMs = resolver.nowMs();
-    });
+    // A TLS socket has neither the event nor the address of an impaired socket that it wraps.
+    const tcpSocket = impaired ?? tlsSocket;
+    tcpSocket.once('connect', () => route?.onTlsStart(tcpSocket, resolver.nowMs()));
     whenReady(tlsSocket, 'secureConnect', finish);
   };
   const onTunnel: DialCallback = (error, socket) =>

@@ -94,9 +94,13 @@ class NodeStream implements ByteStream {
     this.#socket = socket;
     this.#error = null;
     socket.setNoDelay(true);
+    socket.once('connect', () => {
+      this.local = localAddressOf(socket);
+    });
     socket.once(ready, () => {
       this.isConnected = true;
-      this.local = localAddressOf(socket);
+      // TLS over an existing socket has no `connect` event.
+      this.local ??= localAddressOf(socket);
       socket.write(first);
     });
     socket.on('error', (error) => {

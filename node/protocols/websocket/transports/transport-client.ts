@@ -99,7 +99,10 @@ export class TransportClient {
 
   /** Aborts the request in flight and any redirect of it, and closes the user's own connections. */
   destroy(): void {
+    const { response } = this;
+    const wasInFlight = !Number.isNaN(response.dispatchedMs) && Number.isNaN(response.endMs);
     this.#client.leaveBy(this.#group.clock.nowMs());
+    if (wasInFlight && response.ended === 'interrupted') this.#init.history?.onRequestCanceled(response as HttpExchange);
     this.#client.release();
     this.#group.http.poolUsers.delete(this);
   }
