@@ -173,6 +173,9 @@ export function credentialsOfHeader(name: string, value: string): string[] {
   return [...values, login.slice(login.indexOf(':') + 1)];
 }
 
+/** The target chooses some values, and a field such as `"session": "active"` must not hide a common word everywhere. */
+export const OBSERVED_LENGTH_MIN = 12;
+
 /** Returns the strings and numbers in JSON data that are secret by their keys, or all of them if `isSecret` is set. */
 export function secretsIn(data: unknown, name: string, isSecret: boolean): string[] {
   if (Array.isArray(data)) return data.flatMap((item) => secretsIn(item, name, isSecret));

@@ -36,6 +36,8 @@ export interface ExampleWriter {
   /** Of each kind, the first value is the one to search for. */
   identify(kind: IdentifierKind, value: string): void;
   address(address: SessionAddress): void;
+  /** Names a secret that the events may contain without revealing it as one. */
+  mask(value: string): void;
   /** Counts events that were not kept. */
   omit(count: number): void;
 }

@@ -9,6 +9,7 @@ import type { SessionHistory } from '../../base/trace/session-history.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { type BodyReader, type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { RequestHistory } from './history/request-history.ts';
+import { ReceivedCookies } from './received-cookies.ts';
 import { redirectedRequest } from './redirect.ts';
 import { traceRequest, traceResponse } from './trace.ts';
 import { continueTrace, startTrace, traceparentIn, withTraceparent } from './trace-context.ts';
@@ -54,6 +55,7 @@ export class HttpClient implements ExchangeOwner {
   /** How many consecutive requests may belong to a tight loop. */
   #loopLength = 0;
   readonly #hasCookies: boolean;
+  #receivedCookies: ReceivedCookies | undefined;
   /** The slowest request of the latest chain of redirects. */
   #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
 
@@ -128,7 +130,7 @@ export class HttpClient implements ExchangeOwner {
   }
 
   onExchangeEnd(exchange: HttpExchange): void {
-    const { transport, cookies, observer } = this.#init;
+    const { transport, observer } = this.#init;
     const { ended, redirects } = exchange;
     const request = this.#request as HttpRequest;
     const options = this.#options as HttpSendOptions;
@@ -136,13 +138,11 @@ export class HttpClient implements ExchangeOwner {
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
-    if (ended === 'answered' && exchange.setsCookie) cookies?.store(request, exchange.headers, exchange.endMs);
+    if (exchange.setsCookie) this.#storeCookies(exchange);
     const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
     const isHop = next !== undefined || redirects > 0;
-    // An example masks only the cookies of the responses that it remembers.
-    const isRoutine = ended === 'answered' && !isHop && !exchange.setsCookie;
-    if (this.#loopLength >= TIGHT_LOOP_REQUESTS && isRoutine) this.history?.addBriefly(exchange, options.isBodySecret);
+    if (this.#loopLength >= TIGHT_LOOP_REQUESTS && ended === 'answered' && !isHop) this.history?.addBriefly(exchange, options.isBodySecret);
     else this.history?.add(exchange, options.isBodySecret);
     if (isHop) this.#noteHop(exchange);
     const isRefused = next !== undefined && redirection === 'followed' && !transport.isAdmitted(next.origin);
@@ -153,6 +153,17 @@ export class HttpClient implements ExchangeOwner {
     this.#options = null;
     this.#reader = null;
     this.#resolve(exchange);
+  }
+
+  #storeCookies(exchange: HttpExchange): void {
+    const { cookies, session } = this.#init;
+    if (exchange.ended === 'answered') cookies?.store(exchange.request, exchange.headers, exchange.endMs);
+    this.#receivedCookies ??= session && ReceivedCookies.of(session);
+    this.#receivedCookies?.add(exchange.head);
+  }
+
+  receivedSecrets(): string[] {
+    return ReceivedCookies.secretsOf(this.#init.session);
   }
 
   #noteHop({ redirects, requestNumber, dispatchedMs, endMs }: HttpExchange): void {

@@ -49,6 +49,8 @@ export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 
   return values.filter(({ length }) => length >= SENT_LENGTH_MIN);
 }
 
-/** The values of the cookies that the jar holds for the request of this response. */
-export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpResponse): string[] =>
-  jar === null ? [] : secretsSent({ path: '', headers: withCookies([], request, jar, endMs), body: undefined });
+/** The values of the cookies that the jar holds for the request of this response, and of those that arrived recently. */
+export function cookieSecrets(jar: CookieJar | null, response: Pick<HttpResponse, 'request' | 'endMs' | 'receivedSecrets'>): string[] {
+  const headers = jar === null ? [] : withCookies([], response.request, jar, response.endMs);
+  return [...secretsSent({ path: '', headers, body: undefined }), ...response.receivedSecrets()];
+}

@@ -60,6 +60,7 @@ export interface ExchangeOwner {
   /** Whether the pending response is a stream without an end of its own that is still sending. */
   isStreaming?(nowMs: number): boolean;
   pendingLookupError?(origin: string): Error | null;
+  receivedSecrets?(): string[];
 }
 
 export interface AbortableTransfer {
@@ -209,6 +210,10 @@ export class HttpExchange implements HttpResponse {
   get lazyHeaders(): () => IncomingHttpHeaders {
     const { head } = this;
     return () => headersOfHead(head);
+  }
+
+  receivedSecrets(): string[] {
+    return this.#owner.receivedSecrets?.() ?? [];
   }
 
   text(): string {

@@ -17,7 +17,7 @@ import { DigestAuthenticator } from './auth.ts';
 import { type CheckedResponse, lazyJson, type ResponseCheck } from './checks.ts';
 import { HttpClient } from './client.ts';
 import type { CompiledRequest } from './compile-request.ts';
-import type { CookieJar } from './cookies.ts';
+import { type CookieJar, createCookieJar } from './cookies.ts';
 import { cookieSecrets, EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from './excerpt.ts';
 import { IN_FLIGHT_MS, OVERDUE_MS_MIN } from './recent-max-latency.ts';
 import { emptyListOf, missingItemFieldOf, renderRequest } from './render.ts';
@@ -60,6 +60,8 @@ export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
 /** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
+/** Without a jar, only this many responses with cookies are examined, because parsing them costs CPU time. */
+const COOKIE_CHECKS_MAX = 12;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 const BEFORE_HINT_LENGTH_MAX = 150;
 
@@ -72,8 +74,9 @@ export class HttpSession implements RequestObserver {
   readonly #context: HttpSessionContext;
   readonly #cookies: CookieJar | null;
   #hasDroppedLoginCookie = false;
-  /** `dropped`: the next request of this iteration will lack a cookie. `counted`: one did. */
-  #ignoredCookie: 'none' | 'dropped' | 'counted' = 'none';
+  /** The cookies of this iteration that a browser would have kept. */
+  #droppedCookies: CookieJar | null = null;
+  #cookieChecksLeft = COOKIE_CHECKS_MAX;
   /** Receives the outcome of each request, if the endpoint type accounts for them. */
   readonly #expectation: RequestExpectation | null;
   #hasLastFailed = false;
@@ -158,7 +161,7 @@ export class HttpSession implements RequestObserver {
     const persistent = this.#persistentCaptures;
     const latest = this.#captured;
     this.#captured = {};
-    if (this.#ignoredCookie === 'dropped') this.#ignoredCookie = 'none';
+    this.#droppedCookies = null;
     if (persistent === null) return this.#cookies?.clear();
     for (const name of Object.keys(persistent)) this.#captured[name] = latest[name] ?? (persistent[name] as string);
   }
@@ -356,14 +359,19 @@ export class HttpSession implements RequestObserver {
   }
 
   #noteDroppedCookie({ metrics }: CompiledRequest, response: HttpResponse): void {
+    const { request, endMs } = response;
     // A scenario that writes the header itself handles its cookies.
-    if (this.#ignoredCookie === 'dropped' && !response.request.headers.includes('cookie')) {
-      this.#ignoredCookie = 'counted';
+    if (this.#droppedCookies?.headerFor(request, endMs) !== undefined && !request.headers.includes('cookie')) {
+      this.#droppedCookies = null;
+      this.#cookieChecksLeft = 0;
       metrics?.ignoreCookie?.();
     }
     if (!response.setsCookie) return;
-    if (this.#ignoredCookie === 'none') this.#ignoredCookie = 'dropped';
-    this.#hasDroppedLoginCookie ||= response.request.method === 'POST' && response.status < 400;
+    this.#hasDroppedLoginCookie ||= request.method === 'POST' && response.status < 400;
+    if (this.#cookieChecksLeft === 0) return;
+    this.#cookieChecksLeft--;
+    this.#droppedCookies ??= createCookieJar();
+    this.#droppedCookies.store(request, response.headers, endMs);
   }
 
   /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */

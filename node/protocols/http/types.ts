@@ -76,6 +76,8 @@ export interface HttpResponse {
   readonly headers: IncomingHttpHeaders;
   /** Known without parsing the headers. */
   readonly setsCookie: boolean;
+  /** Returns the values of the latest cookies that its session received. */
+  readonly receivedSecrets: () => string[];
   /** Parses the headers on first use. Unlike the rest, it stays valid after the next request. */
   readonly lazyHeaders: () => IncomingHttpHeaders;
   /** Returns the kept part of the body, decompressed and decoded: its first 16 MiB, or the beginning for an error example. */

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import { createServer } from 'node:http';
+import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Server as SocketIoServer } from 'socket.io';
@@ -19,8 +19,13 @@ import { hasErrors, startWorkerHarness, type WorkerCondition } from '../../suppo
 const folder = mkdtempSync(join(tmpdir(), 'quilt-examples-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function run(type: string, behavior: object, settings: object = {}, isDone: WorkerCondition = hasErrors(1)) {
-  const groups = { users: { type, behavior, load: { endpoints: 1, shape: [{ step: '100%', for: '50s' }] } } };
+async function run(
+  type: string,
+  behavior: object,
+  { impairment, ...settings }: Record<string, unknown> = {},
+  isDone: WorkerCondition = hasErrors(1),
+) {
+  const groups = { users: { type, behavior, impairment, load: { endpoints: 1, shape: [{ step: '100%', for: '50s' }] } } };
   const scenario = JSON.stringify({
     name: 'web',
     targets: { any: '127.0.0.1:*' },
@@ -115,8 +120,14 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
     expect(exchangesOf(failed).map(({ response }) => response?.summary)).toContain('HTTP/1.1 503 Service Unavailable');
   });
 
-  it('has the local address of a WebSocket with TLS', async () => {
-    const { failed } = await run('websocket', { url: `wss://${nginx.secure}/fail`, insecureTls: true });
+  it.each([
+    ['wss', false],
+    ['ws', true],
+    ['wss', true],
+  ])('has the local address over %s (impaired: %s)', async (scheme, isImpaired) => {
+    const host = scheme === 'wss' ? nginx.secure : nginx.plain;
+    const impairment = isImpaired ? [{ name: 'far', percentage: '100%', delay: '5ms' }] : undefined;
+    const { failed } = await run('websocket', { url: `${scheme}://${host}/fail`, insecureTls: true }, { impairment });
     expect(failed.addresses[0]?.local).toBe((await loggedFor(failed))!.client);
   });
 
@@ -176,24 +187,6 @@ describe.skipIf(need.isMissing)(need.title('against nginx'), () => {
       const { failed } = await runLoop({ behavior: { retries: 1 } });
       expect(pathsOf(failed)).toEqual([...pathsFrom(94, 6), '/fail', '/fail']);
       expect(failed.omittedEvents).toBe(2 * (152 - 8));
-    });
-
-    it.each<[string, (count: number) => boolean]>([
-      ['every response', () => true],
-      ['one response before the loop is tight', (count) => count === 50],
-      ['one response of the tight loop', (count) => count === 120],
-    ])('masks a cookie of %s, although the journey drops it', async (_, setsCookie) => {
-      let cookie = '';
-      let count = 0;
-      const server = createServer((request, response) => {
-        if (request.url === '/fail') return void response.writeHead(500, { 'x-debug': `lost ${cookie}` }).end();
-        if (!setsCookie(++count)) return void response.end();
-        cookie = randomUUID();
-        response.writeHead(200, { 'set-cookie': `sid=${cookie}` }).end();
-      });
-      const baseUrl = (await listen(server)).replace('ws:', 'http:');
-      const { failed } = await run('http', { baseUrl, repeat: 1, requests: [{ url: '/', repeat: 150 }, { url: '/fail' }] });
-      expect(messagesOf(failed).at(-1)?.headers).toContainEqual(['x-debug', 'lost ***']);
     });
 
     it.each([
@@ -325,6 +318,72 @@ it.each([[undefined], [['polling']]])('has both IDs of a Socket.IO session that 
   onTestFinished(() => void io.engine.close());
   const { failed } = await run('websocket', { url: await listen(server), protocol: 'socket.io', transports, steps: [{ json: ['hello'] }] });
   expect(failed.identifiers.flatMap(({ kind, value }) => (kind === 'sessionId' ? value : []))).toEqual(ids);
+  expect(messagesOf(failed)[0]?.summary).toContain(`transport=${transports ?? 'websocket'}`);
+});
+
+describe.each([true, false])('a cookie that the target repeats without its name (cookies: %s)', (cookies) => {
+  it.each<[string, (count: number) => boolean]>([
+    ['an early response', (count) => count === 1],
+    ['a response of a tight loop', (count) => count === 120],
+    ['each of the latest responses', (count) => count > 142],
+    ['the failed response', (count) => count === 150],
+  ])('is masked in the error and its example, if it came with %s', async (_, setsCookie) => {
+    const values: string[] = [];
+    let count = 0;
+    const server = createServer((__, response) => {
+      if (setsCookie(++count)) {
+        values.push(`MARKER-${randomUUID()}`);
+        response.setHeader('set-cookie', `sid=${values.at(-1)}`);
+      }
+      if (count === 150) response.writeHead(500, { 'x-debug': `lost ${values}` }).end(`lost ${values}`);
+      else response.end();
+    });
+    const baseUrl = (await listen(server)).replace('ws:', 'http:');
+    const { failed, harness } = await run('http', { baseUrl, cookies, repeat: 75, requests: [{ url: '/a' }, { url: '/b' }] });
+    expect(messagesOf(failed).at(-1)?.headers).toContainEqual(['x-debug', expect.stringContaining('lost ***')]);
+    expect(JSON.stringify([failed, harness.errors()])).not.toContain('MARKER');
+  });
+});
+
+it("masks a cookie in the error of a script's check", async () => {
+  const server = createServer(({ url }, response) => {
+    if (url === '/login') response.setHeader('set-cookie', 'sid=MARKER-0123456789');
+    response.end('hello MARKER-0123456789');
+  });
+  const baseUrl = (await listen(server)).replace('ws:', 'http:');
+  const body = "await user.fetch('/login'); user.check(await user.fetch('/me'), { no: false });";
+  const { harness } = await run('script', { baseUrl, ...scriptOf('cookie.js', body) });
+  expect(harness.errors()[0]?.example).toMatch(/hello (?!MARKER)/);
+});
+
+it.each([
+  ['sockjs', '/info', ['info']],
+  ['sockjs', 'every transport', ['websocket', 'xhr_streaming', 'xhr']],
+  ['socket.io', 'polling', ['']],
+])('shows the requests of %s if %s hangs', async (protocol, stage, names) => {
+  const hanging: { url: string; client: string }[] = [];
+  const server = createServer(({ url = '', socket }, response) => {
+    if (url.includes('/info') && stage !== '/info') response.end('{"websocket":true}');
+    else hanging.push({ url, client: clientOf(socket) });
+  });
+  const url = `${await listen(server)}chat/`.replace('ws:', 'http:');
+  const transports = stage === 'polling' ? ['polling'] : undefined;
+  const { failed } = await run('websocket', { url, protocol, transports, connectTimeout: '1s' });
+  const urls = exchangesOf(failed).map((exchange) => new URL(exchange.url));
+  expect(urls.map(({ pathname }) => pathname.split('/').at(-1))).toEqual(names);
+  const last = hanging.find((request) => urls.at(-1)?.href.endsWith(request.url));
+  expect(failed.addresses[0]?.local).toBe(last!.client);
+});
+
+it.each([
+  ['websocket', (url: string) => ({ url, connectTimeout: '1s' })],
+  ['websocket', (url: string) => ({ url, connectTimeout: '1s', compression: true })],
+  ['http', (url: string) => ({ requests: [{ url: url.replace('ws', 'http'), timeout: '1s' }] })],
+])('has the local address of a TLS handshake that hangs (%s, %#)', async (type, behaviorOf) => {
+  const clients: string[] = [];
+  const server = createTcpServer((socket) => clients.push(clientOf(socket.resume())));
+  const { failed } = await run(type, behaviorOf((await listen(server)).replace('ws:', 'wss:')));
+  expect(failed.addresses[0]).toMatchObject({ local: clients[0]! });
 });
 
 it('never keeps the body of an HLS key', async () => {

@@ -22,6 +22,7 @@ function trickle(response: ServerResponse, isStream: boolean): void {
 
 function respond(request: IncomingMessage, response: ServerResponse, body: string): void {
   const { pathname } = new URL(request.url ?? '/', 'http://x');
+  if (pathname === '/logout') response.setHeader('set-cookie', ['session=; Max-Age=0', 'view=list; Path=/admin']);
   if (pathname === '/login') {
     response.setHeader('set-cookie', ['session=abc123; Path=/; HttpOnly', 'old=1; Max-Age=0']);
     response.setHeader('x-room', 'r-9');
@@ -319,6 +320,7 @@ it('fails a download that does not finish, without calling the target unresponsi
 it.each([
   [{}, 2],
   [{ requests: [{ url: '/a', repeat: 10 }, { url: '/login' }, { url: '/a' }] }, 2],
+  [{ requests: [{ url: '/logout' }, { url: '/a' }] }, 0],
   [{ cookies: true }, 0],
   [{ cookies: false }, 0],
   [{ requests: [{ url: '/login' }] }, 0],

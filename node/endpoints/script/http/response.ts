@@ -3,8 +3,9 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { ErrorFields } from '../../../base/error-fields.ts';
-import { bodySuffix, secretsSent } from '../../../protocols/http/excerpt.ts';
+import { bodySuffix, cookieSecrets, secretsSent } from '../../../protocols/http/excerpt.ts';
 import { RequestHistory } from '../../../protocols/http/history/request-history.ts';
+import { ReceivedCookies } from '../../../protocols/http/received-cookies.ts';
 import { bodyText, decompressedBody } from '../../../protocols/http/response-body.ts';
 import type { HttpRequest, HttpResponse } from '../../../protocols/http/types.ts';
 import { INTENDED_REQUESTS } from '../../../stats/metrics/intended-requests.ts';
@@ -99,8 +100,11 @@ export class ScriptResponse extends ScriptResponseHead implements Response {
   }
 
   static describe(response: ScriptResponse): string {
-    const secrets = (): string[] => secretsSent(response.#request);
-    const body = bodySuffix(response.#content ?? new Uint8Array(), response.#fields(), secrets, response.#session.context.redactor);
+    const { context, cookies, group } = response.#session;
+    const request = response.#request;
+    const received = { request, endMs: group.context.clock.nowMs(), receivedSecrets: () => ReceivedCookies.secretsOf(context) };
+    const secrets = (): string[] => [...secretsSent(request), ...cookieSecrets(cookies, received)];
+    const body = bodySuffix(response.#content ?? new Uint8Array(), response.#fields(), secrets, context.redactor);
     return `${response.#route.name} returned ${response.status}${body}`;
   }
 

@@ -4,6 +4,7 @@
 import type { ExampleWriter, HistorySource, SessionHistory } from '../../../base/trace/session-history.ts';
 import { plural } from '../../../stats/units.ts';
 import type { HttpExchange } from '../exchange.ts';
+import { ReceivedCookies } from '../received-cookies.ts';
 import type { HttpTransport } from '../transport/transport.ts';
 import { identifyExchange, RequestRecord } from './request-record.ts';
 import { type RequestRow, RequestTable, rowOf } from './request-table.ts';
@@ -34,7 +35,6 @@ export class RequestHistory extends RequestTable implements HistorySource {
   #latestSlot = REQUESTS_MAX - 1;
   #latestPath = '';
   #isLatestRepetition = false;
-  #didLatestSetCookie = false;
   /** The number of the request that an example would be about, or the row of a stream. */
   #subject: number | RequestRow = -1;
   /** They already list the requests in flight, so the start of a request costs nothing here. */
@@ -72,13 +72,11 @@ export class RequestHistory extends RequestTable implements HistorySource {
    */
   add(exchange: HttpExchange, isBodySecret = false): void {
     const { path } = exchange.request;
-    const isSimilar = path === this.#latestPath && exchange.setsCookie === this.#didLatestSetCookie;
-    const isRepetition = isSimilar && this.isRepeatedBy(this.#latestSlot, exchange);
+    const isRepetition = path === this.#latestPath && this.isRepeatedBy(this.#latestSlot, exchange);
     const slot = isRepetition && this.#isLatestRepetition ? this.#latestSlot : (this.#latestSlot + 1) % REQUESTS_MAX;
     this.#unstored = null;
     this.#latestSlot = slot;
     this.#latestPath = path;
-    this.#didLatestSetCookie = exchange.setsCookie;
     this.#isLatestRepetition = isRepetition;
     exchange.requestNumber = this.#count++;
     this.write(slot, exchange, this.keepsBodies && !isBodySecret);
@@ -116,6 +114,7 @@ export class RequestHistory extends RequestTable implements HistorySource {
     if (subject !== undefined) new RequestRecord(subject).identify(writer);
     else if (this.#count > 0) identifyExchange(writer, []);
     writeRows(writer, rows);
+    for (const value of ReceivedCookies.secretsOf(this.#session)) writer.mask(value);
     for (const { sweeper, clock } of this.#transports) {
       const pending = sweeper.inFlight.filter((exchange) => exchange.belongsTo(this));
       writer.omit(pending.splice(REQUESTS_MAX).length);

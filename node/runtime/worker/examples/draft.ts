@@ -71,6 +71,10 @@ export class Draft implements ExampleWriter {
     this.addresses.push(address);
   }
 
+  mask(value: string): void {
+    this.secrets.add(value);
+  }
+
   omit(count: number): void {
     this.omittedEvents += count;
   }

@@ -4,7 +4,7 @@
 import { isUtf8 } from 'node:buffer';
 import { NO_REDACTION, type Redactor } from '../../../base/redactor.ts';
 import { sanitizeLine, showStompTerminator } from '../../../base/sanitize-text.ts';
-import { credentialsIn, credentialsOfHeader, TRACE_MASK } from '../../../base/secrets.ts';
+import { credentialsIn, credentialsOfHeader, OBSERVED_LENGTH_MIN, TRACE_MASK } from '../../../base/secrets.ts';
 import { isSecretH323Field } from '../../../base/trace/h323-secrets.ts';
 import type { TraceEvent, TraceMessage } from '../../../base/trace/trace.ts';
 import { secretsSent } from '../../../protocols/http/excerpt.ts';
@@ -19,9 +19,6 @@ const FIELDS_MAX = 1000;
 const HEX_BYTES_MAX = 16;
 /** Masking scans more than is printed, so that a secret that spans the limit is still recognized. */
 const SCANNED_CHARACTERS_MAX = 32_768;
-
-/** The target chooses some values, and a field such as `"session": "active"` must not hide a common word everywhere. */
-const OBSERVED_LENGTH_MIN = 12;
 
 type Body = Pick<ExampleMessage, 'body' | 'bodyBytes' | 'bodyHex' | 'bodyTruncated'>;
 
