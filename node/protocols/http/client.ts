@@ -54,7 +54,6 @@ export class HttpClient implements ExchangeOwner {
   #leaveByMs = Number.POSITIVE_INFINITY;
   /** How many consecutive requests may belong to a tight loop. */
   #loopLength = 0;
-  readonly #hasCookies: boolean;
   #receivedCookies: ReceivedCookies | undefined;
   /** The slowest request of the latest chain of redirects. */
   #slowestHop: { readonly requestNumber: number; readonly durationMs: number } | null = null;
@@ -62,7 +61,6 @@ export class HttpClient implements ExchangeOwner {
   /** With `sibling`, the client uses that client's connections, which needs a transport with `isParallel`. */
   constructor(init: HttpClientInit, sibling?: HttpClient) {
     this.#init = init;
-    this.#hasCookies = init.cookies !== null;
     this.history = RequestHistory.of(init.session);
     this.history?.addClient(init.transport);
     const { transport, user } = init;
@@ -82,7 +80,7 @@ export class HttpClient implements ExchangeOwner {
     this.#options = options;
     this.#reader = reader;
     if (this.history !== null) {
-      const continuesLoop = options.isIndependent === true && !this.#hasCookies && dueMs === this.#exchange.endMs;
+      const continuesLoop = options.isIndependent === true && this.#init.cookies === null && dueMs === this.#exchange.endMs;
       // What ends a loop may be the retry of its last request.
       if (!continuesLoop && this.#loopLength >= TIGHT_LOOP_REQUESTS) this.history.storeLatest();
       this.#loopLength = continuesLoop ? this.#loopLength + 1 : 0;

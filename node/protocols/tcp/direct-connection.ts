@@ -8,11 +8,10 @@ import type { DialObserver } from '../dns/connect-by-name.ts';
 import { Failover } from '../dns/failover.ts';
 import type { Resolver } from '../dns/resolver.ts';
 import { LookupError } from '../dns/system-lookup.ts';
-import { formatIpv4, formatIpv6 } from '../media/udp/ip-text.ts';
 import { socketError } from '../media/udp/linux-calls.ts';
 import * as layout from '../media/udp/linux-layout.ts';
 import type { PolledSocket, SocketPoller } from './direct-socket.ts';
-import { socketFamilyOf, writeSocketAddress } from './socket-address.ts';
+import { readSocketAddress, socketFamilyOf, writeSocketAddress } from './socket-address.ts';
 
 export interface DirectConnectionInit {
   readonly poller: SocketPoller;
@@ -69,12 +68,9 @@ export class DirectConnection implements PolledSocket {
     this.#closeSocket();
   }
 
-  local(): { readonly address: string; readonly port: number } | undefined {
+  local(): { readonly host: string; readonly port: number } | undefined {
     if (!this.#readName('getsockname')) return undefined;
-    const { view } = this.#init.poller.scratch;
-    const isIpv4 = view.getUint16(0, true) === layout.AF_INET;
-    const address = isIpv4 ? formatIpv4(view.getInt32(4)) : formatIpv6([8, 12, 16, 20].map((at) => view.getInt32(at)));
-    return { address, port: view.getUint16(2) };
+    return readSocketAddress(this.#init.poller.scratch);
   }
 
   onReady(): void {

@@ -23,11 +23,10 @@ export function writeSocketAddress({ view }: Arena, address: string, port: numbe
   return SOCKADDR_IN6_BYTES;
 }
 
-/** Reads a sockaddr as IP:PORT. */
-export function readSocketAddress({ view }: Arena): string {
+export function readSocketAddress({ view }: Arena): { readonly host: string; readonly port: number } {
   const isIpv4 = view.getUint16(0, true) === AF_INET;
   const host = isIpv4 ? formatIpv4(view.getInt32(4)) : formatIpv6([8, 12, 16, 20].map((at) => view.getInt32(at)));
-  return addressText({ host, port: view.getUint16(2) });
+  return { host, port: view.getUint16(2) };
 }
 
 /** Returns IP:PORT of this side of an open socket. */

@@ -51,7 +51,7 @@ export class DirectTlsSocket extends Duplex implements DirectConnectionListener,
   }
 
   get localAddress(): string | undefined {
-    return this.#tcp.local()?.address;
+    return this.#tcp.local()?.host;
   }
 
   get localPort(): number | undefined {

@@ -11,6 +11,7 @@ import { copyBodyStart, rowOf } from '../http/history/request-table.ts';
 import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
 import { TRACEPARENT, traceparentIn } from '../http/trace-context.ts';
 import { sessionAddressOf } from '../http/transport/connection-route.ts';
+import { engineUrl } from './codec/engine-io.ts';
 import type { ConnectionObserver, RejectedHandshake, WebSocketConnection, WebSocketConnectionInit } from './connection.ts';
 
 /** Each message takes 16 bytes in every connection. */
@@ -194,7 +195,7 @@ export class SocketHistory implements HistorySource, ConnectionObserver {
     if (Number.isNaN(openMs)) return;
     const summary = transport === undefined ? statusLine('1.1', 101) : `open (now over ${transport})`;
     const timingsMs = { total: Math.max(0, openMs - startMs) };
-    const url = transport === 'polling' ? this.#url.replace('transport=websocket', 'transport=polling') : this.#url;
+    const url = transport === 'polling' ? engineUrl(this.#url, transport, undefined) : this.#url;
     writer.traceAt(startMs)({ kind: 'message', protocol, direction: 'sent', summary: `GET ${url}` });
     writer.traceAt(openMs)({ kind: 'message', protocol, direction: 'received', summary, peer: url, timingsMs });
     this.#writeMessages(writer, protocol);

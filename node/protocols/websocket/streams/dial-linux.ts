@@ -2,6 +2,7 @@
 // source address that has a free port. Errors look like those of Node's own sockets, and descriptors are closed on
 // every error path.
 
+import { addressText } from '../../../base/host-port.ts';
 import { type Arena, createArena } from '../../media/udp/arena.ts';
 import { type LinuxCalls, socketError } from '../../media/udp/linux-calls.ts';
 import {
@@ -81,7 +82,7 @@ export class LinuxDialer {
   localAddressOf(fd: number): string | undefined {
     this.#arena.view.setUint32(VALUE_AT, SOCKADDR_BYTES, true);
     const result = this.#calls.getsockname(fd, this.#arena.addressOf(0), this.#arena.addressOf(VALUE_AT));
-    return result === 0 ? readSocketAddress(this.#arena) : undefined;
+    return result === 0 ? addressText(readSocketAddress(this.#arena)) : undefined;
   }
 
   #sourcesToward(address: string, port: number): Sources {

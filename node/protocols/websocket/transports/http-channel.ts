@@ -78,10 +78,15 @@ export class HttpChannel implements BodyReader {
   }
 
   get local(): string | undefined {
-    return (this.#sender?.hasFailed ? this.#sender : this.#receiver).response.route?.local;
+    return this.#reportedClient().response.route?.local;
   }
+
   get server(): AttemptLabel | undefined {
-    return (this.#sender?.hasFailed ? this.#sender : this.#receiver).server;
+    return this.#reportedClient().server;
+  }
+
+  #reportedClient(): TransportClient {
+    return this.#sender?.hasFailed ? this.#sender : this.#receiver;
   }
 
   get pending(): PendingHandshake {
