@@ -31,6 +31,8 @@ export interface ExpectationOptions {
   readonly isStartCounted?: boolean | undefined;
   /** The period of the `measure` calls. If they stop, the time counts as undelivered. */
   readonly intervalMs?: number | undefined;
+  /** Set if the endpoint reports only faults that have already persisted. A stream that ends with one has then stopped. */
+  readonly areFaultsConfirmed?: boolean | undefined;
   /** The planned end in clock time, if it can be before that of the session. */
   readonly untilMs?: number | undefined;
 }
@@ -239,6 +241,7 @@ export class OpenExpectation implements Expectation {
     if (this.#mayBeSilent()) return this.#wasDelivered ? 'delivered' : null;
     if (!this.#wasDelivered) return this.#unusableMs > 0 || this.#failures !== null ? 'never' : this.#isSuspended ? null : 'waiting';
     if (this.#failures !== null && this.totals.isChance(this.#failures)) return 'delivered';
+    if (this.#options.areFaultsConfirmed === true && this.#state === 'undelivered') return 'stopped';
     const lostMs = Math.max(this.#unusableMs, this.#failures === null ? 0 : this.#failingMs);
     return lostMs >= DELIVERY_LIMITS.stoppedAfterMs ? 'stopped' : 'delivered';
   }

@@ -1,7 +1,7 @@
 // The listening side of a member of a meeting. It turns what the silence watch and the ledger find into metrics, errors,
 // entries of the delivery account and corrections of the MOS. Times are milliseconds from the start of the run.
 
-import { allowsSilence, DELIVERY_LIMITS, type Expectation } from '../../stats/delivery-account.ts';
+import { allowsSilence, DELIVERY_LIMITS, type Expectation, type ExpectationOptions } from '../../stats/delivery-account.ts';
 import { type ListenerOutcome, type MeetingCause, SPEAKERS_STREAM } from '../../stats/metrics/meeting-metrics.ts';
 import { type AudioJudge, mosOf, mosOfRFactor, outageMos, type QualityInput } from '../media/emodel.ts';
 import type { MemberId } from './activity.ts';
@@ -18,6 +18,7 @@ const WRONG_SPEAKERS: readonly MeetingCause[] = ['speaker-missing', 'crosstalk',
 const NO_SPEAKERS: readonly MeetingCause[] = ['audio-silent', 'meeting-unheard'];
 /** The delivery account waits this long for a suspicion to be settled, so that a fault counts from its first sign. */
 const SUSPICION_MS_MAX = 15_000;
+const EXPECTATION_OPTIONS: ExpectationOptions = { withinMs: 0, intervalMs: SUSPICION_MS_MAX, areFaultsConfirmed: true };
 /** A speaker that is in none of this many reports has left or muted itself. A brief mute does not end its fault. */
 const RECENT_SLOTS = [0, 1, 2];
 /** The samples that each mark adds to the rate of dropouts. */
@@ -194,7 +195,7 @@ export class MeetingListener implements AudioJudge {
   #account(isEnd: boolean): void {
     const nowMs = this.#membership.nowMs();
     if (this.#expectation === null) {
-      this.#expectation = this.#membership.session.expect(SPEAKERS_STREAM, { withinMs: 0, intervalMs: SUSPICION_MS_MAX });
+      this.#expectation = this.#membership.session.expect(SPEAKERS_STREAM, EXPECTATION_OPTIONS);
       this.#measuredMs = nowMs;
     }
     const expectation = this.#expectation;

@@ -6,13 +6,17 @@ import type { MemberId } from './activity.ts';
 /** Consecutive bad marks that establish a fault, of one speaker and of all. */
 const SPEAKER_MARKS = 3;
 const MIX_MARKS = 5;
+/** Random loss spares some marks, so `MIX_MARKS` bad ones among this many establish an intermittent fault. */
+const WINDOW_MARKS = 8;
+
+const lowerMedian = (values: readonly number[]): number => values.toSorted((left, right) => left - right)[(values.length - 1) >> 1] ?? 0;
 
 export class MarkQuality {
   readonly #limit: number;
-  readonly #recent: number[] = [];
+  readonly #recent: { readonly speaker: MemberId; readonly value: number }[] = [];
   /** The speakers whose last mark was bad, or who have had only one good mark since a fault. */
   readonly #streaks = new Map<MemberId, { badMarks: number; value: number; isRecovering: boolean }>();
-  #isMixBad = false;
+  #mix: 'good' | 'intermittent' | 'bad' = 'good';
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -24,19 +28,19 @@ export class MarkQuality {
 
   /** The median of the recent marks, or the value of a speaker with a fault. */
   get value(): number {
-    return this.fault?.value ?? this.#median();
+    return this.fault?.value ?? lowerMedian(this.#lastValues(MIX_MARKS));
   }
 
   /** The value of a fault, or else the value that all recent marks reached. */
   get sustainedValue(): number {
-    return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#recent));
+    return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#lastValues(MIX_MARKS)));
   }
 
   /** `speaker` is null if the fault affects the whole mix. */
   get fault(): { readonly speaker: MemberId | null; readonly value: number } | null {
-    if (this.#isMixBad) return { speaker: null, value: this.#median() };
+    if (this.#mix === 'bad') return { speaker: null, value: lowerMedian(this.#lastValues(MIX_MARKS)) };
     for (const [speaker, { badMarks, value }] of this.#streaks) if (badMarks >= SPEAKER_MARKS) return { speaker, value };
-    return null;
+    return this.#mix === 'intermittent' ? { speaker: null, value: lowerMedian(this.#lastValues(WINDOW_MARKS)) } : null;
   }
 
   add(speaker: MemberId, value: number): void {
@@ -45,21 +49,33 @@ export class MarkQuality {
     else if (streak !== undefined && streak.badMarks >= SPEAKER_MARKS && !streak.isRecovering) streak.isRecovering = true;
     else this.#streaks.delete(speaker);
 
-    if (this.#recent.push(value) > MIX_MARKS) this.#recent.shift();
-    const badMarks = this.#recent.filter((each) => each > this.#limit).length;
-    if (badMarks === MIX_MARKS) this.#isMixBad = true;
-    if (!this.#isMixBad || badMarks > 1) return;
-    this.#isMixBad = false;
-    this.#streaks.clear();
+    if (this.#recent.push({ speaker, value }) > WINDOW_MARKS) this.#recent.shift();
+    this.#judgeMix(value > this.#limit);
   }
 
   /** Forgets the speakers who have no chance to show a recovery. */
   retain(isActive: (speaker: MemberId) => boolean): void {
     for (const speaker of this.#streaks.keys()) if (!isActive(speaker)) this.#streaks.delete(speaker);
-    if (this.#streaks.size === 0) this.#isMixBad = false;
+    if (this.#mix === 'good' || this.#streaks.size > 0) return;
+    const hasAffectedSpeaker = this.#recent.some(({ speaker, value }) => value > this.#limit && isActive(speaker));
+    if (!hasAffectedSpeaker) this.#mix = 'good';
   }
 
-  #median(): number {
-    return this.#recent.toSorted((left, right) => left - right)[(this.#recent.length - 1) >> 1] ?? 0;
+  #judgeMix(isLastMarkBad: boolean): void {
+    const badMarks = this.#badMarksAmong(MIX_MARKS);
+    if (badMarks === MIX_MARKS) this.#mix = 'bad';
+    else if (badMarks <= 1) {
+      // An intermittent fault can be that of a few speakers, who must each show their own recovery.
+      if (this.#mix === 'bad') this.#streaks.clear();
+      this.#mix = 'good';
+    } else if (this.#mix === 'good' && isLastMarkBad && this.#badMarksAmong(WINDOW_MARKS) >= MIX_MARKS) this.#mix = 'intermittent';
+  }
+
+  #badMarksAmong(count: number): number {
+    return this.#lastValues(count).filter((value) => value > this.#limit).length;
+  }
+
+  #lastValues(count: number): number[] {
+    return this.#recent.slice(-count).map(({ value }) => value);
   }
 }

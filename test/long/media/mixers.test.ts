@@ -110,8 +110,8 @@ describe.skipIf(need.isMissing)(need.title('verified meetings'), { timeout: SWAR
   describe('fail with the cause of each broken state', () => {
     test.concurrent.each(['ConfBridge', 'lossy ConfBridge', 'AudioBridge'])('on %s', async (name) => {
       const states = BROKEN_STATES.filter(({ mixer }) => mixer === name);
-      // Marks that leave late prove nothing, so the largest run needs spare ones on a slow machine.
-      const talkSeconds = name === 'ConfBridge' ? 32 : undefined;
+      // Marks that leave late prove nothing, and random loss spares some, so these runs need spare marks on a slow machine.
+      const talkSeconds = name === 'AudioBridge' ? undefined : 32;
       const { code, json, summary, examples } = await run(await lab.scenario(states, harness.folder, talkSeconds));
       // Every meeting has one phone, and every state affects what that phone hears.
       const errors = summary.errors.causes.filter(({ group }) => group === 'phones');

@@ -147,6 +147,15 @@ describe('a broken bridge', () => {
     }
   });
 
+  it.each([19, 20, 21])('fails every listener that ends with a fault after a long suspicion, at %i s', async (seconds) => {
+    // In a large meeting, a few bad marks keep some speaker under suspicion until the lasting fault begins.
+    const route = within((_from, _to, nowMs) => ({ dropoutRatio: nowMs > 13_000 || nowMs % 3000 < 750 ? 0.2 : 0 }));
+    for (const run of await simulate(seconds, { meetings: 1, size: 12, route })) {
+      expect(run.causes).toEqual(['audio-choppy']);
+      expect(run.lostStreams).toBe(run.errors.length);
+    }
+  });
+
   it('gets the lowest score for silence, even without verification', async () => {
     for (const run of await simulate(10, { verify: false, route: nothing }))
       expect([run.causes, new Set(run.scores)]).toEqual([['audio-silent'], new Set([1])]);
