@@ -208,5 +208,4 @@ export class ListenerLedger {
 /** The first unwanted marks are counted together with the one that confirms them. */
 const newlyConfirmed = (marks: number): number => (marks === UNWANTED_MARKS ? marks : 1);
 
-const findingOf = (cause: MeetingCause, { fault }: MarkQuality): Finding[] =>
-  fault === null ? [] : [{ cause, value: fault.value, speakers: fault.speaker === null ? [] : [fault.speaker] }];
+const findingOf = (cause: MeetingCause, { fault }: MarkQuality): Finding[] => (fault === null ? [] : [{ cause, ...fault }]);

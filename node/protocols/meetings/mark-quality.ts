@@ -9,11 +9,18 @@ const MIX_MARKS = 5;
 /** Random loss spares some marks, so `MIX_MARKS` bad ones among this many establish an intermittent fault. */
 const WINDOW_MARKS = 8;
 
+interface RecentMark {
+  readonly speaker: MemberId;
+  readonly value: number;
+  /** It is bad, and its speaker has since left or been muted. */
+  isStale: boolean;
+}
+
 const lowerMedian = (values: readonly number[]): number => values.toSorted((left, right) => left - right)[(values.length - 1) >> 1] ?? 0;
 
 export class MarkQuality {
   readonly #limit: number;
-  readonly #recent: { readonly speaker: MemberId; readonly value: number }[] = [];
+  readonly #recent: RecentMark[] = [];
   /** The speakers whose last mark was bad, or who have had only one good mark since a fault. */
   readonly #streaks = new Map<MemberId, { badMarks: number; value: number; isRecovering: boolean }>();
   #mix: 'good' | 'intermittent' | 'bad' = 'good';
@@ -28,19 +35,22 @@ export class MarkQuality {
 
   /** The median of the recent marks, or the value of a speaker with a fault. */
   get value(): number {
-    return this.fault?.value ?? lowerMedian(this.#lastValues(MIX_MARKS));
+    return this.fault?.value ?? lowerMedian(this.#lastValues());
   }
 
   /** The value of a fault, or else the value that all recent marks reached. */
   get sustainedValue(): number {
-    return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#lastValues(MIX_MARKS)));
+    return this.fault?.value ?? (this.#recent.length < MIX_MARKS ? 0 : Math.min(...this.#lastValues()));
   }
 
-  /** `speaker` is null if the fault affects the whole mix. */
-  get fault(): { readonly speaker: MemberId | null; readonly value: number } | null {
-    if (this.#mix === 'bad') return { speaker: null, value: lowerMedian(this.#lastValues(MIX_MARKS)) };
-    for (const [speaker, { badMarks, value }] of this.#streaks) if (badMarks >= SPEAKER_MARKS) return { speaker, value };
-    return this.#mix === 'intermittent' ? { speaker: null, value: lowerMedian(this.#lastValues(WINDOW_MARKS)) } : null;
+  /** `speakers` is empty if the fault affects the whole mix. */
+  get fault(): { readonly speakers: readonly MemberId[]; readonly value: number } | null {
+    if (this.#mix !== 'bad')
+      for (const [speaker, { badMarks, value }] of this.#streaks) if (badMarks >= SPEAKER_MARKS) return { speakers: [speaker], value };
+    if (this.#mix === 'good') return null;
+    const badMarks = this.#badMarksAmong(WINDOW_MARKS);
+    const speakers = this.#mix === 'bad' ? [] : [...new Set(badMarks.map(({ speaker }) => speaker))];
+    return { speakers, value: lowerMedian(badMarks.map(({ value }) => value)) };
   }
 
   add(speaker: MemberId, value: number): void {
@@ -49,33 +59,43 @@ export class MarkQuality {
     else if (streak !== undefined && streak.badMarks >= SPEAKER_MARKS && !streak.isRecovering) streak.isRecovering = true;
     else this.#streaks.delete(speaker);
 
-    if (this.#recent.push({ speaker, value }) > WINDOW_MARKS) this.#recent.shift();
-    this.#judgeMix(value > this.#limit);
+    if (this.#recent.push({ speaker, value, isStale: false }) > WINDOW_MARKS) this.#recent.shift();
+    this.#judgeMix();
   }
 
   /** Forgets the speakers who have no chance to show a recovery. */
   retain(isActive: (speaker: MemberId) => boolean): void {
-    for (const speaker of this.#streaks.keys()) if (!isActive(speaker)) this.#streaks.delete(speaker);
-    if (this.#mix === 'good' || this.#streaks.size > 0) return;
-    const hasAffectedSpeaker = this.#recent.some(({ speaker, value }) => value > this.#limit && isActive(speaker));
-    if (!hasAffectedSpeaker) this.#mix = 'good';
+    for (const mark of this.#recent) mark.isStale ||= mark.value > this.#limit && !isActive(mark.speaker);
+    let hasFaultySpeakerLeft = false;
+    for (const [speaker, { badMarks }] of this.#streaks) {
+      if (isActive(speaker)) continue;
+      this.#streaks.delete(speaker);
+      hasFaultySpeakerLeft ||= badMarks >= SPEAKER_MARKS;
+    }
+    if (this.#mix === 'good' || (this.#mix === 'bad' && this.#streaks.size > 0)) return;
+    // The good marks of the remaining speakers would otherwise pass for a recovery.
+    if (hasFaultySpeakerLeft || this.#countCurrentBadMarks() === 0) this.#mix = 'good';
   }
 
-  #judgeMix(isLastMarkBad: boolean): void {
-    const badMarks = this.#badMarksAmong(MIX_MARKS);
+  #judgeMix(): void {
+    const badMarks = this.#badMarksAmong(MIX_MARKS).length;
     if (badMarks === MIX_MARKS) this.#mix = 'bad';
     else if (badMarks <= 1) {
       // An intermittent fault can be that of a few speakers, who must each show their own recovery.
       if (this.#mix === 'bad') this.#streaks.clear();
       this.#mix = 'good';
-    } else if (this.#mix === 'good' && isLastMarkBad && this.#badMarksAmong(WINDOW_MARKS) >= MIX_MARKS) this.#mix = 'intermittent';
+    } else if (this.#mix === 'good' && this.#countCurrentBadMarks() >= MIX_MARKS) this.#mix = 'intermittent';
   }
 
-  #badMarksAmong(count: number): number {
-    return this.#lastValues(count).filter((value) => value > this.#limit).length;
+  #badMarksAmong(count: number): RecentMark[] {
+    return this.#recent.slice(-count).filter(({ value }) => value > this.#limit);
   }
 
-  #lastValues(count: number): number[] {
-    return this.#recent.slice(-count).map(({ value }) => value);
+  #countCurrentBadMarks(): number {
+    return this.#badMarksAmong(WINDOW_MARKS).filter(({ isStale }) => !isStale).length;
+  }
+
+  #lastValues(): number[] {
+    return this.#recent.slice(-MIX_MARKS).map(({ value }) => value);
   }
 }

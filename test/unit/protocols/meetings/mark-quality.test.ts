@@ -23,17 +23,31 @@ it.each(['...xxxx...', 'x..x..x..x..x', 'xx..xx..xx', 'xxxx..xx....', 'xxxxxxxx.
   expect(qualityAfter(marks).fault).toBeNull();
 });
 
-it('reports the value of the bad marks when the latest ones were mostly good', () => {
-  expect(qualityAfter('xxxx...x').fault).toEqual({ speaker: null, value: BAD });
+it.each(['xxxx...x', 'xxxx..xx...'])('reports the speakers and the value of the bad marks in %s', (marks) => {
+  const { fault } = qualityAfter(marks);
+  expect([fault?.speakers.toSorted(), fault?.value]).toEqual([[0, 1], BAD]);
 });
 
 it('still names a faulty speaker after a stray bad mark of another', () => {
-  expect(qualityAfter('x.x.xxx.x').fault).toEqual({ speaker: 0, value: BAD });
+  expect(qualityAfter('x.x.xxx.x').fault).toEqual({ speakers: [0], value: BAD });
 });
 
 it('ends a fault when its speakers have left, and does not charge it to a newcomer', () => {
   const quality = qualityAfter('xxxxxxxx');
   quality.retain(() => false);
   quality.add(2, 0);
+  expect(quality.fault).toBeNull();
+});
+
+it('ends a fault when the faulty speaker leaves, so that no recovery follows', () => {
+  const quality = qualityAfter('x.x.xxx.x');
+  quality.retain((speaker) => speaker !== 0);
+  expect(quality.fault).toBeNull();
+});
+
+it('does not combine the stalls before and after a time in which all were muted', () => {
+  const quality = qualityAfter('xxxx.');
+  quality.retain(() => false);
+  quality.add(0, BAD);
   expect(quality.fault).toBeNull();
 });
